@@ -151,6 +151,8 @@ assertPolicy(
 
 /** The pause before a check for a restore is repeated because the member that returned its status was lagging. */
 export const LAG_PAUSE_MS = 10;
+/** etcd rounds the remaining time of a lease down to whole seconds. */
+export const LEASE_ROUNDING_MS = 1_000;
 /** Gateways compute the end of a grace period up to a second apart. A lock's barrier outlasts all their estimates. */
 export const BARRIER_MARGIN_MS = 1_000;
 /**
@@ -159,7 +161,10 @@ export const BARRIER_MARGIN_MS = 1_000;
  */
 export const VALIDITY_MARGIN_MS = 60_000;
 
-assertPolicy(BARRIER_MARGIN_MS >= 1_000, "a barrier outlasts every gateway's estimate of the grace period");
+assertPolicy(
+  BARRIER_MARGIN_MS >= LEASE_ROUNDING_MS,
+  "a barrier outlasts every gateway's estimate of the grace period",
+);
 assertPolicy(
   SILENCE_MAX_MS < VALIDITY_MARGIN_MS / 2,
   "a silent connection is replaced in time to renew the record of the lock validity",

@@ -12,7 +12,7 @@ import { stateOf } from "./leases.ts";
 import type { LockValidity } from "./lock-validity.ts";
 import { type OwnLeases, ttlSeconds } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
-import { LAG_PAUSE_MS } from "./policy.ts";
+import { LAG_PAUSE_MS, LEASE_ROUNDING_MS } from "./policy.ts";
 import { MEMBER_STATUS, TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -252,8 +252,7 @@ export class RestoreGuard {
     return {
       revision: marker.modRevision,
       lengthMs: ttlMs,
-      // etcd rounds the remaining time down to whole seconds.
-      endsMs: etcd.clock.nowMs() + leftMs + 1_000,
+      endsMs: etcd.clock.nowMs() + leftMs + LEASE_ROUNDING_MS,
       keepsHolders: Buffer.compare(marker.value, WITH_HOLDERS) === 0,
     };
   }

@@ -1,3 +1,4 @@
+import { timerDelay } from "../../base/timer-delay.ts";
 import { onAbort } from "../../oncrpc/client/abort-watch.ts";
 import type { Clock } from "./ports.ts";
 
@@ -9,7 +10,7 @@ export class Deadline {
   private readonly clock: DeadlineClock;
   private endMs: number;
 
-  /** @param timeoutMs  the time from now. It can be infinite, unless `race` or `withSignal` is used. */
+  /** @param timeoutMs  the time from now. It can be infinite, but `race` and `withSignal` wait at most 24 days. */
   constructor(clock: DeadlineClock, timeoutMs: number, signal?: AbortSignal) {
     this.signal = signal;
     this.clock = clock;
@@ -35,7 +36,7 @@ export class Deadline {
         stopListening?.();
         resolve(undefined);
       };
-      const cancelTimer = clock.after(leftMs, stopWaiting);
+      const cancelTimer = clock.after(timerDelay(leftMs), stopWaiting);
       const stopListening = signal && onAbort(signal, stopWaiting);
       void work.then(resolve, reject).then(stopWaiting);
       if (signal?.aborted) stopWaiting();
@@ -47,7 +48,7 @@ export class Deadline {
     const { clock, leftMs, signal } = this;
     const controller = new AbortController();
     const abort = (): void => controller.abort();
-    const cancelTimer = clock.after(leftMs, abort);
+    const cancelTimer = clock.after(timerDelay(leftMs), abort);
     if (signal?.aborted) abort();
     signal?.addEventListener("abort", abort);
     try {

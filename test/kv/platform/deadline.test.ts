@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { TIMER_MAX_MS } from "../../../src/base/timer-delay.ts";
 import { Deadline } from "../../../src/kv/platform/deadline.ts";
 import { sleep } from "../../../src/kv/platform/sleep.ts";
 import { SimulatedClock } from "../../support/simulated/clock.ts";
@@ -94,6 +95,24 @@ test("a sleep can be ended through its waker, which it then removes", async () =
   for (const wake of wakers) wake();
   assert.equal([wakers.size, timers.size], [0, 0]);
   assert.equal(await timed(sleeping), [0, undefined]);
+});
+
+test("no timer is longer than Node.js allows, which would make it fire at once", async () => {
+  const delays: number[] = [];
+  const clock = {
+    // At this time, adding and subtracting the longest delay rounds up.
+    nowMs: () => 1000.3,
+    after(delayMs: number) {
+      delays.push(delayMs);
+      return () => {};
+    },
+  };
+  assert.ok(new Deadline(clock, TIMER_MAX_MS).leftMs > TIMER_MAX_MS);
+  for (const timeoutMs of [TIMER_MAX_MS, Number.POSITIVE_INFINITY]) {
+    await new Deadline(clock, timeoutMs).race(Promise.resolve());
+    await new Deadline(clock, timeoutMs).withSignal(async () => {});
+  }
+  assert.equal(delays, Array(4).fill(TIMER_MAX_MS));
 });
 
 test.run();

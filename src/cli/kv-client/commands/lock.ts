@@ -1,5 +1,4 @@
 import type { Command } from "commander";
-import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
@@ -145,7 +144,7 @@ export async function removeLingeringEntry(
     `the lock is lost, but its entry ${quoteData(lost.place, options.hex)} still blocks other clients; waiting up to ${Math.round(lost.lingersMs / 1_000)} s for a server to delete it`,
   );
   const stop = new AbortController();
-  const deadline = new Deadline(processClock, Math.min(lost.lingersMs, TIMER_MAX_MS), stop.signal);
+  const deadline = new Deadline(processClock, lost.lingersMs, stop.signal);
   await io.orInterrupted(deadline.withSignal((signal) => lost.removeEntry(signal)).catch(() => {}));
   stop.abort();
 }

@@ -8,7 +8,7 @@ import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError } from "../errors.ts";
-import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS } from "../policy.ts";
+import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS, RENEW_PART } from "../policy.ts";
 import { renewWithBackup } from "./backup-renewal.ts";
 import { type Held, isFresh, KeepAlive, now } from "./keep-alive.ts";
 import { leaseBytes } from "./lease-id.ts";
@@ -132,7 +132,7 @@ export class KvLeases {
       ttlMs !== undefined;
       ttlMs = await outages.outlastFullStore(options, renew)
     )
-      await outages.pause(Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS), signal);
+      await outages.pause(Math.min(ttlMs * RENEW_PART, RENEW_EVERY_MAX_MS), signal);
   }
 
   /** Renews a lease once. Returns its TTL in milliseconds, or undefined if it has expired or was revoked. */

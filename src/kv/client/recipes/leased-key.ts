@@ -1,4 +1,3 @@
-import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import {
   KV_LEASE_GRANT,
   KV_LEASE_MIN_MS,
@@ -15,7 +14,7 @@ import type { Job } from "../calls/job.ts";
 import { NO_SESSION, transactionOutcome, writeInSession } from "../calls/session-writes.ts";
 import { leaseBytes } from "../locks/lease-id.ts";
 import { newLeaseId, revokeLease } from "../locks/leases.ts";
-import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS } from "../policy.ts";
+import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS, RENEW_PART } from "../policy.ts";
 import type { Store } from "./store.ts";
 
 export interface Pair {
@@ -59,11 +58,12 @@ export class LeasedKey {
     // Send the grant without the abort signal. A cancelled grant could still arrive after the lease's revocation.
     const delivery = core.controlDelivery(KV_LEASE_GRANT, { timeoutMs: limits.timeoutMs });
     this.granting = leases.create(id, this.ttlMs, false, delivery);
-    const lease = await new Deadline(core.world, TIMER_MAX_MS, limits.signal).race(this.granting);
+    await new Deadline(core.world, Number.POSITIVE_INFINITY, limits.signal).race(this.granting);
     throwIfAborted(limits);
+    const lease = await this.granting;
     this.renewedMs = sentMs;
     core.prepareFailover();
-    return write(lease!);
+    return write(lease);
   }
 
   /** Renews the lease through outages of any length. Resolves when the lease has ended or `signal` is aborted. */
@@ -78,7 +78,7 @@ export class LeasedKey {
       return exists;
     };
     do {
-      const dueMs = this.renewedMs + Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS);
+      const dueMs = this.renewedMs + Math.min(ttlMs * RENEW_PART, RENEW_EVERY_MAX_MS);
       await core.outages.pause(Math.max(0, dueMs - core.world.bootMs()), signal);
     } while (!signal.aborted && (await core.outages.outlastFullStore({ signal, job }, renew)));
   }

@@ -1,4 +1,3 @@
-import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
@@ -161,7 +160,7 @@ export class KvRegistration<Value = Buffer> {
   /** Waits until the key is free, for as long as its lease is running out on the servers (rule 14.1). */
   private async waitForPredecessor(limits: KvCallOptions): Promise<void> {
     const { core } = this.store;
-    const waitMs = Math.min(this.leased.ttlMs + EXPIRY_MARGIN_MS, TIMER_MAX_MS);
+    const waitMs = this.leased.ttlMs + EXPIRY_MARGIN_MS;
     let before = await this.readExpiry(limits);
     const freed = this.waitUntilFree(limits).then(() => true);
     while (!(await new Deadline(core.world, waitMs).race(freed))) {
@@ -278,9 +277,7 @@ export class KvRegistration<Value = Buffer> {
       const waitMs = Math.max(found.leftMs - takeoverMs, STANDBY_MIN_MS);
       const waiting = core.lifecycle.controller(this.signal);
       const changed = this.nextChange(found.revision, { signal: waiting.signal });
-      await new Deadline(core.world, Math.min(waitMs, TIMER_MAX_MS))
-        .race(changed)
-        .finally(() => waiting.abort());
+      await new Deadline(core.world, waitMs).race(changed).finally(() => waiting.abort());
     }
   }
 
