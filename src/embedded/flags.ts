@@ -96,6 +96,7 @@ export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
   etcdKey: STRING,
   etcdUser: STRING,
   etcdPassword: STRING,
+  etcdLockValidityMs: INTEGER,
   ...COMMON_OPTIONS,
 };
 

@@ -115,4 +115,6 @@ export interface ServerOptions extends CommonOptions {
   readonly etcdUser?: string | undefined;
   /** The password for `etcdUser`. */
   readonly etcdPassword?: string | undefined;
+  /** The longest time that a lock stays valid without a renewal, and the pause of locks after a restore of etcd. */
+  readonly etcdLockValidityMs?: number | undefined;
 }
