@@ -1,6 +1,6 @@
 /**
  * `npm run coverage [-- ARGUMENT…]` runs the tests, and lists the hand-written functions of `src` that none of them has run.
- * The arguments are those of `npm test`. The default is `--full`.
+ * The arguments are those of `npm test`. The default is every test file that can run on marked source.
  *
  * The tests run in a copy of the checkout, in which every function leaves a mark in a file. That also covers child
  * processes, workers, bundles and packed packages. V8's own coverage would miss every process that a test kills.
@@ -24,6 +24,8 @@ import { instrument } from "./instrument.ts";
 import { type FunctionInFile, report } from "./report.ts";
 
 const REPORT_FILE = join(ROOT, "coverage", "functions.txt");
+/** These tests check or patch the text of the source, which the marks change. */
+const NEEDS_UNMARKED_SOURCE = /^test\/tidy|planted/;
 
 function git(...args: string[]): string {
   return execFileSync("git", args, { cwd: ROOT, encoding: "utf8" });
@@ -45,6 +47,10 @@ function isHandWrittenSource(path: string): boolean {
   return path.startsWith("src/") && path.endsWith(".ts") && !path.includes("/gen/");
 }
 
+function isDefaultTest(path: string): boolean {
+  return path.endsWith(".test.ts") && !NEEDS_UNMARKED_SOURCE.test(path);
+}
+
 function instrumentAll(copy: string, paths: readonly string[], marksFile: string): FunctionInFile[] {
   const all: FunctionInFile[] = [];
   for (const path of paths) {
@@ -57,14 +63,16 @@ function instrumentAll(copy: string, paths: readonly string[], marksFile: string
 
 function measure(directory: string, testArguments: readonly string[]): boolean {
   const [copy, marksFile] = [join(directory, "sundial"), join(directory, "marks")];
-  const functions = instrumentAll(copy, copyCheckout(copy).filter(isHandWrittenSource).sort(), marksFile);
+  const paths = copyCheckout(copy).sort();
+  const functions = instrumentAll(copy, paths.filter(isHandWrittenSource), marksFile);
   writeFileSync(marksFile, new Uint8Array(functions.length));
   // Some tests run Node.js as another user.
   chmodSync(directory, 0o755);
   chmodSync(marksFile, 0o666);
 
   execFileSync("npm", ["run", "--silent", "build"], { cwd: copy, stdio: "inherit" });
-  const tests = spawnSync("npm", ["test", "--", ...testArguments], { cwd: copy, stdio: "inherit" });
+  const selection = testArguments.length > 0 ? testArguments : paths.filter(isDefaultTest);
+  const tests = spawnSync("npm", ["--silent", "test", "--", ...selection], { cwd: copy, stdio: "inherit" });
 
   const text = report(functions, readFileSync(marksFile));
   mkdirSync(join(ROOT, "coverage"), { recursive: true });
@@ -73,11 +81,10 @@ function measure(directory: string, testArguments: readonly string[]): boolean {
   return tests.status === 0;
 }
 
-const testArguments = process.argv.slice(2);
 if (!("getBuiltinModule" in process)) throw new Error("npm run coverage needs Node.js 20.16 or later");
 const directory = mkdtempSync(join(tmpdir(), "coverage-"));
 try {
-  process.exitCode = measure(directory, testArguments.length > 0 ? testArguments : ["--full"]) ? 0 : 1;
+  process.exitCode = measure(directory, process.argv.slice(2)) ? 0 : 1;
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }

@@ -189,6 +189,8 @@ test("caught by the witness: a server that forgets sessions, and so carries a re
   const client = cluster.client();
   await cluster.complete(client.callPut(1, "k", "v", 1), "put");
   server.machine.sessions.admit = () => APPLY;
+  // Otherwise the server's own assertion would stop it first.
+  server.machine.sessions.record = () => {};
   await cluster.complete(client.callPut(1, "k", "v", 1), "put again");
   assert.throws(() => cluster.witness.requireHarmony(), /carried out twice: session [0-9a-f]+, sequence 1/);
 });
