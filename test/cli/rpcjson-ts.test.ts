@@ -190,4 +190,10 @@ test("--uid of another user does not send the groups of this process", async () 
   assert.equal(groups, [65_534]);
 });
 
+test("each group of --gids is checked, and the usage error is printed once", async () => {
+  const { code, stderr } = await rpcjson("call", CALC, "CALC_ADD", "unix:none", "--gids=7,wheel");
+  assert.is(code, 2);
+  assert.match(stderr, /^rpcjson-ts: .*--gids.*'7,wheel' is invalid.*\(see rpcjson-ts --help\)\n$/);
+});
+
 test.run();

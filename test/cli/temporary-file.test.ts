@@ -1,10 +1,12 @@
 /** Temporary files of writers that share a directory. */
-import { readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { replaceFile } from "../../src/cli/replace-file.ts";
+import { withTemporaryName } from "../../src/cli/temporary-file.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
+import { until } from "../support/until.ts";
 
 const replaceWith = (path: string, text: string): Promise<void> =>
   replaceFile(path, (write) => write(Buffer.from(text)));
@@ -37,6 +39,29 @@ test("a file with the longest possible name can be written", async () => {
   const path = join(scratchDirectory(), "\u20ac".repeat(85));
   await replaceWith(path, "new");
   assert.is(readFileSync(path, "utf8"), "new");
+});
+
+test("a slow writer keeps touching its file, so that other machines do not take it for abandoned", async () => {
+  const real = globalThis.setInterval;
+  Object.assign(globalThis, { setInterval: (callback: () => void) => real(callback, 1) });
+  try {
+    await withTemporaryName(join(scratchDirectory(), "file"), async (path) => {
+      writeFileSync(path, "");
+      utimesSync(path, 0, 0);
+      await until(() => statSync(path).mtimeMs > Date.now() - 60_000, "the file is touched");
+    });
+  } finally {
+    globalThis.setInterval = real;
+  }
+});
+
+test("a leftover that cannot be removed does not prevent a new file", async () => {
+  const directory = scratchDirectory();
+  const leftover = join(directory, "file.part-1");
+  mkdirSync(leftover);
+  utimesSync(leftover, 0, 0);
+  await replaceWith(join(directory, "file"), "new");
+  assert.equal(readdirSync(directory).sort(), ["file", "file.part-1"]);
 });
 
 test.run();

@@ -1,0 +1,56 @@
+/** The fields that the audit log has for each procedure. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { Audit } from "../../../src/cli/kv-server/audit.ts";
+import { KvChangeKind, KvStatus } from "../../../src/kv/gen/kv.ts";
+import type { KvName } from "../../../src/kv/protocol/procedures.ts";
+import { callContext } from "../../support/call-context.ts";
+import { eventually } from "../../support/eventually.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+const path = join(scratchDirectory(), "audit.log");
+const audit = new Audit(path, (problem) => assert.unreachable(problem));
+const lines = (): string[] => readFileSync(path, "utf8").split("\n").slice(0, -1);
+
+async function lineOf(name: KvName, args: object, ok: object = {}) {
+  const before = lines().length;
+  const end = audit.begin(name, { cluster: true }, callContext(), args);
+  end!(KvStatus.KV_OK, { header: { server: 1, revision: 9 }, result: { status: KvStatus.KV_OK, ok } });
+  return JSON.parse(await eventually("a line is written", () => lines()[before]));
+}
+
+test("a change of members names the member", async () => {
+  const { member } = await lineOf("changeMembers", {
+    change: { kind: KvChangeKind.KV_REMOVE_MEMBER, remove: 3 },
+  });
+  assert.equal(member, { remove: 3 });
+});
+
+test("a move of the leader names the new leader, or null if any server will do", async () => {
+  assert.is((await lineOf("moveLeader", { server: 2 })).leader, 2);
+  assert.is((await lineOf("moveLeader", { server: 0 })).leader, null);
+});
+
+test("a compaction names the oldest revision that is kept", async () => {
+  assert.is((await lineOf("compact", { revision: 7 })).oldest, 7);
+});
+
+test("a deletion names its key, in base64 if the key is binary", async () => {
+  const changesOf = async (key: Buffer) => (await lineOf("delete", { key })).changes;
+  assert.equal(await changesOf(Buffer.from("a")), [{ kind: "delete", key: "a" }]);
+  assert.equal(await changesOf(Buffer.of(0xff)), [{ kind: "delete", keyBase64: "/w==" }]);
+});
+
+test("a call is still logged if its deleted keys cannot be looked up", async () => {
+  audit.port = { changesIn: () => Promise.reject(new Error("the history is compacted")) };
+  const { leases, revision, changes } = await lineOf(
+    "leaseRevoke",
+    { leases: [Buffer.of(0xab)] },
+    { ended: 1, deleted: 2 },
+  );
+  assert.equal([leases, revision, changes], [["ab"], 9, null]);
+});
+
+test.run();
