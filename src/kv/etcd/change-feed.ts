@@ -137,7 +137,8 @@ export class ChangeFeed {
   private dropOlderHalf(): void {
     let count = 0;
     while (this.keptBytes > FEED_KEPT_BYTES / 2) this.keptBytes -= memoryOf(this.kept[count++]!);
-    this.after = this.kept.splice(0, count).at(-1)!.revision;
+    // A compaction may already have moved `after` beyond the dropped revisions.
+    this.after = Math.max(this.after, this.kept.splice(0, count).at(-1)!.revision);
   }
 }
 
