@@ -333,4 +333,29 @@ test("whoami shows callers their own rights, and nobody else's", async () => {
   assert.equal(await okFor(NOBODY), { names: [], unrestricted: false, rights: [] });
 });
 
+test("the engine learns that the caller of a conditional change has gone", async () => {
+  const access = new Access([granted("user:ann", KV_MAY_ADMINISTER)]);
+  let hasGone = false;
+  const handlers = handlersFrom(() => (_args, context) => {
+    context.onGone(() => {
+      hasGone = true;
+    });
+    return "answered";
+  });
+  const service = withRights(kvService(handlers), () => ({
+    access,
+    catchUp: async () => true,
+    header: HEADER,
+  }));
+  const listeners = new Set<() => void>();
+  const onGone = (listener: () => void): (() => void) => {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  };
+  const { handler } = service.procedures.get(PROCEDURES.changeAccess.call.proc)!;
+  await handler(withCondition(CALLS.changeAccess, access.version), { ...ANN, onGone });
+  for (const listener of listeners) listener();
+  assert.ok(hasGone);
+});
+
 test.run();

@@ -14,13 +14,13 @@ import { clockText, endMs, endsSoon, hasExpired } from "./validity.ts";
  * Reaches servers over TLS, with the certificates that are in a directory when a connection is made. Their
  * certificates must be signed by `ca.crt`, and be for the host that is called.
  *
- * @param current  the certificates for the next connection. Default: what the directory holds
+ * @param current  the certificates for the next connection
  */
 export function directoryTransport(
   directory: CertificateDirectory,
   server: HostPort,
   options: Pick<TlsClientOptions, "prog" | "vers" | "mode" | "probe">,
-  current: () => Credentials = () => directory.read(),
+  current: () => Credentials,
 ): ClientTransport {
   let made: { readonly credentials: Credentials; readonly transport: ClientTransport } | undefined;
   const transportFor = (credentials: Credentials): ClientTransport => {

@@ -67,4 +67,10 @@ test("a server that does not know conditions receives the plain change", async (
   assert.equal(await holders(), ["user:root", "user:bob"]);
 });
 
+test("a change whose response is lost is uncertain if the permissions can no longer be listed", async () => {
+  loseNextResponse(async () => server.faultOf.set("KV_ACCESS", { kind: "deny", isApplied: false }));
+  await failureOfClass(KvUncertainError, kv.access.change({ granted: [BOB] }));
+  assert.is(server.rights.version, 2);
+});
+
 test.run();

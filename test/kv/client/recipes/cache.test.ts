@@ -117,4 +117,13 @@ test("a slow consumer's backlog stays bounded while keys come and go", () => {
   assert.ok(count < 100);
 });
 
+simulated("closing a cache ends a waitFor whose request is in flight", async ({ kv, sleep, cutOff }) => {
+  const cache = await kv.cache();
+  cutOff();
+  const code = codeOf(cache.waitFor(cache.revision + 1));
+  await sleep(100);
+  cache.close();
+  assert.is(await code, "ABORTED");
+});
+
 test.run();

@@ -128,4 +128,31 @@ simulated("an update with too many reads points to tx.range", async ({ kv }) => 
   assert.match(await updating.then(String, String), "only one for a tx.range");
 });
 
+simulated("add, pages and withLock use relative keys", async ({ kv }) => {
+  await kv.put("a", "100");
+  const space = kv.namespace("n/", { codec: json<number>() });
+  assert.equal([await space.add("a"), await space.add("a", 4), await space.add("b", -2)], [1, 5, -2]);
+  const pairs: [string, number][] = [];
+  for await (const page of space.pages())
+    for (const { key, value } of page.pairs) pairs.push([String(key), value]);
+  assert.equal(pairs, [
+    ["a", 5],
+    ["b", -2],
+  ]);
+  assert.is(await space.withLock("job", () => kv.count({ prefix: "n/job/" })), 1);
+  await failureOfClass(
+    SyntaxError,
+    space.withLock("job", () => Promise.reject(new SyntaxError())),
+  );
+  assert.is(await kv.count({ prefix: "n/job/" }), 0);
+});
+
+simulated("an asynchronous schema that rejects causes one error, and no write", async ({ kv }) => {
+  const validate = () => Promise.reject(new Error("this rejection must not go unhandled"));
+  const schema = { "~standard": { version: 1, vendor: "test", validate } } as KvSchema<number>;
+  const error = await failureOfClass(Error, kv.namespace("n/", { codec: json(schema) }).put("k", 1));
+  assert.match(error.message, "the schema is asynchronous");
+  assert.is(await kv.count(), 0);
+});
+
 test.run();

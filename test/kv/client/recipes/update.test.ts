@@ -204,4 +204,30 @@ simulated("getMany sees one revision while the keys change", async ({ kv, other 
   }
 });
 
+simulated("a refused commit is repeated only if it rests on a previous commit's values", async ({ kv }) => {
+  let runs = 0;
+  const writeTooMuch = async (tx: KvUpdate): Promise<void> => {
+    runs += 1;
+    await tx.get("n");
+    for (let at = 0; at < 5_000; at++) tx.put(`too/many/${at}`, "");
+  };
+  await kv.update(increment);
+  assert.equal([await codeOf(kv.update(writeTooMuch)), runs], ["OUT_OF_LIMITS", 2]);
+  assert.equal([await codeOf(kv.update(writeTooMuch)), runs], ["OUT_OF_LIMITS", 3]);
+});
+
+simulated(
+  "a read that waits for an update's first read survives its failure",
+  async ({ cluster, kv, cutOff }) => {
+    await kv.put("second", "value");
+    const outcomes = await kv.update(async (tx) => {
+      cutOff();
+      const first = codeOf(tx.get("first")).finally(() => cluster.network.heal());
+      const second = tx.get("second");
+      return [await first, String((await second)?.value)];
+    });
+    assert.equal(outcomes, ["UNAVAILABLE", "value"]);
+  },
+);
+
 test.run();

@@ -153,4 +153,23 @@ testThatNeeds(
   },
 );
 
+testThatNeeds(LACK, "of two certificates for the same key, the one that expires last is used", () => {
+  const root = new Authority("Root");
+  const own = root.issue(SERVER);
+  const again = ["req", "-x509", "-key", own.keyFile, "-subj", "/CN=test", "-days", "1"];
+  const byRoot = ["-CA", root.certFile, "-CAkey", root.keyFile];
+  const older = execFileSync("openssl", [...again, ...byRoot], { encoding: "utf8" });
+  for (const cert of [older + own.cert, own.cert + older]) {
+    const path = certificateFolder("server", { ...own, cert }, root.cert);
+    assert.is(new CertificateDirectory(path, "server").read().certificate.toString(), own.cert);
+  }
+});
+
+testThatNeeds(LACK, "a trial explains a client's key that OpenSSL does not even load", async () => {
+  const root = new Authority("Root");
+  const path = certificateFolder("client", root.issue({ keyKind: "rsa:512" }), root.cert);
+  const directory = new CertificateDirectory(path, "client");
+  assert.match((await refusalInTrial(directory, directory.read()))!, /refused by OpenSSL .*key too small/);
+});
+
 test.run();

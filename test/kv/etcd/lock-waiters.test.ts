@@ -1,0 +1,36 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { timedOut } from "../../../src/kv/etcd/errors.ts";
+import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
+import type { KvLockOk } from "../../../src/kv/gen/kv.ts";
+import { keyValue, REVISION, rangeOf, scriptedEtcd } from "./scripted-etcd.ts";
+
+const place: Uint8Array = Buffer.from("job/0000000000000003");
+const AHEAD = "job/0000000000000002";
+const behind: Uint8Array = Buffer.from(AHEAD);
+const STANDING = { place, behind, held: false, validMs: 60_000, revision: REVISION } as KvLockOk;
+
+test("a waiter is woken and forgotten if its watch cannot be opened", async () => {
+  const parts = scriptedEtcd();
+  parts.etcd.withFailover = () => Promise.reject(timedOut("etcd"));
+  const waiters = new LockWaiters(parts);
+  const { outdated } = waiters.add(STANDING, "1");
+  await parts.time.advance(0);
+  assert.equal([outdated.signal.aborted, waiters.find(place)], [true, undefined]);
+});
+
+test("a waiter that has no watch yet is woken once its predecessor cannot be read", async () => {
+  let isReachable = true;
+  const parts = scriptedEtcd(() => {
+    if (!isReachable) throw timedOut("etcd");
+    return rangeOf([keyValue(AHEAD)]);
+  });
+  const { outdated } = new LockWaiters(parts).add(STANDING, "1");
+  await parts.time.advance(1_000);
+  assert.not.ok(outdated.signal.aborted);
+  isReachable = false;
+  await parts.time.advance(1_000);
+  assert.ok(outdated.signal.aborted);
+});
+
+test.run();

@@ -1,0 +1,32 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { measuredNetwork, PeerMeter } from "../../../../src/kv/front/monitor/peer-meter.ts";
+import { timedDisk } from "../../../../src/kv/front/monitor/timed-disk.ts";
+import { realClock } from "../../../../src/kv/front/real-ports.ts";
+import type { Link } from "../../../../src/kv/platform/ports.ts";
+
+test("a measured link shows the bytes that its link has received so far", () => {
+  const link = { receivedBytes: 0 };
+  const network = measuredNetwork({ link: () => link as Link }, realClock, () => new PeerMeter());
+  const measured = network.link("peer:1", {} as never);
+  link.receivedBytes = 40;
+  assert.is(measured.receivedBytes, 40);
+});
+
+test("a timed file is truncated, and only its sync is timed", async () => {
+  const steps: string[] = [];
+  const file = {
+    truncate: async (sizeBytes: number) => steps.push(`truncate to ${sizeBytes}`),
+    sync: async () => steps.push("sync"),
+  };
+  const disk = timedDisk({ open: async () => file } as never, () => {
+    steps.push("start timer");
+    return () => steps.push("stop timer");
+  });
+  const timed = await disk.open("log");
+  await timed.truncate(12);
+  await timed.sync();
+  assert.equal(steps, ["truncate to 12", "start timer", "sync", "stop timer"]);
+});
+
+test.run();
