@@ -27,7 +27,7 @@ simulated(
 simulated(
   "a lease that is ended during an outage expires by itself",
   async ({ cluster, kv, other, sleep, cutOff }) => {
-    const lease = await kv.leases.grant(5_000);
+    const lease = await kv.leases.grant(5_000, { keepAlive: false });
     await kv.put("leased", "", { lease });
     cutOff();
     await lease.end();
