@@ -9,7 +9,7 @@ export interface CallCredential {
   /** Whether `encoded` is an AUTH_SHORT token, which the server may stop accepting at any time. */
   readonly isShort: boolean;
   /** Reverts to the full credential after the server has rejected the AUTH_SHORT token. */
-  forgetShort(): void;
+  forgetShort?(): void;
   /**
    * Computes the verifier of a call, as an encoded `opaque_auth`.
    * @param header  the message up to the end of the credential

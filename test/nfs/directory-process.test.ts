@@ -195,4 +195,14 @@ testThatNeeds(LACK, "mountNfs and serveDirectory respond while the program is bl
   }
 });
 
+testThatNeeds(LACK, "the server's process ignores the signals that are meant for its program", async () => {
+  const server = start([process.execPath, NFSD, scratchDirectory(), "--port=0"]);
+  await withServer(server, async (port) => {
+    const children = childrenOf(server);
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"]) process.kill(children[0]!, signal);
+    await asOwnUser(port, (nfs) => nfs.root());
+    assert.equal(childrenOf(server), children);
+  });
+});
+
 test.run();

@@ -1,10 +1,12 @@
 /** Which connection gets the reply to a change that comes again. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { NFSPROC3_FSINFO, NFSPROC3_MKDIR, NFSPROC3_NULL } from "../../src/nfs/gen/nfs.ts";
 import { REPLY_LIFETIME_MS, ReplyCache } from "../../src/nfs/reply-cache.ts";
 import type { CallContext, InterceptedCall } from "../../src/oncrpc/index.ts";
 import { int32Codec } from "../../src/xdr/index.ts";
+import { failureOf } from "../support/failure.ts";
 
 const CHANGE = { ...NFSPROC3_MKDIR, result: int32Codec };
 
@@ -109,6 +111,15 @@ test("a reply expires", async () => {
   assert.is(await client.change(), 1);
   clock.nowMs += REPLY_LIFETIME_MS + 1;
   assert.is(await client.change(), 2);
+});
+
+test("a change that has thrown runs again when it is retransmitted", async () => {
+  const cache = new ReplyCache();
+  const call = bench().connect(1).call(CHANGE);
+  const fault = new Error("the change failed");
+  assert.is(await failureOf(cache.once(call, () => Promise.reject(fault))), fault);
+  assert.is(await cache.once(call, async () => 1), 1);
+  assert.is(await cache.once(call, async () => 2), 1);
 });
 
 test.run();

@@ -99,4 +99,15 @@ testThatNeeds(
   },
 );
 
+test("a program that exits without closing its mount unmounts it", async () => {
+  const others = process.listeners("exit");
+  const commands: string[][] = [];
+  const { directory } = await takeOver("rw", {}, async () => {
+    mock.method(childProcess, "spawnSync", (file: string, args: string[]) => commands.push([file, ...args]));
+    syncBuiltinESMExports();
+    process.listeners("exit").findLast((listener) => !others.includes(listener))!(0);
+  });
+  assert.equal(commands, [["umount", "-lci", directory]]);
+});
+
 test.run();

@@ -280,4 +280,15 @@ testThatNeeds(lackOfOtherUser(), "only root can use the space that is reserved f
   });
 });
 
+test("the default anonymous user is the server's user, or nobody in place of root", async () => {
+  const expected = process.geteuid!() === 0 ? [65_534, 65_534] : [process.geteuid!(), process.getegid!()];
+  const files = await inMemory();
+  await withNfs(files, {}, async (as) => void (await as(0).directory(await as(0).root(), "shared", 0o777)));
+  await withNfs(files, { squash: "all" }, async (as) => {
+    const nfs = as(2000);
+    const { uid, gid } = await nfs.stat(await nfs.file(await nfs.at("shared"), "file"));
+    assert.equal([uid, gid], expected);
+  });
+});
+
 test.run();

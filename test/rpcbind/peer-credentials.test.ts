@@ -77,4 +77,11 @@ test("a helper that fails, or prints something else, tells nothing", () =>
     }
   }));
 
+test("the user is unknown if the helper program cannot be started", () =>
+  withSocket(async (path, next) => {
+    const credentials = new PeerCredentials([[scratchDirectory(), []]]);
+    const [socket] = await Promise.all([next(), once(connect(path), "connect")]);
+    assert.is(await credentials.uidOf(socket), undefined);
+  }));
+
 test.run();

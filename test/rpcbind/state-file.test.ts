@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync } from "node:fs";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -41,6 +41,13 @@ test("an owner is verified after a restart only if it was verified before", asyn
     await saveState(path, entries);
     assert.equal(await loadState(path), entries);
   }
+});
+
+test("a damaged list of unverified owners does not lose the registrations", async () => {
+  const path = join(scratchDirectory(), "rpcbind.xdr");
+  await saveState(path, [ENTRY]);
+  writeFileSync(`${path}.unverified`, "damaged");
+  assert.equal(await loadState(path), [ENTRY]);
 });
 
 test.run();

@@ -45,7 +45,6 @@ export function correctMemfs(fs: PromisesFs): PromisesFs {
     lutimes: (path, atime, mtime) => fs.lutimes(path, atime, mtime),
     ...(fs.access && { access: (path, mode) => fs.access!(path, mode) }),
     ...(fs.link && { link: async (from, to) => fs.link!(from, requireUtf8(to)) }),
-    ...(fs.statfs && { statfs: (path) => fs.statfs!(path) }),
   };
 }
 

@@ -279,7 +279,7 @@ export class CallTable {
       call.reject(error);
       return;
     }
-    call.credential.forgetShort();
+    call.credential.forgetShort?.();
     const timeoutMs = Math.max(call.deadlineMs - performance.now(), 0);
     this.owner
       .call(call.procedure, again.args, { ...again.options, timeoutMs })

@@ -59,8 +59,6 @@ class SignedCredential implements CallCredential {
       encodeXdr(opaqueAuthCodec, { flavor: AuthFlavor.RPCSEC_GSS, body: context.getMic(header) });
   }
 
-  forgetShort(): void {}
-
   onVerifier(verifier: OpaqueAuth): void {
     checkVerifier(this.context, this.seqNum, verifier);
   }
@@ -82,8 +80,6 @@ class InitCredential implements CallCredential {
     this.encoded = encodeCredential({ gssProc, seqNum: 0, service: SERVICES[protection], handle });
     this.full = this.encoded;
   }
-
-  forgetShort(): void {}
 
   onVerifier(verifier: OpaqueAuth): void {
     this.verifier = { flavor: verifier.flavor, body: verifier.body.slice() };

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   AuthStat,
   duplexStream,
@@ -15,8 +16,12 @@ import {
   streamTransport,
   tcpTransport,
 } from "../../../src/oncrpc/index.ts";
+import { words } from "../../support/bytes.ts";
+import { echoReply, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOf, failureOfClass } from "../../support/failure.ts";
+import { record } from "../../support/raw-peer.ts";
+import { ScriptedServer } from "../../support/scripted-server.ts";
 import { withStoppedTime } from "../../support/stopped-time.ts";
 import { turns, until } from "../../support/until.ts";
 
@@ -185,5 +190,24 @@ for (const destroysAtEnd of [false, true]) {
     assert.equal(seen, [1]);
   });
 }
+
+test("after a cancelled closing call, only the next pending call reports the batch's failure", async () => {
+  const server = new ScriptedServer();
+  const client = server.client();
+  await client.send(ECHO, ONE);
+  const controller = new AbortController();
+  const closing = failureOf(client.call(NULL, undefined, { signal: controller.signal }));
+  const next = failureOfClass(RpcTransportError, client.call(ECHO, ONE));
+  const last = client.call(ECHO, ONE);
+  const peer = await server.peer(0);
+  const xids = (await peer.receive(4)).map(xidOf);
+  controller.abort();
+  await closing;
+  peer.send(record(words(xids[0]!, 1, 0, 0, 0, AcceptStat.SYSTEM_ERR)));
+  peer.send(record(echoReply(xids[3]!, ONE)));
+  assert.is((await next).code, "BATCH_FAILED");
+  assert.equal([...(await last)], [1]);
+  client.close();
+});
 
 test.run();

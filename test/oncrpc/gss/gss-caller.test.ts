@@ -1,4 +1,5 @@
 /** GssCaller sends calls later than they are made. Their arguments and their order must not change. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -12,6 +13,7 @@ import {
 import { ECHO, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { FakeGss } from "../../support/fake-gss.ts";
+import { ScriptedServer } from "../../support/scripted-server.ts";
 
 interface Fixture {
   readonly caller: GssCaller;
@@ -86,5 +88,16 @@ test("a call with another user's credential is rejected before it is sent", () =
     await caller.call(ECHO, Uint8Array.of(3), { credential: own });
     assert.equal(received, [3]);
   }));
+
+test("close succeeds while an attempt to establish the context fails", async () => {
+  const rpc = new ScriptedServer().client();
+  const initiate = (): never => {
+    throw new Error("no ticket");
+  };
+  const caller = new GssCaller(rpc, { prog: ECHO.prog, vers: ECHO.vers, initiate });
+  const [error] = await Promise.all([failureOfClass(Error, caller.peer()), caller.close()]);
+  assert.match(error.message, "no ticket");
+  rpc.close();
+});
 
 test.run();

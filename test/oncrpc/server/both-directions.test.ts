@@ -1,7 +1,10 @@
 /** RFC 8167: both sides of one connection may call, and messages are told apart by their mtype. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { AuthFlavor, AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
+  authSys,
   memoryStreamPair,
   type RpcCaller,
   RpcCancelledError,
@@ -16,6 +19,7 @@ import { bytes, concat, hex, words } from "../../support/bytes.ts";
 import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, type EchoHandler, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { MemoryPeer } from "../../support/memory-peer.ts";
 import { RawPeer, record } from "../../support/raw-peer.ts";
 import { turns, until } from "../../support/until.ts";
 
@@ -288,6 +292,26 @@ test("a connection in memory is one like any other; a server that is closed take
   await until(() => gone && !connection.isOpen, "the other side is gone");
   await one.close();
   assert.is(one.serve(memoryStreamPair()[0]), undefined);
+});
+
+test("a callback is repeated with the full credential when the peer rejects its AUTH_SHORT token", async () => {
+  const server = new RpcServer({ services: [] });
+  const peer = new MemoryPeer();
+  const { caller } = server.serve(peer.far, { credential: authSys({ uid: 1, gid: 1, gids: [] }) })!;
+  const answer = async (index: number, ...reply: number[]): Promise<void> => {
+    const call = (await peer.receive(index + 1))[index]!;
+    peer.send(record(words(xidOf(call), 1, ...reply)));
+  };
+  await Promise.all([caller.call(NULL, undefined), answer(0, 0, AuthFlavor.AUTH_SHORT, 4, 77, 0)]);
+  await Promise.all([
+    caller.call(NULL, undefined),
+    answer(1, 1, 1, AuthStat.AUTH_REJECTEDCRED),
+    answer(2, 0, 0, 0, 0),
+  ]);
+  const flavors = peer.messages.map((call) => Buffer.from(call).readUInt32BE(24));
+  assert.equal(flavors, [AuthFlavor.AUTH_SYS, AuthFlavor.AUTH_SHORT, AuthFlavor.AUTH_SYS]);
+  peer.destroy();
+  await server.close();
 });
 
 test.run();

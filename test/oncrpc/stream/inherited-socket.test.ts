@@ -20,6 +20,7 @@ import { descriptorOf } from "../../support/descriptor.ts";
 import { NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 const PROGRAM = new URL("./inheriting-program.ts", import.meta.url);
 
@@ -66,6 +67,23 @@ test("a descriptor that is not a socket is rejected with its number", async () =
   }
   closeSync(file);
   await server.close();
+});
+
+test("closing a server closes its inherited sockets, so that the process ends", async () => {
+  const sockets = [
+    createServer().listen(0, "127.0.0.1"),
+    createSocket("udp4").bind(0, "127.0.0.1"),
+    createServer().listen(join(scratchDirectory(), "echo")),
+  ];
+  await Promise.all(sockets.map((socket) => once(socket, "listening")));
+  const child = spawn(process.execPath, [...loaderFlags(PROGRAM), fileURLToPath(PROGRAM)], {
+    stdio: ["ignore", "pipe", "inherit", ...sockets.map(descriptorOf)],
+    timeout: 60_000,
+  });
+  for (const socket of sockets) socket.close();
+  await once(child.stdout!, "data");
+  child.kill("SIGUSR2");
+  assert.equal(await once(child, "exit"), [0, null]);
 });
 
 test.run();

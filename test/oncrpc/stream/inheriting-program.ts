@@ -6,4 +6,5 @@ const server = new RpcServer({ services: [echoService()] });
 const tcp = await server.listen({ fd: 3 });
 const udp = await server.listenUdp({ fd: 4 });
 await server.listenUnix({ fd: 5 });
+process.on("SIGUSR2", () => void server.close());
 console.log(JSON.stringify({ tcp, udp }));

@@ -10,10 +10,11 @@ import {
   type RpcUdpClientOptions,
 } from "../../../src/oncrpc/index.ts";
 import { hex, words } from "../../support/bytes.ts";
+import { echoReply, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { lackOfLoopbackSubnet, testThatNeeds } from "../../support/needs.ts";
-import { until } from "../../support/until.ts";
+import { turns, until } from "../../support/until.ts";
 
 const CALLED = "127.0.0.2";
 const SEND_ONCE = { minMs: 600_000, maxMs: 600_000 };
@@ -137,5 +138,24 @@ test("a reply counts if the server closed its port just afterwards, and the syst
   });
   await client.call(NULL, undefined).finally(() => client.close());
 });
+
+testThatNeeds(
+  lackOfLoopbackSubnet(),
+  "a probe's reply from the called address excludes other addresses",
+  () =>
+    withServer({}, async (client, { called, otherAddress }) => {
+      const result = client.call(ECHO, Uint8Array.of(0));
+      const [call, caller] = await once(called, "message");
+      const [probe, prober] = await once(called, "message");
+      const reply = async (socket: Socket, message: Uint8Array, to: RemoteInfo): Promise<void> => {
+        await new Promise((resolve) => socket.send(message, to.port, to.address, resolve));
+        await turns();
+      };
+      await reply(called, words(xidOf(probe), 1, 0, 0, 0, 0), prober);
+      await reply(otherAddress, echoReply(xidOf(call), Uint8Array.of(1)), caller);
+      await reply(called, echoReply(xidOf(call), Uint8Array.of(2)), caller);
+      assert.equal([...(await result)], [2]);
+    }),
+);
 
 test.run();

@@ -338,4 +338,19 @@ testThatNeeds(
   },
 );
 
+testThatNeeds(
+  LACK,
+  "a worker that closes gives up a call that never ends, and another takes over",
+  async () => {
+    const [first, second] = await fork(2, { CLOSE_TIMEOUT_MS: 10 });
+    for (const worker of [first, second]) await ask(worker, "listen", HERE);
+    const caller = await RawDatagrams.open(HERE);
+    caller.send(echoCall(1, HELD));
+    await reports(first, "runs");
+    caller.destroy();
+    await ask(first, "close");
+    assert.is(await nextServingWorker(HERE), second);
+  },
+);
+
 test.run();
