@@ -141,3 +141,6 @@ export function insideQueue(place: Uint8Array): Problem {
     `this lock's name begins like an entry of the lock ${name}, and would block its queue; use another name`,
   );
 }
+
+/** The message for a lock that is held. Sessions store it and clients match on it, so it must never be reworded. */
+export const LOCK_HELD = "somebody else holds the lock";

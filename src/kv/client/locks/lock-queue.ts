@@ -9,8 +9,7 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
-import { lockOf } from "../../protocol/lease.ts";
-import { LOCK_HELD } from "../../protocol/model/locks.ts";
+import { LOCK_HELD, lockOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
 import type { RetryOptions } from "../calls/outages.ts";

@@ -1,14 +1,11 @@
 import { type KvLockArgs, type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
-import { lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
+import { LOCK_HELD, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 
 // Sessions store this message, so it must never be reworded (see `refusal.ts`).
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
-
-/** The message for a lock that is held. Sessions store it and clients match on it, so it must never be reworded. */
-export const LOCK_HELD = "somebody else holds the lock";
 
 /** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
