@@ -10,7 +10,7 @@ export interface Field {
 type Writer = Parameters<Part["encode"]>[0];
 type Reader = Parameters<Part["decode"]>[0];
 
-function decodeAt(reader: Reader, part: Part, step: string | number): Json {
+function decodeAt(reader: Reader, part: Pick<Part, "decode">, step: string | number): Json {
   const { position } = reader;
   try {
     return part.decode(reader);
@@ -144,7 +144,7 @@ export function tuplePart(parts: readonly Part[]): Part {
  * @param mayBeEmpty  whether the list begins with a pointer instead of a node
  */
 export function listPart(node: Part, mayBeEmpty: boolean): Part {
-  const link: Part = { decode: (reader) => reader.bool(), encode: () => {} };
+  const link: Pick<Part, "decode"> = { decode: (reader) => reader.bool() };
   return {
     decode(reader) {
       const nodes: Json[] = [];

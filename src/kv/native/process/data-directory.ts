@@ -70,10 +70,13 @@ export interface DataDirectoryOptions {
   /** The memory limit for the index of keys and their history. Default: half of the available memory. */
   readonly keyMemoryBytes?: number;
   readonly onEvent: (event: ServerEvent) => void;
-  /** An optional hook that measures the duration of each sync of the log. */
-  readonly onLogSync?: OnSync;
-  /** Tracks the writes to the log and the store. Default: they are not tracked. */
-  readonly watchdog?: DiskWatchdog;
+}
+
+interface OpeningOptions extends DataDirectoryOptions {
+  /** Measures the duration of each sync of the log. */
+  readonly onLogSync: OnSync;
+  /** Tracks the writes to the log and the store. */
+  readonly watchdog: DiskWatchdog;
 }
 
 /** Everything that a server has on its disk, opened and locked. */
@@ -90,11 +93,11 @@ export interface DataDirectory extends OpenState {
  * @throws KvServerError
  */
 export async function openDataDirectory(
-  options: DataDirectoryOptions,
+  options: OpeningOptions,
   requireStart: () => Promise<void>,
 ): Promise<DataDirectory> {
   const { dataDir, acceptLoss = false, keyMemoryBytes = MEMORY_LIMITS.keyBytes } = options;
-  const watch = options.watchdog?.watch ?? ((operation) => operation);
+  const { watch } = options.watchdog;
   const undo: (() => Promise<void>)[] = [];
   try {
     const lock = new DirectoryLock(dataDir);
@@ -109,7 +112,7 @@ export async function openDataDirectory(
     const logDisk = await watch(RealDisk.open(join(dataDir, LOG_DIRECTORY), requireHeld));
     undo.push(() => logDisk.close());
     if (fileSystem.kind === "copyOnWrite") await prepareCopyOnWrite(options, disk, logDisk);
-    const watched = options.watchdog?.watchDisk(disk) ?? disk;
+    const watched = options.watchdog.watchDisk(disk);
     const found = await identityFor(options, watched, logDisk);
     const openLog = (how?: LogOpening): Promise<Log> => openLogIn(logDisk, options, how);
     const openRecords = (): Promise<RecordStore> =>
@@ -158,9 +161,9 @@ export async function openDataDirectory(
   }
 }
 
-async function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOpening): Promise<Log> {
-  const { onLogSync = () => () => {}, watchdog } = options;
-  const disk = timedDisk(watchdog?.watchDisk(logDisk) ?? logDisk, onLogSync);
+async function openLogIn(logDisk: RealDisk, options: OpeningOptions, how?: LogOpening): Promise<Log> {
+  const { onLogSync, watchdog } = options;
+  const disk = timedDisk(watchdog.watchDisk(logDisk), onLogSync);
   const freeBytes = async (): Promise<number | undefined> => (await logDisk.space())?.freeBytes;
   const segmentBytes = segmentBytesFor((await logDisk.space())?.totalBytes);
   const sizes = { segmentBytes, firstSegmentBytes: FIRST_SEGMENT_BYTES };

@@ -64,8 +64,8 @@ export interface MemberOptions {
   readonly suspectsEarly?: boolean;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
-  /** Returns the memory limit for the index of keys and their history. Default: unlimited. */
-  readonly keyMemoryBytes?: () => number;
+  /** Returns the memory limit for the index of keys and their history. */
+  readonly keyMemoryBytes: () => number;
   /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
@@ -80,8 +80,8 @@ export interface MemberOptions {
   readonly certificateAlarms?: () => number;
   /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
   readonly disk?: DiskCondition;
-  /** The disk's free space, and how much of it is kept for deletes. By default, no reserve is kept. */
-  readonly space?: Pick<DiskRoomParts, "freeBytes" | "totalBytes" | "reserveBytes">;
+  /** The disk's free space, and how much of it is kept for deletes. */
+  readonly space: Pick<DiskRoomParts, "freeBytes" | "totalBytes" | "reserveBytes">;
   /** The limit for changes that no checkpoint has written yet. */
   readonly backlogLimitBytes: number;
   /** The source of the server's monitoring reports. Default: none. */
@@ -107,7 +107,6 @@ export interface MemberOptions {
     };
 }
 const PIECE_BYTES = 1 << 20;
-const NO_RESERVE = { freeBytes: async (): Promise<undefined> => undefined, reserveBytes: 0 };
 
 /** Creates and connects all components of a cluster member. No other class depends on all of them. */
 export class Member implements KnownRights {
@@ -153,10 +152,9 @@ export class Member implements KnownRights {
     const { wake, failed: onFailure, pieceBytes } = this;
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
-    const { keyMemoryBytes: limitBytes = () => Number.POSITIVE_INFINITY } = options;
-    this.memory = new KeyMemory({ store, limitBytes });
+    this.memory = new KeyMemory({ store, limitBytes: options.keyMemoryBytes });
     this.quota = new Quota(machine);
-    this.room = new DiskRoom({ ...(options.space ?? NO_RESERVE), log: options.log, machine, clock });
+    this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
     this.core = raft;
     this.peers = peers;
     this.detector = new FailureDetector({ ...options, raft, peers });

@@ -29,10 +29,6 @@ export class SortedRefs {
     this.heads = new Uint32Array(capacity);
   }
 
-  get capacity(): number {
-    return this.refs.length;
-  }
-
   at(index: number): number {
     return this.refs[index]!;
   }
