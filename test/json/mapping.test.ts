@@ -134,4 +134,20 @@ test("a template ends, also of types that all point to each other", () => {
   assert.throws(() => schema.type("big").template(), /too large/);
 });
 
+test("void is null in JSON, and takes no bytes", () => {
+  const schema = new Schema("program P { version V { void PING(void) = 0; } = 1; } = 0x20000001;");
+  const { args, result } = schema.procedure("PING");
+  assert.is(encodeXdr(args, null).length, 0);
+  assert.is(decodeXdr(result, new Uint8Array(0)), null);
+});
+
+test("the error for an unknown procedure lists each similar name once, or else all names", () => {
+  const schema = new Schema(`program P {
+    version V1 { int GET(void) = 1; int PUT(int) = 2; } = 1;
+    version V2 { int GET(void) = 1; } = 2;
+  } = 0x20000001;`);
+  assert.throws(() => schema.procedure("get"), /there is no procedure get; there are GET$/);
+  assert.throws(() => schema.procedure("LIST"), /there is no procedure LIST; there are GET(,| and) PUT$/);
+});
+
 test.run();

@@ -245,4 +245,12 @@ test("macros that make more and more of their arguments come to an end", () => {
   assert.is(codeOf(`#define F(x) x\nconst A = ${nested(150).replace("x", "1")};`), "export const A = 1;");
 });
 
+test("a call that begins inside an argument cannot end outside it", () => {
+  const macros = "#define F(x) x\n#define OPEN F(\n#define SAME(x) x\n";
+  assert.match(
+    errorsOf(`${macros}const A = SAME(OPEN 1) );`),
+    'the arguments of "F" have no closing parenthesis',
+  );
+});
+
 test.run();

@@ -205,4 +205,17 @@ testThatNeeds(
   },
 );
 
+testThatNeeds(LACK, "a missing keytab is reported as a GssError", async () => {
+  const { gss } = await theRealm();
+  const client = gss.initiate(`nfs/localhost@${REALM}`, { keytab: join(scratchDirectory(), "missing") });
+  try {
+    assert.is(
+      (await failureOfClass(GssError, Promise.resolve(client.step(undefined)))).code,
+      "GSS_S_NO_CRED",
+    );
+  } finally {
+    client.close();
+  }
+});
+
 test.run();

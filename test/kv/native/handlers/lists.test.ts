@@ -3,6 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvConsistency, type KvListArgs, KvListWhat, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { latin1 } from "../../../support/list-model.ts";
+import { turns } from "../../../support/until.ts";
 import {
   KvServiceBench as Bench,
   EMPTY,
@@ -90,6 +91,22 @@ test("a store without any key has an empty list", async () => {
     const { ok } = (await list(new Bench(), { what })).result;
     assert.equal([ok.pairs, ok.keys, ok.count, ok.next.length, ok.revision], [[], [], 0, 0, 0]);
   }
+});
+
+test("at the time limit, a search returns what it has found, and one that has not begun is refused", async () => {
+  const bench = new Bench();
+  const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, "0"));
+  bench.fill(...keys, "later");
+  const past = { what: KvListWhat.KV_LIST_COUNT, revision: keys.length };
+  const answers = Promise.all([list(bench, past), list(bench, past)]);
+  // The first search uses up this turn of the event loop, and the next turn comes too late.
+  await turns(1);
+  bench.clock.standStill(1_000);
+  const [begun, waiting] = await bench.clock.complete(answers, 1_000, "both calls are answered");
+  const { count, next } = begun.result.ok;
+  assert.ok(count > 0 && count < keys.length, `${count} keys`);
+  assert.is(latin1(next), keys[count]);
+  assert.is(waiting.result.status, KvStatus.KV_BUSY);
 });
 
 test.run();

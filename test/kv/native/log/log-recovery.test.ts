@@ -1,9 +1,17 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { logFrameBodyCodec } from "../../../../src/kv/gen/log.ts";
 import { LogDamagedError } from "../../../../src/kv/native/log/errors.ts";
-import { FRAME_HEADER_BYTES, HEADER_BYTES } from "../../../../src/kv/native/log/format.ts";
+import {
+  checksumSeed,
+  decodeHeader,
+  FRAME_HEADER_BYTES,
+  frameChecksum,
+  HEADER_BYTES,
+} from "../../../../src/kv/native/log/format.ts";
 import { SPARE_NAME } from "../../../../src/kv/native/log/spare-segment.ts";
 import { type Entry, EntryKind } from "../../../../src/raft/types.ts";
+import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
 import { entriesIn } from "../../../support/entries.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import type { SimulatedDisk } from "../../../support/simulated/disk.ts";
@@ -394,6 +402,27 @@ test("the configurations in the log are found when it is opened, but for those t
   );
   const reach = { index: 9, term: 3, inTerm: 3 };
   assert.equal((await openLog(disk, { reach })).recovered.configurations, [], "it begins anew");
+});
+
+test("a frame with a valid checksum is damaged if it does not continue the frames before it", async () => {
+  const whole = (await diskWithFiveFrames()).contentOf(FIRST);
+  const [start, end] = [frameStarts(whole).at(-1)!, endOfFrames(whole)];
+  const seed = checksumSeed(decodeHeader(whole, FIRST, 1).logId);
+  const body = decodeXdr(logFrameBodyCodec, whole.subarray(start + FRAME_HEADER_BYTES, end));
+  for (const [change, problem] of [
+    [{ firstIndex: 6 }, "leaves out entries"],
+    [{ prevTerm: 3 }, "contradicts the entry before it"],
+    [{ hardState: { ...body.hardState!, currentTerm: 3 } }, "goes back to an earlier term"],
+    [{ entries: [{ ...body.entries[0]!, term: 3 }] }, "has decreasing terms"],
+  ] as const) {
+    const segment = Buffer.from(whole);
+    const frame = segment.subarray(start, end);
+    frame.set(encodeXdr(logFrameBodyCodec, { ...body, ...change }), FRAME_HEADER_BYTES);
+    frame.writeUInt32BE(frameChecksum(frame, seed));
+    const disk = simulatedDisk();
+    disk.overwrite(FIRST, segment);
+    assert.match((await damageOf(disk)).message, `record 5 ${problem}`);
+  }
 });
 
 test.run();

@@ -2,7 +2,12 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { RaftHelloRes, RaftServer } from "../../../../src/kv/gen/raft.ts";
-import { type Agreement, agreeOnMembers, introduce } from "../../../../src/kv/native/members/agreement.ts";
+import {
+  type Agreement,
+  agreeOnMembers,
+  introduce,
+  introduceAbsentee,
+} from "../../../../src/kv/native/members/agreement.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 
 const ONE: RaftServer = { server: 1, incarnation: 101, address: "a:1" };
@@ -220,6 +225,15 @@ test("servers that begin with different stores form no cluster, and are told wha
   ] as const)
     assert.equal(verdict(ours, theirs), { kind: "disagreement", message: `${message}: ${same}` });
   assert.is(verdict("aa", "aa").kind, "waiting");
+});
+
+test("an absent member shows its cluster to a server with a new id only if it has a member's address", () => {
+  const cluster = foundingCluster(55, ALL);
+  const introduction = introduce(ONE, ["b:2", "c:3"]);
+  const answerTo = (address: string) =>
+    introduceAbsentee(introduction, cluster, { server: 9, incarnation: 999, address });
+  assert.equal(answerTo("b:2"), { ...introduction, cluster });
+  assert.equal(answerTo("d:4"), introduction);
 });
 
 test.run();

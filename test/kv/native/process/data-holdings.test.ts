@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { recent } from "../../../../src/kv/native/process/data-holdings.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
+import { turns } from "../../../support/until.ts";
 
 test("a recent value is returned while the next is measured; an old one is not", async () => {
   let nowMs = 0;
@@ -31,6 +32,25 @@ test("a measurement that hangs blocks no scrape, and is not started again", asyn
   assert.is(await clock.complete(read(), 1_000, "the first scrape ends"), -1);
   assert.is(await clock.complete(read(), 1_000, "the second scrape ends"), -1);
   assert.is(started, 1);
+});
+
+test("a measurement that fails in the background keeps the recent value, and is tried again", async () => {
+  const results = [
+    () => Promise.resolve(1),
+    () => Promise.reject(new Error("EIO")),
+    () => Promise.resolve(2),
+  ];
+  const read = recent(
+    () => results.shift()?.() ?? Promise.resolve(3),
+    0,
+    new ProcessClock(new SimulatedClock(), 0),
+  );
+  const values: number[] = [];
+  for (let scrape = 0; scrape < 4; scrape++) {
+    values.push(await read());
+    await turns(1);
+  }
+  assert.equal(values, [1, 1, 1, 2]);
 });
 
 test.run();

@@ -2,6 +2,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { DiskWatchdog } from "../../../../src/kv/native/process/disk-watchdog.ts";
 import { SimulatedClock } from "../../../support/simulated/clock.ts";
+import { SimulatedDisk } from "../../../support/simulated/disk.ts";
 import { SimulatedProcess } from "../../../support/simulated/process.ts";
 
 function setUp() {
@@ -45,6 +46,22 @@ test("a pause of the whole process is not blamed on the disk", async () => {
   server.resume();
   await clock.advance(1_000);
   assert.equal(changes, []);
+});
+
+test("a truncation that hangs is reported, and takes effect when the disk responds", async () => {
+  const { clock, server, changes, watchdog } = setUp();
+  let delayMs = 0;
+  const disk = new SimulatedDisk({
+    random: () => 0,
+    later: (callback) => void server.after(delayMs, callback),
+  });
+  disk.overwrite("file", Buffer.from("abcdef"));
+  const file = await clock.complete(watchdog.watchDisk(disk.mount()).open("file"), 1_000, "the file is open");
+  delayMs = 10_000;
+  await clock.complete(file.truncate(2), 60_000, "the file is truncated");
+  await clock.advance(1_000);
+  assert.equal(changes, [true, false]);
+  assert.is(disk.contentOf("file").toString(), "ab");
 });
 
 test.run();

@@ -179,4 +179,18 @@ test("pieces in order make a whole in order", () => {
   assert.equal(merged([2, 5, 6], [], [1, 9], [3, 4]), [1, 2, 3, 4, 5, 6, 9]);
 });
 
+test("a server with thousands of state items lets other work run while it replaces them on disk", async () => {
+  const bench = new Bench();
+  const state = encodeXdr(itemCodec, stateItem(1));
+  const own = Array.from({ length: 5_000 }, (_, at) => ({ id: Buffer.from(`o${at}`.padEnd(8)), state }));
+  await bench.machine.store.checkpoint({ logId: 8, appliedIndex: 1, appliedTerm: 1, logTimeMs: 5 }, own);
+  assert.is(await bench.install(await bench.fetch()), true);
+  const saved = bench.steps.indexOf("members are saved, disk at 1");
+  assert.equal(bench.steps.slice(saved + 1, saved + 3), [
+    "memory at 0, revision 0",
+    "core at 50/3 in term 6, disk at 50",
+  ]);
+  assert.is(bench.records.stateItems().size, 3);
+});
+
 test.run();

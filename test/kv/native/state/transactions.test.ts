@@ -654,4 +654,26 @@ function onMap(
   }
 }
 
+test("a range skips hundreds of keys that its transaction has deleted, and no others", () => {
+  const keyAt = (at: number): string => `k${String(at).padStart(3, "0")}`;
+  for (const [start, kept, expected] of [
+    ["", -1, ["a", "k250", "k251"]],
+    ["k", -1, ["k250", "k251", "k252"]],
+    ["k", 0, ["k000", "k250", "k251"]],
+    ["k", 130, ["k130", "k250", "k251"]],
+    ["k010", 249, ["k249", "k250", "k251"]],
+  ] as const) {
+    const bench = new Bench();
+    for (const key of ["a", ...Array.from({ length: 260 }, (_, at) => keyAt(at))])
+      bench.machine.store.put(Buffer.from(key), Buffer.from("v"));
+    const { results } = bench.run([
+      { kind: "KV_OP_DELETE_SPAN", key: "k", end: keyAt(Math.max(kept, 0)) },
+      { kind: "KV_OP_DELETE_SPAN", key: keyAt(kept + 1), end: keyAt(250) },
+      { kind: "KV_OP_RANGE", key: start, number: 3 },
+    ]);
+    const { pairs, more } = results[2]!;
+    assert.equal([pairs.map(({ key }) => text(key)), more], [expected, true]);
+  }
+});
+
 test.run();

@@ -169,4 +169,18 @@ test("full memory renews an image that keeps deleted keys, and a restart does no
   assert.ok(bench.store.indexBytes < full - 200_000, `${bench.store.indexBytes} of ${full}`);
 });
 
+test("an outdated image that cannot be removed still holds back the purging of deleted keys", async () => {
+  const bench = new Bench();
+  bench.put(CHANGES_MIN);
+  await bench.checkpoint();
+  await bench.pass();
+  await bench.pass();
+  bench.put(CHANGES_MIN);
+  await bench.checkpoint();
+  bench.freeBytes = 0;
+  bench.disk.failNext("EIO", "remove");
+  await bench.pass();
+  assert.equal([bench.names, bench.keeper.savedRevision], [["store.keys"], CHANGES_MIN]);
+});
+
 test.run();
