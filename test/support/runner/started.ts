@@ -79,6 +79,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/system/interop/xdr-bytes.test.ts": ["src/xdr/index.ts"],
   "test/kv/client/manual.test.ts": ["src/kv/index.ts"],
   "test/kv/etcd/gateway.test.ts": [KV_CLIENT],
+  "test/kv/native/process/data-directory.test.ts": [],
   "test/system/links/distant-client.test.ts": [KV_CLIENT],
   "test/system/links/histories.test.ts": [KV_SERVER],
   "test/nfs/exports.ts": NFS_PROCESS,
