@@ -99,8 +99,7 @@ export async function accessRevoke(
 
 export async function accessList({ io, options, connect }: CommandContext): Promise<void> {
   const { rights } = await connect().access.list();
-  const text = await render(options.output === "json" ? "json" : "table", {
-    simple: () => "",
+  const text = await render(options.output, {
     json: () => rightsJson(rights, options.hex),
     table: () => rightsTable(rights),
   });
@@ -179,9 +178,5 @@ function rightsOf(
 
 async function printResult({ io, options }: CommandContext, text: string): Promise<void> {
   const json = (): unknown => ({ done: text });
-  const table = (): never => {
-    throw new TypeError("this command has no table output");
-  };
-  const format = options.output === "json" ? "json" : "simple";
-  await io.stdout.write(await render(format, { simple: () => `${text}\n`, json, table }));
+  await io.stdout.write(await render(options.output, { simple: () => `${text}\n`, json }));
 }

@@ -55,11 +55,10 @@ export async function certRevoke(
   const serials = names.map((who) => who.slice("cert:".length));
   const revoked = options.undo !== true;
   const state = revoked ? "revoked" : "accepted again";
-  const text = await render(context.options.output === "json" ? "json" : "simple", {
+  const text = await render(context.options.output, {
     simple: () =>
       serials.map((one) => `OK the certificate with the serial number ${one} is ${state}\n`).join(""),
     json: () => ({ serials, revoked }),
-    table: () => ({ titles: [], rows: [] }),
   });
   await context.io.stdout.write(text);
   for (const description of new Set(certificates.map(describe))) await context.note(description);

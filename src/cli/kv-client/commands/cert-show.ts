@@ -34,8 +34,7 @@ export async function certShow({ io, options }: CommandContext): Promise<void> {
       ExitCode.NO,
       `there are no certificates in ${directory}: create a CA with kv_client cert ca, or choose another directory with --certs`,
     );
-  const text = await render(options.output === "json" ? "json" : "table", {
-    simple: () => "",
+  const text = await render(options.output, {
     json: () => shown,
     table: () => ({
       titles: ["FILE", "KIND", "FOR", "GROUPS", "UNTIL", "NOTE"],

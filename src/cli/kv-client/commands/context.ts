@@ -77,8 +77,7 @@ export async function contextRemove(context: CommandContext, name: string): Prom
 
 export async function contextList({ io, options }: CommandContext): Promise<void> {
   const { current, contexts } = readConfiguration();
-  const text = await render(options.output === "json" ? "json" : "table", {
-    simple: () => "",
+  const text = await render(options.output, {
     json: () => ({ current, contexts: Object.fromEntries(contexts) }),
     table: () => ({
       titles: ["", "CONTEXT", "SERVERS", "CERTS", "OUTPUT"],

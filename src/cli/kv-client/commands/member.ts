@@ -26,8 +26,7 @@ export interface MemberAddOptions {
 export async function memberList(context: CommandContext, options: MemberListOptions): Promise<void> {
   const members = await context.connect().cluster.members(options);
   const progress = await snapshotProgress(context, members);
-  const text = await render(context.options.output === "json" ? "json" : "table", {
-    simple: () => "",
+  const text = await render(context.options.output, {
     json: () =>
       members.members.map((member) => ({
         ...memberJson(member, members),

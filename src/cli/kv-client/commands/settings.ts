@@ -50,10 +50,7 @@ export async function settings(context: CommandContext, words: readonly string[]
       return [setting.name, text, valueText(setting, used), isDefault ? "default" : ""];
     }).concat(leaderRows, stampRows),
   });
-  const { output } = context.options;
-  await context.io.stdout.write(
-    await render(output === "json" ? "json" : "table", { simple: () => "", json, table }),
-  );
+  await context.io.stdout.write(await render(context.options.output, { json, table }));
   if (words.length === 0) await noteUnknownTimes(context, client);
 }
 

@@ -142,16 +142,14 @@ async function surveyOrProblem(survey: ClusterSurvey): Promise<Survey | string> 
 }
 
 function wholeText({ options }: CommandContext, { members }: Survey): Promise<string> {
-  return render(options.output === "json" ? "json" : "table", {
-    simple: () => "",
+  return render(options.output, {
     json: () => clusterJson(members),
     table: () => clusterTable(members),
   });
 }
 
 function namedText({ options }: CommandContext, { named }: Survey): Promise<string> {
-  return render(options.output === "json" ? "json" : "table", {
-    simple: () => "",
+  return render(options.output, {
     json: () => named.map(reportJson),
     table: () => statusTable(named),
   });

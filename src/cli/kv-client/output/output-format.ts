@@ -7,23 +7,20 @@ import type { Table } from "./table.ts";
 export const OUTPUT_FORMATS = ["simple", "json", "table"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-/** The functions that render a command's result, one for each `--output` format. */
-export interface Views {
-  readonly simple: () => string;
-  readonly json: () => unknown;
-  readonly table: () => Table;
-}
+/**
+ * The functions that render a command's result, one for each `--output` format. If `simple` or `table` is missing, the
+ * other one is used for both formats.
+ */
+export type Views = { readonly json: () => unknown } & (
+  | { readonly simple: () => string; readonly table?: undefined }
+  | { readonly simple?: () => string; readonly table: () => Table }
+);
 
 /** Renders a result in the given format. The text ends with a newline. */
 export async function render(format: OutputFormat, views: Views): Promise<string> {
-  switch (format) {
-    case "simple":
-      return views.simple();
-    case "json":
-      return `${JSON.stringify(views.json())}\n`;
-    case "table": {
-      const { renderTable } = await import("./table.ts");
-      return renderTable(views.table());
-    }
-  }
+  if (format === "json") return `${JSON.stringify(views.json())}\n`;
+  if (views.table === undefined) return views.simple();
+  if (format === "simple" && views.simple !== undefined) return views.simple();
+  const { renderTable } = await import("./table.ts");
+  return renderTable(views.table());
 }
