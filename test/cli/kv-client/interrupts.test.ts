@@ -1,0 +1,46 @@
+// test-alone
+/** Ctrl-C at moments when a command is not simply waiting. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { ProcessIo } from "../../../src/cli/kv-client/command-io.ts";
+import { runClient } from "../../../src/cli/kv-client/program.ts";
+import { withEnvironment } from "../../support/environment.ts";
+import { FakeCluster } from "../../support/fake-kv-server.ts";
+import { withLocalServer } from "../../support/local-server.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
+import { until } from "../../support/until.ts";
+
+test("edit survives a Ctrl-C that also reaches kv_client while the editor is open", () =>
+  withLocalServer(async (server) => {
+    const VISUAL = `kill -INT ${process.pid}; echo new >`;
+    const { exitCode } = await withEnvironment({ VISUAL }, () => runKvClient(server, ["edit", "k"]));
+    assert.is(exitCode, 0);
+    assert.is((await server.kv.get("k"))?.value.toString(), "new");
+  }));
+
+test("Ctrl-C in the shell cancels a request that gets no response, and ends the script", async () => {
+  const cluster = new FakeCluster(1);
+  const { faultOf, calls } = cluster.servers[0]!;
+  faultOf.set("KV_GET", { kind: "silence", isApplied: false });
+  const running = runKvClient(cluster, ["--timeout=240s", "shell"], { stdin: "get k\nput k v" });
+  await until(() => calls.includes("KV_GET"), "the request has arrived");
+  process.kill(process.pid, "SIGINT");
+  assert.is.not((await running).exitCode, 0);
+  assert.not(calls.includes("KV_PUT"));
+});
+
+test("a lock that is granted at the moment of Ctrl-C is released, and its command does not run", () =>
+  withLocalServer(async ({ addresses, kv }) => {
+    const output = { isTerminal: false, write: async () => {} };
+    const io: ProcessIo = {
+      stdout: output,
+      stderr: output,
+      stdin: () => process.stdin,
+      orInterrupted: (wait) => wait.then(() => undefined),
+    };
+    const argv = ["node", "kv_client", `--server=${addresses[0]}`, "lock", "--ttl=600s", "job", "--", "true"];
+    assert.is(await runClient(argv, { io }), 130);
+    assert.is(await kv.count({ prefix: "job/" }), 0);
+  }));
+
+test.run();
