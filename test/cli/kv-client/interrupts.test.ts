@@ -1,5 +1,7 @@
 // test-alone
 /** Ctrl-C at moments when a command is not simply waiting. */
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ProcessIo } from "../../../src/cli/kv-client/command-io.ts";
@@ -8,13 +10,20 @@ import { withEnvironment } from "../../support/environment.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
-import { until } from "../../support/until.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { turns, until } from "../../support/until.ts";
 
 test("edit survives a Ctrl-C that also reaches kv_client while the editor is open", () =>
   withLocalServer(async (server) => {
-    const VISUAL = `kill -INT ${process.pid}; echo new >`;
-    const { exitCode } = await withEnvironment({ VISUAL }, () => runKvClient(server, ["edit", "k"]));
-    assert.is(exitCode, 0);
+    const marker = join(scratchDirectory(), "open");
+    // The editor stays open until the test removes the marker.
+    const VISUAL = `touch '${marker}'; while [ -e '${marker}' ]; do sleep 0.01; done; echo new >`;
+    const editing = withEnvironment({ VISUAL }, () => runKvClient(server, ["edit", "k"]));
+    await until(() => existsSync(marker), "the editor is open");
+    process.kill(process.pid, "SIGINT");
+    await turns();
+    rmSync(marker);
+    assert.is((await editing).exitCode, 0);
     assert.is((await server.kv.get("k"))?.value.toString(), "new");
   }));
 

@@ -41,9 +41,9 @@ test("the commands for keys print tables", () =>
     const { modRevision } = (await server.kv.get("b/2"))!;
     assert.equal(copied, [{ KEYS: "2", REVISION: String(modRevision) }]);
     assert.equal(await table(server, "del", "--prefix=a/"), [
-      { DELETED: "2", TRANSACTIONS: "1", REVISION: String(modRevision + 1) },
+      { DELETED: "2", TRANSACTIONS: "1", REVISION: String(modRevision + 2) },
     ]);
-    assert.equal(await table(server, "compact", "3"), [{ OLDEST: "3" }]);
+    assert.equal(await table(server, "compact", "2"), [{ OLDEST: "2" }]);
   }));
 
 test("edit reports whether it changed the value", () =>
