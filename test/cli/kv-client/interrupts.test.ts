@@ -1,5 +1,5 @@
 // test-alone
-/** Ctrl-C at moments when a command is not simply waiting. */
+/** What Ctrl-C does to `edit`, `shell` and `lock`. The tests send real signals to their own process. */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -50,6 +50,14 @@ test("a lock that is granted at the moment of Ctrl-C is released, and its comman
     const argv = ["node", "kv_client", `--server=${addresses[0]}`, "lock", "--ttl=600s", "job", "--", "true"];
     assert.is(await runClient(argv, { io }), 130);
     assert.is(await kv.count({ prefix: "job/" }), 0);
+  }));
+
+test("Ctrl-C ends the wait for a lock that another client holds", () =>
+  withLocalServer(async (server) => {
+    await server.kv.lock("job", { ttlMs: 600_000 });
+    const interrupt = Promise.resolve();
+    const { exitCode, stderr } = await runKvClient(server, ["lock", "job", "--", "true"], { interrupt });
+    assert.equal([exitCode, stderr], [130, ""]);
   }));
 
 test.run();
