@@ -167,7 +167,8 @@ test("the README's examples work", async () => {
     const sources = readdirSync(cwd).filter((name) => name.endsWith(".mts"));
     const esbuild = join(ROOT, "node_modules/.bin/esbuild");
     await outputOf([esbuild, ...sources, "--outdir=.", "--out-extension:.js=.mjs"], { cwd });
-    return node(file.replace(".mts", ".mjs"));
+    // The output includes standard error, where `serveRpc` warns that Windows has no rpcbind.
+    return node("--disable-warning=SUNDIAL_RPCBIND", file.replace(".mts", ".mjs"));
   };
   await checkToolkitExample(cwd, "sundial-kv", (...args) => node(`${BIN}/rpcgen-ts`, ...args), runScript);
   await checkStoreExamples(cwd, "sundial-kv", runScript);
