@@ -45,7 +45,6 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   "protocol/model/locks.ts": [
     "the place in the queue is lost: it was not renewed in time, or its key was deleted",
-    "somebody else holds the lock",
   ],
   "protocol/model/operations.ts": [
     "an operation has no kind",
@@ -62,6 +61,7 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   "protocol/lease.ts": [
     "… is not a place in a queue: a lock needs all keys that begin with …, so take another name for it",
+    "somebody else holds the lock",
   ],
 };
 
