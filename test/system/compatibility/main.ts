@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { ROOT } from "../../support/child-programs.ts";
 
 const PARTS = [
-  ["test/run.ts", "test/system/compatibility/"],
+  ["test/run.ts", "--all", "test/system/compatibility/"],
   ["test/system/compatibility/own-tests/main.ts"],
 ];
 

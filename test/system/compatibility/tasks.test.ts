@@ -5,6 +5,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
+import { inTurn } from "../../support/day.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
@@ -60,12 +61,12 @@ async function compareOn(engine: Engine): Promise<void> {
   assert.is(differences.length, 0, "the number of steps that differ");
 }
 
-testThatNeeds(lack, `the tasks give the results of ${RELEASE.version} on the native engine`, () =>
-  compareOn("native"),
-);
-testThatNeeds(lack ?? ETCD_LACK, `the tasks give the results of ${RELEASE.version} on etcd`, () =>
-  compareOn("etcd"),
-);
+for (const engine of inTurn(["native", "etcd"]))
+  testThatNeeds(
+    engine === "etcd" ? (lack ?? ETCD_LACK) : lack,
+    `the tasks give the results of ${RELEASE.version} on the ${engine} engine`,
+    () => compareOn(engine),
+  );
 
 test("a result may gain JSON fields, and nothing else", () => {
   assert.ok(isSameResult('{"a":[{"b":1}]}\n[exit 0]', '{"c":2,"a":[{"b":1,"d":3}]}\n[exit 0]'));

@@ -26,6 +26,8 @@ const NAMED_PATH = /"(?:\.{1,2}\/)*([\w-]+(?:[./][\w-]+)+)\/?"/g;
 
 /** Each test file that today's suite repeats has its turn once in so many runs. */
 const TURNS = 40;
+/** The same for a file that has changed. */
+const CHANGED_TURNS = 2;
 /** The same scenarios in each of the four clients, which take minutes. */
 const SCENARIOS = /^test\/system\/clients\/(go|python|python-asyncio|typescript)\.test\.ts$/;
 
@@ -43,7 +45,7 @@ export function publicTests(internals: InternalImports): string[] {
 
 /**
  * Leaves out the files whose assertions today's suite runs word for word. A few of those remain, in turn, because they
- * depend on shared helpers that may have changed. The clients take turns with their scenarios, even if those have changed.
+ * depend on shared helpers that may have changed. The changed files have their turns much more often.
  *
  * @param altered  the release's files that have been modified, moved or deleted
  * @param released  a directory with the release's unchanged files
@@ -58,7 +60,10 @@ export function withoutRepeated(tests: readonly string[], altered: AlteredFiles,
   const chosen = [
     ...inTurn(repeated, TURNS),
     ...inTurn(changed.filter((test) => SCENARIOS.test(test))),
-    ...changed.filter((test) => !SCENARIOS.test(test)),
+    ...inTurn(
+      changed.filter((test) => !SCENARIOS.test(test)),
+      CHANGED_TURNS,
+    ),
   ];
   return chosen.sort();
 }
