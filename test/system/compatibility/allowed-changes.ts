@@ -103,7 +103,7 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
     wrongResult: "`log` gave 0 for an unknown revision, and the history's age stopped at the last write.",
     concerns: /\blog\b|settings/,
     row: [
-      "reads `revision` from `log -o json` or `history -o json`, or the used `history-age` from `settings`",
+      "reads `revision` from `log -o json`, or the used `history-age` from `settings`",
       "gets the newest listed revision, or null in place of 0 if it is unknown. The age is measured to the present.",
       "Handle null.",
     ],

@@ -37,8 +37,8 @@ export async function history(
       yield {
         items: page.changes.map((change, at) => ({ ...change, stamp: stamps[at] })),
         more: page.next !== undefined,
-        // Revision 0 states that the key has never existed, which only a complete history shows.
-        revision: page.changes[0]?.modRevision ?? (isCutOff ? null : 0),
+        // Released scripts get 0 for an empty list. `cutOff` tells them whether older versions may be missing.
+        revision: page.changes[0]?.modRevision ?? 0,
         isCutOff,
       };
     }
