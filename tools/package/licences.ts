@@ -1,6 +1,7 @@
 /** Collects the licences of everything in the archive and the Debian package. */
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { MANIFEST } from "../manifest.ts";
 import { filesUnder } from "./files.ts";
 
 const LICENCE_FILE = /^(licen[cs]e|copying|copyright|notice)/i;
@@ -42,12 +43,30 @@ function packageSection(directory: string): string {
   return section(`${name} ${version}`, texts.join("\n\n"));
 }
 
+function dependencyDirectories(application: string): string[] {
+  const installed = JSON.parse(readFileSync(join(application, "node_modules/.package-lock.json"), "utf8"));
+  return Object.keys(installed.packages).map((path) => join(application, path));
+}
+
 /** @param application  a directory that contains the package and its installed dependencies */
 export function licencesOf(application: string): string {
-  const installed = JSON.parse(readFileSync(join(application, "node_modules/.package-lock.json"), "utf8"));
   return [
     section("Sundial", readFileSync(join(application, "LICENSE"), "utf8")),
     section(`Node.js ${process.versions.node}`, nodeLicence()),
-    ...Object.keys(installed.packages).map((path) => packageSection(join(application, path))),
+    ...dependencyDirectories(application).map(packageSection),
   ].join("\n");
+}
+
+/** Lists the name, version and declared licence of each bundled dependency, separated by tabs. */
+export function dependencyList(application: string): string {
+  const packages = dependencyDirectories(application).map((directory) => {
+    const { name, version, license } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+    return `${name}\t${version}\t${license ?? "see its licence file"}`;
+  });
+  return `# The archive and the Debian package of ${MANIFEST.name} ${MANIFEST.version} bundle these dependencies. Their licence texts, and those
+# of the libraries that are linked into Node.js and lmdb, are in share/doc/${MANIFEST.name}/copyright.
+# The npm package ${MANIFEST.name} bundles only commander. The other packages bundle nothing.
+Node.js\t${process.versions.node}\tMIT
+${packages.join("\n")}
+`;
 }

@@ -17,7 +17,7 @@ const COMPLETIONS: Readonly<Record<string, string>> = {
   fish: "share/fish/vendor_completions.d/kv_client.fish",
 };
 
-function requireSelfContainedNode(): void {
+export function requireSelfContainedNode(): void {
   const isShared = Object.entries(process.config.variables).some(
     ([name, value]) => name.startsWith("node_shared") && String(value) === "true",
   );

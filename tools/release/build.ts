@@ -1,0 +1,27 @@
+/** Builds every file of a release from `dist/`, into the directory that its argument names. */
+import { execFileSync } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { packClient } from "../client-package.ts";
+import { ROOT } from "../manifest.ts";
+import { buildStandalonePackages, copyWithChecksums, temporaryWorkspace } from "../package/build.ts";
+import { packCurrentBuild } from "../package/packed-file.ts";
+import { packToolkit } from "../toolkit-package.ts";
+
+function buildWheel(workspace: string): string {
+  const directory = join(workspace, "wheel");
+  const pip = ["-m", "pip", "--quiet", "--disable-pip-version-check"];
+  const args = [...pip, "wheel", "--no-deps", "--wheel-dir", directory, join(ROOT, "clients/python")];
+  execFileSync("python3", args, { stdio: "inherit" });
+  return join(directory, readdirSync(directory)[0]!);
+}
+
+const workspace = temporaryWorkspace();
+const files = [
+  packCurrentBuild(workspace),
+  packClient(workspace),
+  packToolkit(workspace),
+  buildWheel(workspace),
+  ...(await buildStandalonePackages(workspace)),
+];
+copyWithChecksums(files, process.argv[2]!);

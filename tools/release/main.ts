@@ -1,0 +1,52 @@
+/** `npm run release -- VERSION`: sets the version, builds all packages into `release/`, and tests them. It publishes nothing. */
+import { spawnSync } from "node:child_process";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Command } from "commander";
+import { MANIFEST, ROOT } from "../manifest.ts";
+import { releasedChangelog } from "./changelog.ts";
+import { requireCommitted, requireReleaseMachine } from "./prerequisites.ts";
+import { checkGoModule, checkVersion, setVersion, VERSIONED_FILES } from "./version.ts";
+
+const CHANGELOG = "CHANGELOG.md";
+const OUTPUT = join(ROOT, "release");
+
+/** Each step is a new process, because modules read the version when they are loaded. */
+function runStep(description: string, program: string, ...args: string[]): void {
+  console.log(`\n${description}`);
+  if (spawnSync(program, args, { cwd: ROOT, stdio: "inherit" }).status !== 0)
+    throw new Error(`the step "${description}" failed; fix the cause, and run the command again`);
+}
+
+function runScript(description: string, ...args: string[]): void {
+  runStep(description, process.execPath, "--import=tsx", ...args);
+}
+
+function release(version: string): void {
+  checkVersion(version, MANIFEST.version);
+  checkGoModule(readFileSync(join(ROOT, "clients/go/go.mod"), "utf8"), version);
+  const changelog = releasedChangelog(readFileSync(join(ROOT, CHANGELOG), "utf8"), version);
+  requireCommitted(ROOT, [CHANGELOG, ...VERSIONED_FILES]);
+  requireReleaseMachine();
+
+  setVersion(ROOT, version);
+  writeFileSync(join(ROOT, CHANGELOG), changelog);
+  // The compiler does not remove the output of deleted source files.
+  for (const directory of [join(ROOT, "dist"), OUTPUT]) rmSync(directory, { recursive: true, force: true });
+  runStep("Compiling", "npm", "run", "--silent", "build");
+  runScript("Building the packages", "tools/release/build.ts", OUTPUT);
+  runScript("Installing the npm packages, the wheel and the Go module", "test/system/package/release.ts");
+  runScript("Installing the archive and the .deb in a minimal Debian", "test/system/package/debian.check.ts");
+  console.log(`\nRelease ${version} is in ${OUTPUT}. Nothing was committed or published.`);
+  console.log(`Commit the new version, and tag it as v${version} and clients/go/v${version}.`);
+}
+
+await new Command("npm run release --")
+  .description("Sets the version, builds all packages into release/, and tests them. It publishes nothing.")
+  .argument("<version>", "the new version, such as 1.2.3")
+  .action(release)
+  .parseAsync()
+  .catch((error: Error) => {
+    console.error(`cannot make the release: ${error.message}`);
+    process.exitCode = 1;
+  });

@@ -1,0 +1,65 @@
+/** The places that name the product's version. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+const NUMBER = /(?:0|[1-9]\d*)\.(?:0|[1-9]\d*)\.(?:0|[1-9]\d*)/.source;
+
+/** For each file, a pattern for the text that directly precedes the version. */
+const PLACES: Readonly<Record<string, RegExp>> = {
+  "package.json": /"name": "sundial-kv",\s+"version": "/,
+  "package-lock.json": /"name": "sundial-kv",\s+"version": "/,
+  "src/base/version.ts": /VERSION = "/,
+  "clients/python/pyproject.toml": /\nversion = "/,
+  "ops/kubernetes.yaml": /image: sundial:/,
+  "ops/kubernetes-backup.yaml": /image: sundial:/,
+  "docs/operations/installation.md": /sundial-kv[-_]/,
+  "docs/operations/deployment.md": /sundial-kv[-_]/,
+};
+
+export const VERSIONED_FILES: readonly string[] = Object.keys(PLACES);
+
+function patternFor(path: string): RegExp {
+  return new RegExp(`(?<=${PLACES[path]!.source})${NUMBER}`, "g");
+}
+
+/** Returns each version that one of the `VERSIONED_FILES` names. */
+export function versionsIn(root: string, path: string): string[] {
+  return readFileSync(join(root, path), "utf8").match(patternFor(path)) ?? [];
+}
+
+/**
+ * Accepts the current version too, so that a release that has failed can be repeated.
+ * @throws Error unless `version` has the form MAJOR.MINOR.PATCH, and is not below `current`
+ */
+export function checkVersion(version: string, current: string): void {
+  if (!new RegExp(`^${NUMBER}$`).test(version))
+    throw new Error(`the version must have the form 1.2.3; got ${JSON.stringify(version)}`);
+  if (version.localeCompare(current, "en", { numeric: true }) < 0)
+    throw new Error(`the version must not be below the current version ${current}; got ${version}`);
+}
+
+/**
+ * From version 2 on, Go requires the major version at the end of a module's path, which changes every import.
+ * @throws Error if the Go client's module cannot have this version
+ */
+export function checkGoModule(goMod: string, version: string): void {
+  const path = /^module (\S+)/m.exec(goMod)![1]!;
+  const major = Number.parseInt(version, 10);
+  const suffix = /\/v\d+$/.exec(path)?.[0];
+  const needed = major < 2 ? undefined : `/v${major}`;
+  if (suffix !== needed)
+    throw new Error(
+      `the Go module ${path} cannot have the version ${version}; its path needs ${needed === undefined ? "no version suffix" : `the suffix ${needed}`}`,
+    );
+}
+
+/** @throws Error, before it changes anything, if a file no longer names the version in the expected place */
+export function setVersion(root: string, version: string): void {
+  for (const path of VERSIONED_FILES)
+    if (versionsIn(root, path).length === 0)
+      throw new Error(`${path} names no version; update tools/release/version.ts`);
+  for (const path of VERSIONED_FILES) {
+    const file = join(root, path);
+    writeFileSync(file, readFileSync(file, "utf8").replace(patternFor(path), version));
+  }
+}
