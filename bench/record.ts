@@ -1,6 +1,7 @@
 /**
  * `npm run record -- NAME COMMAND…`: runs a measurement and writes its results to a page in bench/, with the command, the date,
- * the commit and the machine. An existing section of the same name is replaced.
+ * the commit and the machine. An existing section of the same name is replaced. The headline table and the README's chart are then
+ * generated again.
  *
  * npm run record -- codec npm run bench -- codec
  */
@@ -10,6 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describeMachine } from "./harness/machine.ts";
 import { ROOT } from "./harness/workers.ts";
+import { headlinePages } from "./headlines/pages.ts";
 
 const STORE_PAGE = join(ROOT, "bench", "store-figures.md");
 const TOOLKIT_PAGE = join(ROOT, "bench", "toolkit-figures.md");
@@ -88,13 +90,15 @@ async function main([name, ...command]: readonly string[]): Promise<void> {
   const git = (...args: string[]): string =>
     execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim();
   // Documents change no figure, and the previous recording has changed one of them.
-  const isDirty = git("status", "--porcelain", "--", ":!*.md") !== "";
+  const isDirty = git("status", "--porcelain", "--", ":!*.md", ":!docs") !== "";
   const commit = `${git("describe", "--always")}${isDirty ? "-dirty" : ""}`;
   const output = await run(command);
   const date = new Date().toISOString().slice(0, "2026-12-20".length);
   const recording = { name, command: command.join(" "), date, commit, machine: describeMachine(), output };
   const page = pageFor(name);
   writeFileSync(page, withRecording(readFileSync(page, "utf8"), recording));
+  for (const [path, contents] of Object.entries(headlinePages(ROOT)))
+    writeFileSync(join(ROOT, path), contents);
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

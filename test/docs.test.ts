@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { headlinePages } from "../bench/headlines/pages.ts";
 import { reference } from "../tools/reference.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { filesUnder } from "./support/source-files.ts";
@@ -94,15 +95,9 @@ test("the reference is what the declarations say: npm run reference", () => {
   assert.is(readFileSync(join(ROOT, "docs/reference/api.md"), "utf8"), reference(ROOT));
 });
 
-test("the README's figures are those at the top of docs/reference/figures.md, which were all recorded", () => {
-  const [, glance] = readFileSync(join(ROOT, "docs/reference/figures.md"), "utf8").split("\n## ");
-  const recorded = readFileSync(join(ROOT, "bench/store-figures.md"), "utf8");
-  const table = glance!.slice(glance!.indexOf("|"));
-  assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table));
-  const rows = [...table.matchAll(/\| ([\d,.]+) \| ([\d,.]+) \| ([\d.]+x) \|/g)];
-  assert.ok(rows.length > 3);
-  for (const [, ours, theirs, ratio] of rows)
-    assert.match(recorded, new RegExp(` ${ours} \\| +etcd [^|]*${theirs} \\| +${ratio} \\|`));
+test("the headline table and the README's chart show the recorded figures: npm run record", () => {
+  for (const [path, contents] of Object.entries(headlinePages(ROOT)))
+    assert.is(readFileSync(join(ROOT, path), "utf8"), contents);
 });
 
 test.run();

@@ -46,7 +46,7 @@ function formatTarget(target: Target, unit: string): string {
 }
 
 /** Three significant digits, and no fewer than the whole part has. */
-function formatNumber(value: number): string {
+export function formatNumber(value: number): string {
   if (value >= 100) return Math.round(value).toLocaleString("en-US");
   return value.toPrecision(3);
 }

@@ -1,0 +1,67 @@
+/** Reads single results from the tables that `npm run record` has written. */
+
+/** One result, with its numbers as they were printed. */
+export interface Figure {
+  readonly sundial: string;
+  readonly etcd: string;
+  /** Sundial / etcd. */
+  readonly ratio: number;
+}
+
+/** Finds a result in the rows of a section. Each row is a list of cells. */
+export type Reader = (rows: readonly string[][]) => Figure;
+
+/** Returns the rows of all tables in the section `name`. */
+export function rowsOfSection(page: string, name: string): string[][] {
+  const section = page.split("\n## ").find((text) => text.startsWith(`${name}\n`));
+  if (section === undefined) throw new Error(`the figures have no section "${name}"`);
+  const lines = section.split("\n").filter((line) => line.startsWith("|"));
+  return lines.map((line) =>
+    line
+      .split("|")
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  );
+}
+
+/** Returns the rows from the first one that begins with these cells. */
+function rowsFrom(rows: readonly string[][], ...cells: string[]): string[][] {
+  const start = rows.findIndex((row) => cells.every((cell, column) => row[column] === cell));
+  if (start === -1) throw new Error(`the figures have no row "${cells.join(" | ")}"`);
+  return rows.slice(start);
+}
+
+function numberIn(text: string): number {
+  return Number.parseFloat(text.replaceAll(",", ""));
+}
+
+function quotient(sundial: string, etcd: string): Figure {
+  return { sundial, etcd, ratio: numberIn(sundial) / numberIn(etcd) };
+}
+
+/** Reads a row of the usual table, which has the columns benchmark, unit, Sundial, peer and ratio. */
+export function comparison(benchmark: string): Reader {
+  return (rows) => {
+    const [, , sundial, peer, ratio] = rowsFrom(rows, benchmark)[0]!;
+    return { sundial: sundial!, etcd: peer!.split(" ").at(-1)!, ratio: numberIn(ratio!) };
+  };
+}
+
+/** Reads the quiet client's p99 latency from the table of `fairness.ts`. */
+export function quietLatency(load: string): Reader {
+  return (rows) => {
+    const column = rows[0]!.indexOf("p99 (ms)");
+    const [ours, theirs] = rowsFrom(rows, load, "Sundial");
+    return quotient(ours![column]!, theirs![column]!);
+  };
+}
+
+/** Reads the medians of the TypeScript client and of etcd from the table of `lost-server/main.ts outages`. */
+export function outage(fault: string): Reader {
+  return (rows) => {
+    const row = rowsFrom(rows, fault)[0]!;
+    const medianOf = (title: string): string =>
+      numberIn(row[rows[0]!.indexOf(title)]!).toLocaleString("en-US");
+    return quotient(medianOf("TypeScript"), medianOf("etcd"));
+  };
+}

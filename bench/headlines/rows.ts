@@ -1,0 +1,78 @@
+/** The results that the README's chart and the first table of docs/reference/figures.md show. */
+import { comparison, type Figure, outage, quietLatency, type Reader, rowsOfSection } from "./recorded.ts";
+
+export interface Group<Row> {
+  readonly title: string;
+  readonly unit: string;
+  readonly isHigherBetter: boolean;
+  readonly rows: readonly Row[];
+}
+
+export interface Headline extends Figure {
+  readonly label: string;
+}
+
+type Source = readonly [label: string, section: string, read: Reader];
+
+const GROUPS: readonly Group<Source>[] = [
+  {
+    title: "Throughput",
+    unit: "per second",
+    isHigherBetter: true,
+    rows: [
+      ["Puts, one at a time", "work", comparison("put, 1 at a time")],
+      ["The same, in the first 3 s", "work", comparison("first seconds: put, 1 at a time")],
+      ["Puts, 1,000 at a time", "work", comparison("put, 1000 at a time")],
+      ["The same, to all servers", "work", comparison("put to all servers, 1000 at a time")],
+      ["Puts of 64 KiB, 8 at a time", "work", comparison("put of 64 KiB, 8 at a time")],
+      ["Gets, 64 at a time", "work", comparison("get, 64 at a time")],
+      ["Transactions, 64 at a time", "work", comparison("check and three puts, 64 at a time")],
+      ["Range reads of 1,000 keys", "work", comparison("range of 1,000 pairs, 4 at a time")],
+      ["Updates, one at a time", "jobs", comparison("update, 1 contender")],
+    ],
+  },
+  {
+    title: "Latency",
+    unit: "in ms",
+    isHigherBetter: false,
+    rows: [
+      ["Median at 1,000 calls/s", "latency", comparison("1,000 calls a second: p50")],
+      ["p99 at 1,000 calls/s", "latency", comparison("1,000 calls a second: p99")],
+      ["The same, in the first 3 s", "latency", comparison("first seconds: 1,000 calls a second: p99")],
+      ["p99 beside 64,000 watches", "fairness", quietLatency("watches")],
+      ["A write reaches 100 caches", "jobs", comparison("write until 100 caches show it")],
+      ["Slowest update of 8 clients", "jobs", comparison("slowest update, 8 contenders, a client each")],
+    ],
+  },
+  {
+    title: "Time without writes",
+    unit: "in ms",
+    isHigherBetter: false,
+    rows: [
+      ["The leader crashes", "failover", comparison("no writes after kill -9 of the leader: median of 20")],
+      [
+        "The leader shuts down",
+        "failover",
+        comparison("no writes after SIGTERM to the leader: median of 20"),
+      ],
+      ["The leader's network is lost", "lost-server", outage("leader, packets dropped, loaded")],
+    ],
+  },
+  {
+    title: "Memory of a server",
+    unit: "in MiB",
+    isHigherBetter: false,
+    rows: [
+      ["After 1,000 calls/s", "latency", comparison("memory of a server, without files")],
+      ["Peak under full load", "work", comparison("peak memory of a server")],
+    ],
+  },
+];
+
+/** @param page  the text of bench/store-figures.md */
+export function headlinesOf(page: string): Group<Headline>[] {
+  return GROUPS.map((group) => ({
+    ...group,
+    rows: group.rows.map(([label, section, read]) => ({ label, ...read(rowsOfSection(page, section)) })),
+  }));
+}

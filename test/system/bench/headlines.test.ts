@@ -1,0 +1,58 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { chartOf } from "../../../bench/headlines/chart.ts";
+import {
+  comparison,
+  outage,
+  quietLatency,
+  type Reader,
+  rowsOfSection,
+} from "../../../bench/headlines/recorded.ts";
+
+const PAGE = `# Figures
+
+## work
+
+| benchmark | unit | Sundial | peer | ratio |
+| --- | --- | --: | --: | --: |
+| put | 1/s | 38,777 | etcd 3.7 8,423 | 5.52x |
+
+## fairness
+
+| load | store | p99 (ms) |
+| --- | --- | --- |
+| watches | Sundial | 10.0 |
+| watches | etcd 3.7 | 20.0 |
+
+## lost-server
+
+| ms | TypeScript | Go | etcd |
+| --- | --: | --: | --: |
+| leader | 400 / 478 | 1 / 2 | 1600 / 1717 |
+`;
+
+test("results are read from each kind of table", () => {
+  const read = (section: string, reader: Reader) => reader(rowsOfSection(PAGE, section));
+  assert.equal(read("work", comparison("put")), { sundial: "38,777", etcd: "8,423", ratio: 5.52 });
+  assert.equal(read("fairness", quietLatency("watches")), { sundial: "10.0", etcd: "20.0", ratio: 0.5 });
+  assert.equal(read("lost-server", outage("leader")), { sundial: "400", etcd: "1,600", ratio: 0.25 });
+  assert.throws(() => read("work", comparison("get")), /no row "get"/);
+  assert.throws(() => read("jobs", comparison("put")), /no section "jobs"/);
+});
+
+test("a bar points to the winner, and equal factors have equal lengths", () => {
+  const barOf = (ratio: number, isHigherBetter: boolean) => {
+    const rows = [{ label: "a", sundial: "", etcd: "", ratio }];
+    const chart = chartOf([{ title: "t", unit: "u", isHigherBetter, rows }]);
+    const [, left, width] = /<rect x="(\d+)" y="\d+" width="(\d+)"/.exec(chart)!.map(Number);
+    const axis = Number(/<path d="M(\d+)/.exec(chart)![1]);
+    assert.match(chart, ">4.0×<");
+    return [left! - axis, left! + width! - axis];
+  };
+  assert.equal(barOf(4, true), [0, 64]);
+  assert.equal(barOf(0.25, false), [0, 64]);
+  assert.equal(barOf(0.25, true), [-64, 0]);
+  assert.equal(barOf(4, false), [-64, 0]);
+});
+
+test.run();
