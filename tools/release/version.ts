@@ -14,6 +14,7 @@ const PLACES: Readonly<Record<string, RegExp>> = {
   "ops/kubernetes-backup.yaml": /image: sundial:/,
   "docs/operations/installation.md": /sundial-kv[-_]/,
   "docs/operations/deployment.md": /sundial-kv[-_]/,
+  "docs/operations/monitoring.md": / MB {2}/,
 };
 
 export const VERSIONED_FILES: readonly string[] = Object.keys(PLACES);
