@@ -60,6 +60,10 @@ export class Driver {
     return this.errors;
   }
 
+  get pid(): number {
+    return this.child.pid!;
+  }
+
   signal(signal: NodeJS.Signals): void {
     this.child.kill(signal);
   }
