@@ -13,7 +13,7 @@ const CLIENT: PartialPackage = {
   // Programs need the other two modules for XDR values and for their own transports.
   modules: ["kv", "xdr", "oncrpc"],
   programs: [],
-  copied: ["LICENSE", GUIDE, "docs/reference/typescript.md"],
+  copied: ["LICENSE", GUIDE, "docs/reference/typescript.md", "docs/reference/common-jobs.md"],
   writeDocuments(directory) {
     editFile(join(directory, GUIDE), (text) =>
       text
