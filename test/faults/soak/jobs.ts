@@ -13,6 +13,8 @@ const DRIVERS = join(ROOT, "test/system/clients/drivers");
 /** Far above the default, because other tests on the same machine can stall all servers for many seconds. */
 const TTL_MS = 60_000;
 const PAUSE_MS = 500;
+/** Longer than the timeout of a call, so that a failed call is reported with its own error. */
+const ROUND_PATIENCE_MS = 180_000;
 /** The prefix of all keys that exist only while their job runs: lock entries, registrations and leased keys. */
 const HELD = "held/";
 /** The lock for which all clients campaign. The first client leads, and the others wait for the whole run. */
@@ -36,6 +38,7 @@ export async function driverCommands(): Promise<Map<string, string[]>> {
 class Program {
   readonly name: string;
   readonly driver: Driver;
+  /** The number of completed rounds. */
   rounds = 0;
 
   constructor(name: string, driver: Driver) {
@@ -59,7 +62,7 @@ class Program {
 
   /** Gives each job some work, and checks its result. */
   async round(): Promise<void> {
-    const round = ++this.rounds;
+    const round = this.rounds + 1;
     const watched = `watched/${this.name}/key`;
     const counted = `counted/${this.name}/key`;
     // The watch waits on a server during the pause, so most restarts interrupt it.
@@ -79,6 +82,7 @@ class Program {
       "losses → 0",
       "paused → false",
     );
+    this.rounds = round;
   }
 
   /** @param dialogue  lines of the form `command → answer`, as for `Driver.says` */
@@ -135,6 +139,16 @@ export class Jobs {
       }
     };
     await Promise.all(this.programs.map(keepBusy));
+  }
+
+  /** Waits until each program has completed a whole round that began after this call. */
+  async waitForRound(): Promise<void> {
+    const waits = this.programs.map((program) => {
+      const wanted = program.rounds + 2;
+      const what = `the ${program.name} client completes a round`;
+      return eventually(what, () => program.rounds >= wanted || undefined, ROUND_PATIENCE_MS);
+    });
+    await Promise.all(waits);
   }
 
   /** Deposes each leader in turn, to prove that the candidates are still waiting. */

@@ -1,7 +1,7 @@
 /** The rule that decides whether the use of a resource has levelled off. */
 
-/** Fewer samples in a third of the run cannot tell a trend from noise. */
-const SAMPLES_PER_THIRD_MIN = 8;
+/** Fewer samples cannot tell a trend from noise. */
+export const SAMPLES_MIN = 24;
 
 export interface Levelling {
   /** The level in each third of the run. */
@@ -20,9 +20,9 @@ export interface Levelling {
  * @throws RangeError if there are too few samples
  */
 export function judgeLevelling(samples: readonly number[], allowedGrowth: number): Levelling {
+  if (samples.length < SAMPLES_MIN)
+    throw new RangeError(`at least ${SAMPLES_MIN} samples are needed; got ${samples.length}`);
   const third = Math.floor(samples.length / 3);
-  if (third < SAMPLES_PER_THIRD_MIN)
-    throw new RangeError(`at least ${3 * SAMPLES_PER_THIRD_MIN} samples are needed; got ${samples.length}`);
   const first = levelOf(samples.slice(0, third));
   const middle = levelOf(samples.slice(third, -third));
   const last = levelOf(samples.slice(-third));

@@ -1,6 +1,7 @@
 /** `npm run soak -- --minutes M --seed S`: a cluster and its long-lived jobs in ordinary operation. See docs/internals/reliability.md. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseArgs } from "node:util";
+import { Resources } from "./resources.ts";
 import { type SoakOptions, soak } from "./soak.ts";
 
 /** A shorter run has no time for restarts before and after the renewal of the certificates. */
@@ -48,8 +49,10 @@ delays.enable();
 const conditions = (): string =>
   `${minutes} minutes, seed ${seed}, longest stall of the test's process ${(delays.max / 1e9).toFixed(1)} s`;
 onProgress(`seed ${seed}`);
+const resources = new Resources();
 try {
-  const { table, growing, work } = await soak({ minutes, seed, onProgress });
+  const work = await soak({ minutes, seed, resources, onProgress });
+  const { table, growing } = resources.judge();
   const verdict =
     growing.length === 0
       ? "passed: no job ended, no write or change was lost, and all resources levelled off"
@@ -57,6 +60,7 @@ try {
   console.log([`\n${table}\n`, conditions(), ...work, verdict].join("\n"));
   process.exit(growing.length === 0 ? 0 : EXIT_FAILED);
 } catch (error) {
+  if (resources.hasEnoughSamples) console.log(`\n${resources.judge().table}`);
   console.log(`\n${conditions()}\nFAILED: ${(error as Error).message}`);
   process.exit(EXIT_FAILED);
 }

@@ -5,6 +5,7 @@ import type { RealCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import type { Certificates } from "./certificates.ts";
+import type { Jobs } from "./jobs.ts";
 
 /** A run has about this many restarts and backups, unless they would be less than `STEP_MIN_MS` apart. */
 const STEPS = 60;
@@ -24,6 +25,7 @@ export interface OperatorParts {
   readonly steady: RealServer;
   readonly kv: KvClient;
   readonly certificates: Certificates;
+  readonly jobs: Pick<Jobs, "waitForRound">;
   readonly random: () => number;
   readonly onProgress: (text: string) => void;
 }
@@ -66,7 +68,8 @@ export class Operator {
     while (Date.now() + stepMs <= endMs) {
       if (this.remaining.length === 0) this.remaining = this.allSteps();
       const [step] = this.remaining.splice(Math.floor(this.parts.random() * this.remaining.length), 1);
-      await Promise.all([step!(), sleep(stepMs)]);
+      // The jobs must recover before the next step, or a busy machine could leave them without a working server.
+      await Promise.all([step!().then(() => this.parts.jobs.waitForRound()), sleep(stepMs)]);
     }
     await sleepUntil(endMs);
   }

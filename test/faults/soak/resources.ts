@@ -1,7 +1,7 @@
 /** Measures memory, descriptors and disk use during a soak test, and presents them as a table. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { judgeLevelling } from "./levelling.ts";
+import { judgeLevelling, SAMPLES_MIN } from "./levelling.ts";
 
 const MIB = 1 << 20;
 /** In an hour, this finds a leak of about 100 bytes per write. */
@@ -40,6 +40,10 @@ export class Resources {
 
   sample(): void {
     for (const { read, samples } of this.gauges) samples.push(read());
+  }
+
+  get hasEnoughSamples(): boolean {
+    return this.gauges.length > 0 && this.gauges.every(({ samples }) => samples.length >= SAMPLES_MIN);
   }
 
   /** Returns a Markdown table of all measurements, and the names of those that have not levelled off. */

@@ -8,7 +8,7 @@ import { Certificates } from "./certificates.ts";
 import { driverCommands, Jobs } from "./jobs.ts";
 import { Load } from "./load.ts";
 import { Operator } from "./operator.ts";
-import { MEASURED_NODE_FLAGS, Resources } from "./resources.ts";
+import { MEASURED_NODE_FLAGS, type Resources } from "./resources.ts";
 
 /** The load writes this much history in about a minute. */
 const HISTORY_BYTES = 16 << 20;
@@ -20,23 +20,17 @@ const SAMPLE_MS = 1_000;
 export interface SoakOptions {
   readonly minutes: number;
   readonly seed: number;
+  /** Receives the measurements. The caller judges them, because they are of interest after a failure too. */
+  readonly resources: Resources;
   readonly onProgress: (text: string) => void;
 }
 
-export interface SoakReport {
-  readonly table: string;
-  /** The resources that have not levelled off. */
-  readonly growing: readonly string[];
-  /** What the run did, as lines of text. */
-  readonly work: readonly string[];
-}
-
-/** Runs the test. It rejects at the first violation, except that the report says whether resources level off. */
-export async function soak(options: SoakOptions): Promise<SoakReport> {
+/** Runs the test, and returns what it has done, as lines of text. Rejects at the first violation. */
+export async function soak(options: SoakOptions): Promise<string[]> {
   const commands = await driverCommands();
   const certificates = await Certificates.create(START_MS + (options.minutes * 60_000) / 2);
   const flags = [`--certs=${certificates.server}`];
-  let report: SoakReport | undefined;
+  let work: string[] = [];
   await withServers({ flags, nodeFlags: MEASURED_NODE_FLAGS }, async (cluster) => {
     for (const server of cluster.servers) {
       server.certs = certificates.client;
@@ -51,9 +45,9 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
     const jobs = new Jobs(commands, cluster.addresses.slice(1), certificates.client, kv);
     process.once("exit", () => jobs.stop());
     await jobs.start();
-    report = await exercise({ cluster, steady: cluster.servers[0]!, kv, certificates, jobs }, options);
+    work = await exercise({ cluster, steady: cluster.servers[0]!, kv, certificates, jobs }, options);
   });
-  return report!;
+  return work;
 }
 
 interface Setting {
@@ -64,9 +58,10 @@ interface Setting {
   readonly jobs: Jobs;
 }
 
-async function exercise(setting: Setting, { minutes, seed, onProgress }: SoakOptions): Promise<SoakReport> {
+async function exercise(setting: Setting, options: SoakOptions): Promise<string[]> {
   const { kv, jobs } = setting;
-  const resources = resourcesOf(setting);
+  const { minutes, seed, resources, onProgress } = options;
+  addGauges(resources, setting);
   const load = new Load(kv, seededRandom(seed + 1));
   const operator = new Operator({ ...setting, random: seededRandom(seed), onProgress });
   let isOver = false;
@@ -86,21 +81,18 @@ async function exercise(setting: Setting, { minutes, seed, onProgress }: SoakOpt
   await requireCompaction(kv);
   const rounds = jobs.programs.map(({ name, rounds }) => `${name} ${rounds}`);
   const steps = [...operator.done].map(([step, count]) => `${step} ${count}`).sort();
-  const work = [
+  return [
     `writes, each read back and watched: ${load.writes}`,
     `rounds of the jobs: ${rounds.join(", ")}`,
     `operations: ${steps.join(", ")}`,
   ];
-  return { ...resources.judge(), work };
 }
 
-function resourcesOf({ cluster, steady, jobs }: Setting): Resources {
-  const resources = new Resources();
+function addGauges(resources: Resources, { cluster, steady, jobs }: Setting): void {
   resources.addProcess(`server ${steady.id}`, steady.pid);
   for (const { id, dataDir } of cluster.servers) resources.addDirectory(`server ${id}`, dataDir);
   resources.addProcess("load", process.pid);
   for (const { name, driver } of jobs.programs) resources.addProcess(`${name} jobs`, driver.pid);
-  return resources;
 }
 
 /** Brings the history, the log and its cache to their limits. On a busy machine, the load would need most of a short run for that. */
@@ -109,7 +101,6 @@ async function fillHistory(kv: KvClient): Promise<void> {
   for (let bytes = 0; bytes < 2 * HISTORY_BYTES; bytes += value.length) await kv.put("filling", value);
 }
 
-/** Checks that the history at the start of the run has been compacted. */
 async function requireCompaction(kv: KvClient): Promise<void> {
   try {
     await kv.count({ revision: 1 });
