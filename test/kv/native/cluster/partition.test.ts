@@ -126,7 +126,8 @@ test("a follower that reaches only the other follower still serves its clients, 
   const refused = await cluster.complete(client.put("k", "v", { at: follower.id }), "answered");
   assert.is(refused.kind === "ok", false);
   cluster.network.part([leader.address], [other.address]);
-  const end = await cluster.complete(client.put("k", "w", { at: follower.id }), "put", PATIENCE_MS);
+  // The first client's session may never have begun, so its next write could be rejected as expired.
+  const end = await cluster.complete(cluster.client().put("k", "w", { at: follower.id }), "put", PATIENCE_MS);
   assert.is(end.kind, "ok");
 });
 

@@ -38,6 +38,10 @@ export class CallForwarder {
     this.level = level;
   }
 
+  get isConnected(): boolean {
+    return this.link.connected;
+  }
+
   /** Forwards a client's call. Resolves with the encoded result, or null if the peer does not lead and did nothing. */
   forward(
     proc: number,

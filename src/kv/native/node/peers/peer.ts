@@ -158,11 +158,19 @@ export class Peer {
     const shouldPing = this.reachable && (this.version?.level ?? 0) >= SITES_LEVEL;
     this.checksWithoutCall = shouldPing ? this.checksWithoutCall + 1 : 0;
     const problem = (error: unknown): void => debug("%s: %s", this.member.address, error);
-    if (!this.control.isVerified) this.control.verify().catch(problem);
     // Ask again, because the member may not have known this server yet at the first request.
-    else if (this.reportedOn !== this.control.connection) this.askForVersion().catch(problem);
-    // Open the replication link in advance, so that this server can replicate as soon as it is elected.
-    if (this.control.isVerified && !this.replication.isVerified) this.replication.verify().catch(problem);
+    if (this.control.isVerified && this.reportedOn !== this.control.connection)
+      this.askForVersion().catch(problem);
+    this.control.whenVerified(() => this.openWriteLinks()).catch(problem);
+  }
+
+  /** Opens the links for entries and forwarded calls in advance, so that no write waits for them after an election. */
+  private async openWriteLinks(): Promise<void> {
+    if (this.closed) return;
+    await Promise.all([
+      this.replication.isVerified || this.replication.verify(),
+      this.forwarder.isConnected || this.forwarder.ping(),
+    ]);
   }
 
   /**

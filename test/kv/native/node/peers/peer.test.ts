@@ -324,6 +324,26 @@ test("a peer is kept connected, so that its end is noticed", async () => {
   assert.is(bench.peer.reachable, true);
 });
 
+test("a restarted peer gets all the connections that writes need at once, before an election needs them", async () => {
+  const bench = new Bench();
+  await bench.heartbeat();
+  bench.stop();
+  await bench.clock.advance(100);
+  const host = bench.start();
+  const accept = host.accept.bind(host);
+  let connections = 0;
+  host.accept = (link) => {
+    connections += 1;
+    accept(link);
+  };
+  bench.peer.keepConnected();
+  await bench.clock.advance(10);
+  assert.is(connections, 3, "for votes, for entries and for forwarded calls");
+
+  await bench.complete(bench.peer.forwarder.forward(1, new Uint8Array(8), 100));
+  assert.is(connections, 3);
+});
+
 test("the read index comes with its term; null when the peer cannot confirm or refuses", async () => {
   const bench = new Bench();
   assert.equal(await bench.complete(bench.peer.readIndex(100, 4)), { term: 4, index: 9 });
