@@ -1,3 +1,4 @@
+import { AFTER_FAILOVER, measureAfterFailover } from "./harness/after-failover.ts";
 import type { Comparison, Target } from "./harness/comparison.ts";
 import {
   type Acknowledgement,
@@ -9,7 +10,13 @@ import {
 import { median } from "./harness/median.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll, sleep } from "./harness/poll.ts";
+import { runProgram } from "./harness/run-program.ts";
+import type { WorkFigures } from "./harness/work.ts";
+import { compareWork, type WorkResults } from "./harness/work-results.ts";
+import { kvWork } from "./harness/work-servers.ts";
+import { buildWorkers, ROOT } from "./harness/workers.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
+import type { EtcdCluster } from "./peers/etcd/etcd-cluster.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
 const FAILOVERS = 20;
@@ -17,58 +24,125 @@ const QUICK_FAILOVERS = 2;
 const RECOVERY_TIMEOUT_MS = 30_000;
 /** Between one failover and the next. */
 const CALM_MS = 500;
+const LATENCY_ROUNDS = 3;
+/** The warm-up applies to each of the two followers' clients. */
+const LATENCY_TIMES = { warmUpMs: 8_000, measureMs: 3_000 };
+const QUICK_LATENCY_TIMES = { warmUpMs: 50, measureMs: 200 };
 
-const SIGNALS: readonly { readonly signal: EndSignal; readonly name: string; readonly target?: Target }[] = [
-  { signal: "SIGKILL", name: "kill -9 of the leader" },
-  { signal: "SIGTERM", name: "SIGTERM to the leader", target: { kind: "within", value: 100 } },
-];
+interface Sides {
+  readonly sundial: Contestant;
+  /** Undefined if it is not installed. */
+  readonly etcd: Contestant<EtcdCluster> | undefined;
+}
+
+interface Ending {
+  readonly signal: EndSignal;
+  readonly name: string;
+  readonly target?: Target;
+}
+
+const KILL: Ending = { signal: "SIGKILL", name: "kill -9 of the leader" };
+const TERMINATION: Ending = {
+  signal: "SIGTERM",
+  name: "SIGTERM to the leader",
+  target: { kind: "within", value: 100 },
+};
+
+type Findings = Pick<PartReport, "comparisons" | "measured">;
+
+/** The measurements, by their names for `--only`. */
+const MEASUREMENTS: Readonly<Record<string, (context: PartContext, sides: Sides) => Promise<Findings>>> = {
+  sigkill: (context, sides) => compareOutages(context, sides, KILL),
+  sigterm: (context, sides) => compareOutages(context, sides, TERMINATION),
+  "new-leader": compareNewLeaders,
+};
+
+/** What clients notice when the leader ends, with default time-outs. */
+export const failover: Part = {
+  name: "failover",
+  run: async (context: PartContext): Promise<PartReport> => {
+    const known = Object.keys(MEASUREMENTS);
+    const { workspace, only = known } = context;
+    const unknown = only.find((name) => !known.includes(name));
+    if (unknown !== undefined)
+      throw new Error(`unknown measurement "${unknown}"; choose from ${known.join(", ")}`);
+    const sundial = await prepareSundial(workspace);
+    const etcd = await prepareEtcd(workspace);
+    const sides = { sundial, etcd: typeof etcd === "string" ? undefined : etcd };
+    const findings: Findings[] = [];
+    for (const name of only) findings.push(await MEASUREMENTS[name]!(context, sides));
+    return {
+      comparisons: findings.flatMap(({ comparisons }) => comparisons),
+      measured: findings.flatMap(({ measured }) => measured),
+      missing: typeof etcd === "string" ? [etcd] : [],
+    };
+  },
+};
 
 /**
- * How long nothing can be written when the leader ends, with default time-outs.
+ * Compares how long nothing can be written when the leader ends.
  *
  * A new write goes to each server every 5 ms, and waits for no other. The time is that from the signal to the next
  * acknowledgement of a write that was sent after it, or between two such acknowledgements if that is longer: a
  * leader that was sent SIGTERM still answers for a moment, and only then comes the gap.
  */
-export const failover: Part = {
-  name: "failover",
-  run: async (context: PartContext): Promise<PartReport> => {
-    const { workspace, quick } = context;
-    const count = quick ? QUICK_FAILOVERS : FAILOVERS;
-    const sundial = await prepareSundial(workspace);
-    const etcd = await prepareEtcd(workspace);
-    const comparisons: Comparison[] = [];
-    const measured: string[] = [];
-    for (const { signal, name, target } of SIGNALS) {
-      context.progress(`failover, ${name}: Sundial`);
-      const ours = await outagesMs(sundial, signal, count);
-      measured.push(`${name}, Sundial: ${ours.join(" ")} ms`);
-      let theirs: number[] = [];
-      if (typeof etcd !== "string") {
-        context.progress(`failover, ${name}: etcd`);
-        theirs = await outagesMs(etcd, signal, count);
-        measured.push(`${name}, etcd: ${theirs.join(" ")} ms`);
-      }
-      const base = { unit: "ms", peerName: "etcd" };
-      const figure = (pick: (times: readonly number[]) => number): Pick<Comparison, "sundial" | "peer"> => ({
-        sundial: [pick(ours)],
-        peer: theirs.length > 0 ? [pick(theirs)] : [],
-      });
-      const medians = figure((times) => median(times)!);
-      const worsts = figure((times) => Math.max(...times));
-      comparisons.push({
-        ...base,
-        ...medians,
-        benchmark: `no writes after ${name}: median of ${count}`,
-        target,
-      });
-      comparisons.push({ ...base, ...worsts, benchmark: `no writes after ${name}: worst of ${count}` });
-    }
-    return { comparisons, measured, missing: typeof etcd === "string" ? [etcd] : [] };
-  },
-};
+async function compareOutages(
+  { quick, progress }: PartContext,
+  { sundial, etcd }: Sides,
+  { signal, name, target }: Ending,
+): Promise<Findings> {
+  const count = quick ? QUICK_FAILOVERS : FAILOVERS;
+  progress(`failover, ${name}: Sundial`);
+  const ours = await outagesMs(sundial, signal, count);
+  const measured = [`${name}, Sundial: ${ours.join(" ")} ms`];
+  let theirs: number[] = [];
+  if (etcd !== undefined) {
+    progress(`failover, ${name}: etcd`);
+    theirs = await outagesMs(etcd, signal, count);
+    measured.push(`${name}, etcd: ${theirs.join(" ")} ms`);
+  }
+  const row = (statistic: string, pick: (times: readonly number[]) => number): Comparison => ({
+    benchmark: `no writes after ${name}: ${statistic} of ${count}`,
+    unit: "ms",
+    peerName: "etcd",
+    sundial: [pick(ours)],
+    peer: theirs.length > 0 ? [pick(theirs)] : [],
+  });
+  const medians = row("median", (times) => median(times)!);
+  const worsts = row("worst", (times) => Math.max(...times));
+  return { comparisons: [{ ...medians, target }, worsts], measured };
+}
 
-/** Ends the leader so often, and returns how long nothing could be written each time; see {@link failover}. */
+/** Compares the latency in the first seconds of a leader that has not led before. Each round has a new cluster. */
+async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides): Promise<Findings> {
+  const { workspace, quick, progress, rounds = quick ? 1 : LATENCY_ROUNDS } = context;
+  const times = quick ? QUICK_LATENCY_TIMES : LATENCY_TIMES;
+  await buildWorkers(workspace);
+  const sideOf = <Cluster extends KvCluster>(
+    { name, start }: Contestant<Cluster>,
+    clientOf: (cluster: Cluster, address: string) => readonly string[],
+  ): WorkResults & { runRound(): Promise<void> } => {
+    const figures: WorkFigures[] = [];
+    return {
+      name,
+      figures: new Map([[AFTER_FAILOVER, figures]]),
+      async runRound() {
+        progress(`failover, new leader, round ${figures.length + 1}: ${name}`);
+        const cluster = await start();
+        figures.push(await measureAfterFailover(workspace, cluster, (at) => clientOf(cluster, at), times));
+        await cluster.stop();
+        await runProgram(workspace, "sync", []);
+      },
+    };
+  };
+  const ours = sideOf(sundial, (_, address) => kvWork(ROOT, address));
+  const theirs = etcd && sideOf(etcd, (cluster, address) => cluster.worker(address));
+  for (let round = 1; round <= rounds; round++)
+    for (const side of round % 2 === 1 ? [ours, theirs] : [theirs, ours]) await side?.runRound();
+  return { comparisons: compareWork(ours, theirs, AFTER_FAILOVER, undefined), measured: [] };
+}
+
+/** Ends the leader so often, and returns how long nothing could be written each time; see {@link compareOutages}. */
 export async function outagesMs(contestant: Contestant, signal: EndSignal, count: number): Promise<number[]> {
   const cluster = await contestant.start();
   let acknowledgements: Acknowledgement[] = [];

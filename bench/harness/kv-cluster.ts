@@ -54,7 +54,7 @@ export interface KvCluster {
   contents(): Promise<Contents>;
   /** The most memory that each server has held, in bytes. */
   peakMemoryBytes(): number[];
-  /** Waits until all servers answer and agree on a leader. */
+  /** Waits until all servers answer and agree on a leader, except those that `end` has stopped. */
   leader(): Promise<number>;
   /** Sends a server a signal that ends it; resolves when it has ended. */
   end(server: number, signal: EndSignal): Promise<void>;

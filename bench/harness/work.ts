@@ -17,7 +17,7 @@ export interface Work {
    *     load   puts 100 new keys in a transaction
    *     watch  puts, until every watcher has seen each put
    *     lock   takes and releases one lock
-   *     steady starts a call every millisecond: a put, then a get, and so on
+   *     steady writes its keys, and then starts a call every millisecond: a put, then a get, and so on
    */
   readonly kind: "fill" | "bulk" | "put" | "get" | "range" | "txn" | "load" | "watch" | "lock" | "steady";
   /** Of all its keys. */

@@ -45,6 +45,8 @@ interface Member {
 export class SundialCluster implements KvCluster {
   private readonly workspace: Workspace;
   private readonly members: Member[];
+  /** The servers that `end` has stopped, until they are restarted. */
+  private readonly stopped = new Set<number>();
   /** `kv_client`, and what it is always given. */
   private readonly kvClient: readonly string[];
 
@@ -159,19 +161,26 @@ export class SundialCluster implements KvCluster {
 
   leader(timeoutMs: number = START_TIMEOUT_MS): Promise<number> {
     return poll("Sundial: a leader", timeoutMs, async () => {
-      const ended = this.members.find(({ running }) => !running.isRunning());
+      const servers = [...this.members.keys()].filter((server) => !this.stopped.has(server));
+      const ended = servers
+        .map((server) => this.members[server]!)
+        .find(({ running }) => !running.isRunning());
       if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.running.output()}`);
-      const leaders = await Promise.all(this.members.map((_, server) => this.leaderKnownTo(server)));
+      const leaders = await Promise.all(servers.map((server) => this.leaderKnownTo(server)));
       const [leader = 0] = leaders;
-      return leader !== 0 && leaders.every((other) => other === leader) ? leader - 1 : undefined;
+      return servers.includes(leader - 1) && leaders.every((other) => other === leader)
+        ? leader - 1
+        : undefined;
     });
   }
 
   end(server: number, signal: EndSignal): Promise<void> {
+    this.stopped.add(server);
     return this.members[server]!.running.stop(signal);
   }
 
   restart(server: number): void {
+    this.stopped.delete(server);
     const member = this.members[server]!;
     member.running = this.workspace.start(member.name, process.execPath, member.args);
   }

@@ -131,6 +131,7 @@ if (work.historyPuts !== undefined) {
   await kv.changeSettings({ historyBytes: work.historyPuts * (value.length + RECORD_BYTES) });
   await run(() => next < 1.5 * work.historyPuts!, put);
 }
+if (work.kind === "steady") await run(() => next < keys, put);
 await runFor(work.warmUpMs);
 console.log("ready");
 for await (const _ of createInterface({ input: process.stdin }))

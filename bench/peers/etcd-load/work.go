@@ -200,6 +200,9 @@ func runWork(ctx context.Context, s settings) (any, error) {
 		go w.compact(ctx)
 		w.run(ctx, func() bool { return int(w.next.Load()) < w.HistoryPuts*3/2 })
 	}
+	if w.Kind == "steady" {
+		w.run(ctx, func() bool { return int(w.next.Load()) < w.Keys })
+	}
 	w.runFor(ctx, w.WarmUpMs)
 	fmt.Println("ready")
 	for requests := bufio.NewScanner(os.Stdin); requests.Scan(); {

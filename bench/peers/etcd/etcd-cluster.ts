@@ -32,6 +32,8 @@ export class EtcdCluster implements KvCluster {
   private readonly etcd: string;
   private readonly loadProgram: string;
   private readonly members: Member[];
+  /** The servers that `end` has stopped, until they are restarted. */
+  private readonly stopped = new Set<number>();
 
   private constructor(workspace: Workspace, etcd: string, loadProgram: string, members: Member[]) {
     this.workspace = workspace;
@@ -103,19 +105,23 @@ export class EtcdCluster implements KvCluster {
 
   async leader(): Promise<number> {
     const endpoint = await poll("etcd: a leader", START_TIMEOUT_MS, async () => {
-      const ended = this.members.find(({ running }) => !running.isRunning());
+      const members = this.members.filter((_, server) => !this.stopped.has(server));
+      const ended = members.find(({ running }) => !running.isRunning());
       if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.running.output()}`);
-      const found = await this.run<{ endpoint: string; healthy: boolean }>("leader", {});
+      const endpoints = members.map((member) => member.endpoint).join();
+      const found = await this.run<{ endpoint: string; healthy: boolean }>("leader", { endpoints });
       return found.healthy ? found.endpoint : undefined;
     });
     return this.members.findIndex((member) => member.endpoint === endpoint);
   }
 
   end(server: number, signal: EndSignal): Promise<void> {
+    this.stopped.add(server);
     return this.members[server]!.running.stop(signal);
   }
 
   restart(server: number): void {
+    this.stopped.delete(server);
     const member = this.members[server]!;
     member.running = this.workspace.start(member.name, this.etcd, member.args);
   }
