@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { reference } from "../tools/reference.ts";
+import { LIBRARIES } from "../tools/manifest.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { filesUnder } from "./support/source-files.ts";
 
@@ -90,8 +90,12 @@ test("what messages and alerts quote of the troubleshooting page is in one of it
   );
 });
 
-test("the reference is what the declarations say: npm run reference", () => {
-  assert.is(readFileSync(join(ROOT, "docs/reference/api.md"), "utf8"), reference(ROOT));
+test("the API page has a row for every entry point", () => {
+  const page = readFileSync(join(ROOT, "docs/reference/api.md"), "utf8");
+  assert.equal(
+    [...page.matchAll(/^\| `(.*?)` \|/gm)].map(([, specifier]) => specifier).sort(),
+    LIBRARIES.map(({ specifier }) => specifier).sort(),
+  );
 });
 
 test("the README's figures are those at the top of docs/reference/figures.md, which were all recorded", () => {

@@ -10,7 +10,7 @@ export function editFile(path: string, change: (text: string) => string): void {
 }
 
 /** @param newPathOf  returns a link's new path, or undefined to replace the link with its text */
-function mapLinks(text: string, newPathOf: (path: string) => string | undefined): string {
+export function mapLinks(text: string, newPathOf: (path: string) => string | undefined): string {
   return text.replace(CODE_OR_LINK, (whole, label: string, path: string | undefined, anchor = "") => {
     if (path === undefined) return whole;
     const newPath = newPathOf(path);
