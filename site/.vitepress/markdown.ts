@@ -39,6 +39,13 @@ function languageTabs(md: MarkdownRenderer): void {
   });
 }
 
+/** The theme styles only fenced code. An indented block would widen the page. */
+function indentedCode(md: MarkdownRenderer): void {
+  md.core.ruler.after("block", "indented-code", ({ tokens }) => {
+    for (const token of tokens) if (token.type === "code_block") token.type = "fence";
+  });
+}
+
 /** Leaves the source of a diagram in the page, for `theme/diagrams.ts` to draw. */
 function diagrams(md: MarkdownRenderer): void {
   const renderCode = md.renderer.rules.fence!;
@@ -93,6 +100,6 @@ export const MARKDOWN: MarkdownOptions = {
   toc: false,
   anchor: { slugify },
   config(md) {
-    md.use(languageTabs).use(diagrams).use(typedocAnchors).use(withoutTemplates);
+    md.use(languageTabs).use(indentedCode).use(diagrams).use(typedocAnchors).use(withoutTemplates);
   },
 };

@@ -1,8 +1,8 @@
 /**
  * The search, which runs in the browser on an index of the pages' sections.
  *
- * VitePress sends the source text of `tokenize`, `processTerm` and `boostDocument` to the browser, so they cannot refer
- * to anything outside themselves.
+ * VitePress sends the source text of the `miniSearch` functions to the browser, so they cannot refer to anything outside
+ * themselves.
  */
 import type { DefaultTheme } from "vitepress";
 import { LISTING_HEADER } from "../pages/paths.ts";
@@ -19,6 +19,11 @@ function processTerm(term: string): string | null {
   return word.replace(/(?<=^[a-z]{3,})(?:ing|ed|es|e|(?<!s)s)$/, "");
 }
 
+/** Allows one typing error in a long word. In a short word, one letter makes another word: lock, lost, list. */
+function fuzzy(term: string): number {
+  return term.length > 5 ? 1 : 0;
+}
+
 /** Most readers search for a task, so pages that show how to do one come first, and background comes last. */
 function boostDocument(id: string): number {
   if (/^\/docs\/(?:guides|operations)\//.test(id)) return 2;
@@ -33,6 +38,7 @@ export const SEARCH: DefaultTheme.LocalSearchOptions = {
   _render: (source, env, md) => (source.startsWith(LISTING_HEADER) ? "" : md.renderAsync(source, env)),
   miniSearch: {
     options: { tokenize, processTerm },
-    searchOptions: { combineWith: "AND", boostDocument },
+    // `title` is a section's heading, and `titles` are the headings above it, which say what the page is about.
+    searchOptions: { fuzzy, boostDocument, boost: { title: 4, titles: 3, text: 2 } },
   },
 };

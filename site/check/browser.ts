@@ -104,7 +104,7 @@ testThatNeeds(BROWSER_LACK, "on a phone, every diagram is drawn in both colour m
     const counts = [...SITE_PAGES.keys()]
       .map((path) => ({ path, blocks: readPage(path.replace(/\.html$/, ".md")).match(/^[ >]*```mermaid/gm) }))
       .filter(({ blocks }) => blocks !== null);
-    console.log(`\n${counts.length} pages have diagrams`);
+    console.log(`\npages with diagrams: ${counts.length}`);
     for (const { path, blocks } of counts) await checkDiagrams(page, path, blocks!.length);
   }),
 );

@@ -34,6 +34,8 @@ async function draw(box: HTMLElement, source: string, isDark: boolean): Promise<
     startOnLoad: false,
     suppressErrorRendering: true,
     theme: isDark ? "dark" : "neutral",
+    // Narrower than the default, so that more of it fits on a phone.
+    sequence: { width: 90, height: 40, actorMargin: 20, diagramMarginX: 10, mirrorActors: false },
   });
   const { svg } = await mermaid.render(`diagram-${++drawings}`, source);
   box.innerHTML = svg;
