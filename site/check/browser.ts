@@ -93,7 +93,7 @@ testThatNeeds(BROWSER_LACK, "on a phone, each search has the right page among it
     const [first] = await search(page, "backup");
     await page.keyboard.press("Enter");
     await page.waitForURL(({ pathname }) => withIndex(pathname) === first);
-    await page.getByRole("button", { name: "Menu" }).click();
+    await page.locator("button[aria-controls=VPSidebarNav]").click();
     await page.locator(".VPSidebar a[href$='guides/locks.html']").click();
     await page.locator("h1", { hasText: "Locks" }).waitFor();
   }),
