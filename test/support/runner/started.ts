@@ -43,6 +43,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
     "src/cli/rpcjson-ts/program.ts",
   ],
   "test/system/e2e/npm-start-etcd.test.ts": ["src/cli/npm-start.ts", KV_SERVER],
+  "test/docs.test.ts": [],
   "test/system/e2e/access-ends.test.ts": [KV_CLIENT],
   "test/system/e2e/audit.test.ts": [KV_SERVER],
   "test/system/ops/procedures.test.ts": [KV_SERVER],
