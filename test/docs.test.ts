@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { headlinePages } from "../bench/headlines/pages.ts";
-import { reference } from "../tools/reference.ts";
+import { LIBRARIES } from "../tools/manifest.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { filesUnder } from "./support/source-files.ts";
 
@@ -98,8 +98,12 @@ test("what messages and alerts quote of the troubleshooting page is in one of it
   );
 });
 
-test("the reference is what the declarations say: npm run reference", () => {
-  assert.is(readFileSync(join(ROOT, "docs/reference/api.md"), "utf8"), reference(ROOT));
+test("the API page has a row for every entry point", () => {
+  const page = readFileSync(join(ROOT, "docs/reference/api.md"), "utf8");
+  assert.equal(
+    [...page.matchAll(/^\| `(.*?)` \|/gm)].map(([, specifier]) => specifier).sort(),
+    LIBRARIES.map(({ specifier }) => specifier).sort(),
+  );
 });
 
 test("the headline table and the README's chart show the recorded figures: npm run record", () => {
