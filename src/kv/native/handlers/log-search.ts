@@ -4,6 +4,7 @@ import type { Change } from "../../record-format/change-codec.ts";
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { modRevisionOf } from "../store/change.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
 import type { SpanHistory } from "../store/span-history.ts";
 import type { Search } from "./searches.ts";
 
@@ -26,7 +27,10 @@ export interface FoundPage {
   readonly next: number;
 }
 
-/** Finds the records for one call of KV_LOG. It runs in steps between other work, and holds no keys or values. */
+/**
+ * Finds the records for one call of KV_LOG. It runs in steps between other work. It keeps the changes that it finds for
+ * the response, until `dropChanges` is called. From then on it holds no keys or values.
+ */
 export class LogSearch implements Search {
   private readonly machine: StateMachine;
   private readonly args: KvLogArgs;
@@ -37,6 +41,8 @@ export class LogSearch implements Search {
   private readonly history: SpanHistory;
   private readonly found: FoundRevision[] = [];
   private foundBytes = 0;
+  /** The changes in `found`, by record. */
+  private kept: Map<number, Change> | undefined = new Map();
   /** The first matching revision that does not fit into the page, once it is known. */
   private overflow: number | undefined;
   /** The first record of the transaction in which the last selected change was found. */
@@ -90,6 +96,22 @@ export class LogSearch implements Search {
     return { revisions, next: next > oldestRevision ? next : 0 };
   }
 
+  /**
+   * Returns the change of a record in the page.
+   * @throws StoreDamagedError
+   */
+  changeAt(record: number): Change {
+    const { changes } = this.machine.store;
+    const change = this.kept?.get(record) ?? changes.at(record);
+    if (change === undefined) throw new StoreDamagedError(changes.path, record, "the record is missing");
+    return change;
+  }
+
+  /** Frees the memory of the changes that were found. `changeAt` then reads them again. */
+  dropChanges(): void {
+    this.kept = undefined;
+  }
+
   /** Whether the search has passed all records, or a compaction has removed the rest. */
   private get isAtEnd(): boolean {
     return this.history.at <= Math.max(this.after, this.machine.store.oldestRevision);
@@ -136,6 +158,7 @@ export class LogSearch implements Search {
       found.push({ revision, records: [] });
     }
     found.at(-1)!.records.push(change.recordRevision);
+    this.kept?.set(change.recordRevision, change);
     this.foundBytes += change.key.length + (args.flags & KV_LOG_VALUES ? change.value.length : 0);
   }
 }

@@ -19,10 +19,9 @@ import { refusal } from "../../protocol/refusal.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { pairOf } from "../store/change.ts";
-import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { answerHeader } from "./answer-header.ts";
-import { type FoundPage, type FoundRevision, type LogBounds, LogSearch } from "./log-search.ts";
+import { type FoundPage, type LogBounds, LogSearch } from "./log-search.ts";
 import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE, type PairAnswerParts, revisionFor } from "./pairs.ts";
 import { stampOf } from "./stamps.ts";
 import { compacted, eventOf } from "./watch-events.ts";
@@ -33,10 +32,28 @@ const TOO_LONG = "timed out while searching the history; retry, or request a sma
 
 /** Returns the handler that lists revisions, newest first. */
 export function logAnswers(parts: PairAnswerParts): Pick<KvHandlers, "log"> {
-  return { log: (args) => readLog(parts, args) };
+  const latest = new LatestSearch();
+  return { log: (args) => readLog(parts, args, latest) };
 }
 
-async function readLog(parts: PairAnswerParts, args: KvLogArgs): Promise<Reply<KvLogRes>> {
+/**
+ * The only search that may keep the changes that it finds. A call's cost does not cover keys and values, so the memory
+ * for them must not grow with the number of waiting calls.
+ */
+class LatestSearch {
+  private search: LogSearch | undefined;
+
+  replaceBy(search: LogSearch): void {
+    this.search?.dropChanges();
+    this.search = search;
+  }
+}
+
+async function readLog(
+  parts: PairAnswerParts,
+  args: KvLogArgs,
+  latest: LatestSearch,
+): Promise<Reply<KvLogRes>> {
   const { machine, limits, searches } = parts;
   // The header has the revision at which the search starts, because the page leaves out later changes.
   const header = answerHeader(parts);
@@ -44,6 +61,7 @@ async function readLog(parts: PairAnswerParts, args: KvLogArgs): Promise<Reply<K
   if (obstacle !== undefined) return { header, result: obstacle };
   const bounds = boundsOf(machine, args);
   const search = new LogSearch(machine, args, bounds, limits.rangeBytes);
+  latest.replaceBy(search);
   const isDone = await searches.complete(search);
   const resultOf = (): Result => {
     // Check again, because a compaction or a snapshot may have come during the search.
@@ -51,7 +69,8 @@ async function readLog(parts: PairAnswerParts, args: KvLogArgs): Promise<Reply<K
     if (later !== undefined) return later;
     const page = search.page();
     if (!isDone && page.next >= bounds.newest) return refusal(KvStatus.KV_BUSY, TOO_LONG);
-    const { entries, next } = entriesOf(parts, args, page);
+    const { entries, next } = entriesOf(parts, args, search, page);
+    search.dropChanges();
     const cutOff = next === 0 && knownAfter(machine, args) > bounds.wantedAfter;
     return { status: KvStatus.KV_OK, ok: { entries, next, cutOff } };
   };
@@ -95,12 +114,14 @@ function knownAfter({ stamps, revision: latest, store }: StateMachine, args: KvL
 function entriesOf(
   { machine, limits }: PairAnswerParts,
   args: KvLogArgs,
+  search: LogSearch,
   { revisions, next }: FoundPage,
 ): { readonly entries: KvLogEntry[]; readonly next: number } {
   const entries: KvLogEntry[] = [];
   let bytes = 0;
-  for (const found of revisions) {
-    const entry = entryOf(machine, args, found);
+  for (const { revision, records } of revisions) {
+    const changes = records.toReversed().map((record) => search.changeAt(record));
+    const entry = entryOf(machine, args, revision, changes);
     bytes += logEntryBytes(entry);
     if (entries.length > 0 && bytes > limits.rangeBytes) return { entries, next: entry.revision };
     entries.push(entry);
@@ -108,18 +129,17 @@ function entriesOf(
   return { entries, next };
 }
 
-function entryOf({ store, stamps }: StateMachine, args: KvLogArgs, found: FoundRevision): KvLogEntry {
-  const changes = found.records.toReversed().map((record) => {
-    const change = store.changes.at(record);
-    if (change === undefined)
-      throw new StoreDamagedError(store.changes.path, record, "the record is missing");
-    return change;
-  });
+function entryOf(
+  { store, stamps }: StateMachine,
+  args: KvLogArgs,
+  revision: number,
+  changes: readonly Change[],
+): KvLogEntry {
   const events =
     args.flags & KV_LOG_VALUES
       ? eventsWithValues(store, changes)
       : changes.map((change) => eventOf(change, null, KV_WATCH_NO_VALUES));
-  return { revision: found.revision, stamp: stampOf(stamps.groupOf(found.revision)), events };
+  return { revision, stamp: stampOf(stamps.groupOf(revision)), events };
 }
 
 /** Converts the changes of one revision. It leaves out the previous pairs that would not fit into a response. */

@@ -58,8 +58,9 @@ export class ChangeReader {
   at(revision: number): Change | undefined {
     const recent = this.recent().at(revision);
     if (recent !== undefined) return recent;
-    const item = this.records.record(revision);
-    return item === undefined ? undefined : recordOrDamaged(item, this.path, revision);
+    // Copy a view, because `records.record` allocates a buffer for each record, which costs more than reading it.
+    const item = this.records.view(revision);
+    return item === undefined ? undefined : recordOrDamaged(copyOf(item), this.path, revision);
   }
 
   /**

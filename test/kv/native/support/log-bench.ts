@@ -115,7 +115,7 @@ export class LogBench extends LogOfWrites {
   }
 }
 
-const DEFAULTS: KvLogArgs = {
+export const DEFAULTS: KvLogArgs = {
   spans: [span("", "")],
   flags: 0,
   limit: 0,
