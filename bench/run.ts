@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|http|log|moving|clients|asyncio|startup|embedded|failover|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|http|log|moving|clients|asyncio|startup|embedded|failover|scale|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -27,6 +27,7 @@ import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
 import { pythonAsyncio } from "./python-asyncio.ts";
 import { rpc } from "./rpc.ts";
+import { scale } from "./scale.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
@@ -45,6 +46,7 @@ const PARTS: readonly Part[] = [
   startup,
   embedded,
   failover,
+  scale,
   nfs,
 ];
 

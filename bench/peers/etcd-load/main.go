@@ -4,6 +4,7 @@
 //	etcd-load get    --endpoints=… (likewise; linearizable)
 //	etcd-load check  --endpoints=…
 //	etcd-load leader --endpoints=…
+//	etcd-load backup --endpoints=… --file=PATH
 //	etcd-load probe  --endpoints=… [--interval-ms=5]
 //	etcd-load work   --endpoints=… JSON
 //	etcd-load fairness --endpoints=… JSON
@@ -33,6 +34,7 @@ type settings struct {
 	keySpace     int
 	targetLeader bool
 	intervalMs   int
+	file         string
 }
 
 // command does its work and returns what to print as JSON; nil: nothing.
@@ -43,6 +45,7 @@ var commands = map[string]command{
 	"get":      runGets,
 	"check":    runCheck,
 	"leader":   runLeader,
+	"backup":   runBackup,
 	"probe":    runProbe,
 	"work":     runWork,
 	"fairness": runFairness,
@@ -60,6 +63,7 @@ func parse(name string, args []string) (settings, error) {
 	flags.IntVar(&s.keySpace, "key-space", 10_000, "different keys")
 	flags.BoolVar(&s.targetLeader, "target-leader", false, "connect to the leader only, not to all servers in turn")
 	flags.IntVar(&s.intervalMs, "interval-ms", 5, "time between two writes of probe to the same server")
+	flags.StringVar(&s.file, "file", "snapshot.db", "the file that backup writes")
 	if err := flags.Parse(args); err != nil {
 		return s, err
 	}
@@ -69,7 +73,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be put, get, check, leader, probe, work, fairness or jobs")
+		return fmt.Errorf("the first argument must be put, get, check, leader, backup, probe, work, fairness or jobs")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {

@@ -78,6 +78,15 @@ export class EtcdCluster implements KvCluster {
     return this.members.map(({ running }) => running.pid);
   }
 
+  get dataDirs(): string[] {
+    return this.members.map(({ name }) => this.workspace.subdirectory(name));
+  }
+
+  /** Saves a server's snapshot, as `etcdctl snapshot save` does. */
+  async backUp(server: number, file: string): Promise<void> {
+    await this.run("backup", { endpoints: this.members[server]!.endpoint, file });
+  }
+
   /** The client for `runWork`, `prepareClient` or a `JobsPlan`. */
   worker(address: string, command: "work" | "fairness" | "jobs" = "work"): string[] {
     return [this.loadProgram, command, `--endpoints=${address}`];
