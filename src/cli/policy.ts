@@ -94,6 +94,11 @@ assertPolicy(
 
 /** The default of `snapshot backup --keep`. With daily backups, it covers a week. */
 export const DEFAULT_KEEP = 7;
+/**
+ * A file that is being written is synced after each this many bytes. That keeps the disk busy during a backup, and
+ * costs a small file no extra sync.
+ */
+export const EARLY_SYNC_BYTES: number = 16 << 20;
 /** The pause between two updates of `status --watch`. */
 export const WATCH_PAUSE_MS = 2_000;
 

@@ -1,8 +1,9 @@
 import { type Stats, writeFileSync } from "node:fs";
 import { type FileHandle, open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
-import { syncDirectory, syncFile } from "../base/os/sync.ts";
+import { syncDirectory } from "../base/os/sync.ts";
 import { describeSystemError, errnoOf } from "../base/system-error.ts";
+import { DurableWriter, writeAll } from "./durable-writer.ts";
 import { CommandFailure, ExitCode } from "./exit-codes.ts";
 import { withTemporaryName } from "./temporary-file.ts";
 
@@ -32,15 +33,16 @@ export async function replaceFile<T>(
   const place = await resolveLinks(path);
   return writingTo(path, place, async (unfinished) => {
     const file = await open(unfinished, "wx", mode === "keep" ? OWNER_ONLY : mode);
+    const writer = new DurableWriter(file);
     try {
       if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
-      const result = await fill((bytes) => writeAll(file, bytes));
-      await syncFile(file);
+      const result = await fill((bytes) => writer.write(bytes));
+      await writer.finish();
       await rename(unfinished, place);
       await syncDirectory(dirname(place));
       return result;
     } finally {
-      await file.close();
+      await writer.close();
     }
   });
 }
@@ -57,9 +59,10 @@ export function createFile<T>(
 ): Promise<{ readonly path: string; readonly result: T }> {
   return writingTo(dirname(prefix), prefix, async (unfinished) => {
     const file = await open(unfinished, "wx", OWNER_ONLY);
+    const writer = new DurableWriter(file);
     try {
-      const result = await fill((bytes) => writeAll(file, bytes));
-      await syncFile(file);
+      const result = await fill((bytes) => writer.write(bytes));
+      await writer.finish();
       const path = await pathFor(unfinished, result);
       await rename(unfinished, path);
       await syncDirectory(dirname(path)).catch(async (error: unknown) => {
@@ -68,7 +71,7 @@ export function createFile<T>(
       });
       return { path, result };
     } finally {
-      await file.close();
+      await writer.close();
     }
   });
 }
@@ -139,12 +142,6 @@ async function resolveLinks(path: string): Promise<string> {
   } catch (error) {
     const target = errnoOf(error) === "ENOENT" ? await readlink(path).catch(() => undefined) : undefined;
     return target === undefined ? path : resolveLinks(resolve(dirname(path), target));
-  }
-}
-
-async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let written = 0; written < bytes.length; ) {
-    written += (await file.write(bytes, written, bytes.length - written)).bytesWritten;
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * This folder encodes and verifies the records that both the native store and backup files contain. Start reading at
- * this file, and then `change-codec.ts` and `record-chain.ts`.
+ * this file, and then `change-codec.ts` and `record-chain.ts`. `item-run.ts` verifies many records at once.
  *
  * A "sealed" item is a CRC-32 followed by an XDR value of `idl/store.x`.
  */
@@ -46,14 +46,27 @@ export function isWhole(item: Uint8Array): boolean {
   return item.length >= CHECKSUM_BYTES && crc32(viewOfPart(item, CHECKSUM_BYTES)) === checksumOf(item);
 }
 
+/** @throws SealError */
+export function requireChecksum(item: Uint8Array): void {
+  if (!isWhole(item)) throw new SealError("it fails its checksum");
+}
+
 /**
  * Verifies an item's checksum and decodes it. Byte arrays in the result are views of `item`.
  * @throws SealError
  */
 export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
-  if (!isWhole(item)) throw new SealError("it fails its checksum");
+  requireChecksum(item);
+  return decodeVerified(codec, item, 0, item.length);
+}
+
+/**
+ * Decodes the item from `start` to `end` of `bytes`, whose checksum must already have been verified.
+ * @throws SealError
+ */
+export function decodeVerified<T>(codec: Codec<T>, bytes: Uint8Array, start: number, end: number): T {
   try {
-    return decodeBody(codec, item.subarray(CHECKSUM_BYTES));
+    return decodeFrom(codec, bytes, start + CHECKSUM_BYTES, end);
   } catch (error) {
     if (error instanceof XdrError) throw new SealError(`it cannot be decoded (${error.message})`);
     throw error;
@@ -65,7 +78,11 @@ export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
  * @throws XdrError
  */
 export function decodeBody<T>(codec: Codec<T>, body: Uint8Array): T {
-  reader.reset(body);
+  return decodeFrom(codec, body, 0, body.length);
+}
+
+function decodeFrom<T>(codec: Codec<T>, bytes: Uint8Array, start: number, end: number): T {
+  reader.reset(bytes, start, end);
   const value = codec.decode(reader);
   reader.finish();
   return value;

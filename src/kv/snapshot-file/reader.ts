@@ -1,5 +1,7 @@
 import { createHash } from "node:crypto";
 import { SNAPSHOT_HASH_SIZE, SNAPSHOT_ITEM_MAX } from "../gen/snapshot.ts";
+import { encodedItemBytes, LENGTH_BYTES } from "../record-format/item-run.ts";
+import { wordAt } from "../record-format/record-codec.ts";
 import { SnapshotFileError, SnapshotPartError } from "./errors.ts";
 import { decodeHeader, decodeHistory, HEADER_BYTES, HISTORY_BYTES, type SnapshotAbout } from "./header.ts";
 import { SnapshotTally } from "./tally.ts";
@@ -29,7 +31,6 @@ export interface SnapshotPiece {
   readonly records: readonly Uint8Array[];
 }
 
-const LENGTH_BYTES = 4;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /**
@@ -93,7 +94,7 @@ export class SnapshotFileReader {
     while (!tally.isComplete && areStateItems === !tally.hasAllStateItems) {
       const length = bytes.peekLength();
       if (length > SNAPSHOT_ITEM_MAX) throw bytes.damaged("the length of an item is damaged");
-      const padded = LENGTH_BYTES + Math.ceil(length / 4) * 4;
+      const padded = encodedItemBytes(length);
       if (bytes.bufferedBytes < padded) break;
       const item = bytes.view(LENGTH_BYTES, length);
       checked(bytes, bytes.offset, () => tally.add(item));
@@ -117,7 +118,7 @@ export class SnapshotFileReader {
   }
 }
 
-/** The bytes of a file in order, hashed as they are taken. */
+/** The bytes of a file in order. The consumed bytes are hashed a chunk at a time. */
 class FileBytes {
   readonly path: string;
   private readonly chunks: AsyncIterator<Uint8Array>;
@@ -145,7 +146,7 @@ class FileBytes {
   /** Returns the next item's length prefix without consuming it, or 0 if the prefix is not fully buffered. */
   peekLength(): number {
     if (this.bufferedBytes < LENGTH_BYTES) return 0;
-    return new DataView(this.buffer.buffer, this.buffer.byteOffset + this.at).getUint32(0);
+    return wordAt(this.buffer, this.at);
   }
 
   view(from: number, length: number): Uint8Array {
@@ -153,7 +154,6 @@ class FileBytes {
   }
 
   skip(count: number): void {
-    if (this.digested === null) this.hash.update(this.view(0, count));
     this.at += count;
     this.taken += count;
   }
@@ -170,6 +170,7 @@ class FileBytes {
   async more(): Promise<boolean> {
     const { done, value } = await this.chunks.next();
     if (done === true) return false;
+    if (this.digested === null) this.hash.update(this.buffer.subarray(0, this.at));
     const rest = this.buffer.subarray(this.at);
     this.buffer = rest.length === 0 ? value : Buffer.concat([rest, value]);
     this.at = 0;
@@ -178,7 +179,7 @@ class FileBytes {
 
   /** Returns the hash of the consumed bytes. The first call finalizes it. */
   digest(): Uint8Array {
-    this.digested ??= this.hash.digest();
+    this.digested ??= this.hash.update(this.buffer.subarray(0, this.at)).digest();
     return this.digested;
   }
 

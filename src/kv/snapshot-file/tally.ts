@@ -1,9 +1,9 @@
-import type { Codec } from "../../xdr/index.ts";
 import { StoreRecordKind, storeStateItemCodec } from "../gen/store.ts";
-import { changeCodec } from "../record-format/change-codec.ts";
+import { type Change, changeCodec } from "../record-format/change-codec.ts";
+import type { ItemRun } from "../record-format/item-run.ts";
 import { isLeap } from "../record-format/leap.ts";
 import { RecordChain } from "../record-format/record-chain.ts";
-import { checksumOf, SealError, unseal } from "../record-format/record-codec.ts";
+import { decodeVerified, requireChecksum, SealError, wordAt } from "../record-format/record-codec.ts";
 import { SnapshotPartError } from "./errors.ts";
 import type { SnapshotAbout } from "./header.ts";
 
@@ -46,8 +46,29 @@ export class SnapshotTally {
 
   /** @throws SnapshotPartError */
   add(item: Uint8Array): void {
-    if (this.hasAllStateItems) this.addRecord(item);
-    else this.addStateItem(item);
+    try {
+      requireChecksum(item);
+      this.addVerified(item, 0, item.length);
+    } catch (error) {
+      throw this.withItemName(error);
+    }
+  }
+
+  /**
+   * Adds many items, at less cost than `add` for each.
+   * @throws SnapshotPartError
+   */
+  addRun(run: ItemRun): void {
+    if (!run.isWhole()) {
+      // Find the damaged item.
+      for (const item of run.items()) this.add(item);
+      return;
+    }
+    try {
+      run.visitItems((bytes, start, end) => this.addVerified(bytes, start, end));
+    } catch (error) {
+      throw this.withItemName(error);
+    }
   }
 
   /**
@@ -61,21 +82,29 @@ export class SnapshotTally {
       throw new SnapshotPartError("the records do not match the hash in the header");
   }
 
-  private addStateItem(item: Uint8Array): void {
-    unsealed(storeStateItemCodec, item, `session ${this.stateItemCount + 1}`);
-    this.stateItemCount += 1;
-    this.stateItemsSum += checksumOf(item);
+  /** Converts the SealError of the next item to an error that names the item. Other errors are returned as they are. */
+  private withItemName(error: unknown): unknown {
+    if (!(error instanceof SealError)) return error;
+    const name = this.hasAllStateItems
+      ? `the record of revision ${this.chain.revision + 1}`
+      : `session ${this.stateItemCount + 1}`;
+    return new SnapshotPartError(`${name} is damaged: ${error.message}`);
   }
 
-  private addRecord(item: Uint8Array): void {
+  private addVerified(bytes: Uint8Array, start: number, end: number): void {
+    const checksum = wordAt(bytes, start);
+    if (this.hasAllStateItems) {
+      this.addRecord(decodeVerified(changeCodec, bytes, start, end), checksum);
+      return;
+    }
+    decodeVerified(storeStateItemCodec, bytes, start, end);
+    this.stateItemCount += 1;
+    this.stateItemsSum += checksum;
+  }
+
+  private addRecord({ kind, recordRevision: revision, keyVersion, key }: Change, checksum: number): void {
     const expected = this.chain.revision + 1;
-    const {
-      kind,
-      recordRevision: revision,
-      keyVersion,
-      key,
-    } = unsealed(changeCodec, item, `the record of revision ${expected}`);
-    if (!this.chain.add(revision, checksumOf(item)))
+    if (!this.chain.add(revision, checksum))
       throw new SnapshotPartError(
         `found the record of revision ${revision} where revision ${expected} was expected`,
       );
@@ -86,14 +115,5 @@ export class SnapshotTally {
     if (revision <= this.about.missing.gapsUntil) this.keyCount += isPut ? 1 : 0;
     else if (!isPut) this.keyCount -= 1;
     else if (keyVersion === 1) this.keyCount += 1;
-  }
-}
-
-function unsealed<T>(codec: Codec<T>, item: Uint8Array, name: string): T {
-  try {
-    return unseal(codec, item);
-  } catch (error) {
-    if (error instanceof SealError) throw new SnapshotPartError(`${name} is damaged: ${error.message}`);
-    throw error;
   }
 }

@@ -3,8 +3,7 @@
  * the records, and a SHA-256 hash. Start reading at `SnapshotFileWriter`, and then `reader.ts`.
  */
 import { createHash } from "node:crypto";
-import { XdrWriter } from "../../xdr/index.ts";
-import { snapshotItemCodec } from "../gen/snapshot.ts";
+import { ItemRun } from "../record-format/item-run.ts";
 import { encodeHeader, type SnapshotAbout } from "./header.ts";
 import { SnapshotTally } from "./tally.ts";
 
@@ -32,12 +31,9 @@ export class SnapshotFileWriter {
    * @throws SnapshotPartError
    */
   items(items: readonly Uint8Array[]): Uint8Array {
-    const writer = new XdrWriter();
-    for (const item of items) {
-      this.tally.add(item);
-      snapshotItemCodec.encode(writer, item);
-    }
-    return this.hashed(writer.view());
+    const run = ItemRun.of(items);
+    this.tally.addRun(run);
+    return this.hashed(run.bytes);
   }
 
   /**

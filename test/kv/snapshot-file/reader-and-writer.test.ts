@@ -1,4 +1,5 @@
 /** `idl/snapshot.x`: what is written is read again, and damage is found wherever it is, and told by its place. */
+import { crc32 } from "node:zlib";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
@@ -107,6 +108,22 @@ test("the writer refuses what would make a damaged file", async () => {
     const writer = begun(changes);
     writer.items(records);
     assert.throws(() => writer.end(), problem);
+  }
+});
+
+test("the writer names a damaged item, wherever it is among the items of a call", async () => {
+  const { about, stateItems, records } = await makeFile();
+  const items = [...stateItems, ...records];
+  for (const [at, item] of items.entries()) {
+    const name =
+      at < stateItems.length ? `session ${at + 1}` : `the record of revision ${at - stateItems.length + 1}`;
+    const write = (damaged: Uint8Array) => () => new SnapshotFileWriter(about).items(items.with(at, damaged));
+    const flipped = Buffer.from(item);
+    flipped[flipped.length - 1]! ^= 1;
+    assert.throws(write(flipped), new RegExp(`^${name} is damaged: it fails its checksum$`));
+    const tooLong = Buffer.concat([item, Buffer.alloc(4)]);
+    tooLong.writeUInt32BE(crc32(tooLong.subarray(4)));
+    assert.throws(write(tooLong), new RegExp(`^${name} is damaged: it cannot be decoded`));
   }
 });
 

@@ -28,11 +28,19 @@ export async function download(snapshot: KvSnapshot, write: Write, stderr: Outpu
   let last: Uint8Array = new Uint8Array(0);
   const { revision, progress } = snapshot;
   await Progress.of(stderr, "MB saved", async (shown) => {
-    for await (const piece of snapshot) {
-      await write(piece);
-      bytes += piece.length;
-      last = piece;
-      shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
+    // Write each chunk while the next one is downloaded and verified.
+    let writing = Promise.resolve();
+    try {
+      for await (const piece of snapshot) {
+        await writing;
+        writing = write(piece);
+        writing.catch(() => {});
+        bytes += piece.length;
+        last = piece;
+        shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
+      }
+    } finally {
+      await writing;
     }
   });
   // Take the snapshot's hash from the last chunk, which contains nothing else.

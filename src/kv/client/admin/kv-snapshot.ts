@@ -37,6 +37,12 @@ class SnapshotCalls {
     this.consistency = consistency;
   }
 
+  /** Resolves when the calls that were started have been passed to the network, which happens at the end of a turn. */
+  sent(): Promise<void> {
+    const { world } = this.newDelivery().servers;
+    return new Promise((resolve) => world.endOfTurn(resolve));
+  }
+
   /** Opens a snapshot at `revision` or later. */
   async open(revision: number): Promise<Opened> {
     const delivery = this.newDelivery();
@@ -138,6 +144,8 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
         const records = await fetching;
         next = revisionOf(records.at(-1)!) + 1;
         fetching = this.recordsFrom(next);
+        // Send the request first, so that the server reads the next chunk while this one is verified.
+        await this.calls.sent();
         yield file.items(records);
       }
       yield file.end();

@@ -1,12 +1,16 @@
-import { crc32 } from "node:zlib";
+import { SNAPSHOT_ITEM_MAX } from "../../gen/snapshot.ts";
 import type { StoreMeta } from "../../gen/store.ts";
+import { ItemRun } from "../../record-format/item-run.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
-import { CHECKSUM_BYTES, checksumOf } from "../../record-format/record-codec.ts";
+import { isWhole } from "../../record-format/record-codec.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { metaItemCodec } from "./format/meta-item.ts";
 import type { CheckpointContent, RecordStore } from "./format/record-store.ts";
 import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
+
+/** The initial size of the buffer for a piece, which is enough for a thousand small records. */
+const EXPECTED_PIECE_BYTES = 256 << 10;
 
 /** The extent of a snapshot, and the values to verify it against. */
 export type SnapshotPosition = Pick<
@@ -52,22 +56,27 @@ export class OutgoingSnapshot {
    * @throws StoreDamagedError
    */
   recordsFrom(firstRevision: number, limitRecords: number, limitBytes: number): Uint8Array[] {
-    const items: Uint8Array[] = [];
+    const run = new ItemRun(Math.min(limitBytes, EXPECTED_PIECE_BYTES));
+    const revisions: number[] = [];
     let bytes = 0;
     const { revision: last } = this.position;
     let next = firstRevision;
     this.records.scan(firstRevision, last, (revision, item) => {
-      if (items.length === limitRecords) return false;
+      if (run.count === limitRecords) return false;
       if (revision !== next && revision > this.missing.gapsUntil + 1 && !mayBeLeap(revision)) return false;
       next = revision + 1;
       bytes += item.length;
-      if (items.length > 0 && bytes > limitBytes) return false;
-      this.requireWhole(item, revision);
-      items.push(item.slice());
+      if (run.count > 0 && bytes > limitBytes) return false;
+      // Only damage makes a record too long for a run.
+      if (item.length > SNAPSHOT_ITEM_MAX) this.requireWhole(item, revision);
+      run.add(item);
+      revisions.push(revision);
       return true;
     });
-    if (items.length === 0 && firstRevision <= last)
+    if (run.count === 0 && firstRevision <= last)
       throw new StoreDamagedError(this.records.path, firstRevision, "the record is missing");
+    const items = run.items();
+    if (!run.isWhole()) for (const [at, item] of items.entries()) this.requireWhole(item, revisions[at]!);
     return items;
   }
 
@@ -89,7 +98,7 @@ export class OutgoingSnapshot {
   }
 
   private requireWhole(item: Uint8Array, revision: number | null): void {
-    if (item.length >= CHECKSUM_BYTES && crc32(item.subarray(CHECKSUM_BYTES)) === checksumOf(item)) return;
+    if (isWhole(item)) return;
     throw new StoreDamagedError(this.records.path, revision, "an item is damaged: it fails its checksum");
   }
 }

@@ -8,6 +8,7 @@ import {
   KvStatus,
   KvUnavailableError,
 } from "../../../../src/kv/index.ts";
+import { callHandler } from "../../../../src/kv/protocol/handlers.ts";
 import { SnapshotFileReader } from "../../../../src/kv/snapshot-file/reader.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { answering, type FakeCluster } from "../../../support/fake-kv-server.ts";
@@ -178,5 +179,21 @@ for (const isCompacted of [false, true]) {
     assert.ok(cluster.servers.slice(1).some(({ calls }) => calls.includes("KV_SNAPSHOT_HISTORY")));
   });
 }
+
+test("a record that is damaged on its way to the client is refused", async () => {
+  const { cluster, kv, stores } = clusterWithStores();
+  const { service } = stores[0]!;
+  cluster.servers[0]!.snapshots = {
+    ...service,
+    async snapshotRead(args, context) {
+      const res = await callHandler(service, "snapshotRead", args, context);
+      if (args.fromRevision > 1 && res.result.status === KvStatus.KV_OK) res.result.ok.records[1]![40]! ^= 1;
+      return res;
+    },
+  };
+  const { message } = await failureOfClass(KvSnapshotError, read(kv));
+  assert.match(message, /the record of revision \d+ is damaged: it fails its checksum$/);
+  kv.close();
+});
 
 test.run();
