@@ -5,7 +5,6 @@ import { KV_LOG, type KvLogRes, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { logAnswers } from "../../../../src/kv/native/handlers/revision-log.ts";
 import { Searches } from "../../../../src/kv/native/handlers/searches.ts";
 import { StoreDamagedError } from "../../../../src/kv/native/store/format/errors.ts";
-import { processClock } from "../../../../src/kv/platform/process-clock.ts";
 import { openReply, type Reply } from "../../../../src/oncrpc/late-result.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { failureOfClass } from "../../../support/failure.ts";
@@ -29,7 +28,7 @@ async function server() {
   const { log } = logAnswers({
     machine,
     limits: { valueBytes: 1 << 20, rangeBytes: 1 << 20 },
-    searches: new Searches(processClock, 60_000),
+    searches: new Searches({ nowMs: () => 0, endOfTurn: setImmediate } as never, 60_000),
     membership: { clusterId: 1, self: { server: 1 } } as never,
     raft: { term: 1 },
   });
