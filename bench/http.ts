@@ -27,9 +27,10 @@ export const SUNDIAL: Dialect = {
   put: [(key) => request(`PUT /v1/keys/${key}`, VALUE), /\{"revision":\d+\}\n$/],
   get: [(key) => request(`GET /v1/keys/${key}`), new RegExp(`\n${VALUE}$`)],
 };
+/** Depending on its build, etcd's JSON encoder writes a space after each comma. */
 const ETCD: Dialect = {
   put: [(key) => request("POST /v3/kv/put", `{"key":"${base64(key)}","value":"${base64(VALUE)}"}`), /"\}\}$/],
-  get: [(key) => request("POST /v3/kv/range", `{"key":"${base64(key)}"}`), /dg=="\}\],"count":"1"\}$/],
+  get: [(key) => request("POST /v3/kv/range", `{"key":"${base64(key)}"}`), /dg=="\}\], ?"count":"1"\}$/],
 };
 
 /** `--http-data` beside etcd's JSON gateway. */
