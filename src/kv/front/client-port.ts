@@ -273,6 +273,7 @@ export class ClientPort {
   /** Stops accepting calls, and finishes the calls in flight. */
   close(): Promise<void> {
     this.certificates?.stop();
+    this.fairness.stop();
     return this.rpc.close();
   }
 

@@ -55,6 +55,12 @@ export const FIRST_RESULT_BYTES: number = 128 << 10;
 export const POOL_GUARANTEED_BYTES: number = 40 * 1024;
 /** The pool has an extra reserve of half its size. A connection may hold this share of the remaining reserve. */
 export const POOL_RESERVE_SHARE: number = 1 / 32;
+/** How many of a connection's long polls are refused without delay, so that a client can try another server at once. */
+export const PROMPT_REFUSALS = 100;
+/** The time between further refusals. Refusing a watch of 64 ranges takes about a fiftieth of it. */
+export const REFUSAL_INTERVAL_MS = 5;
+/** The memory for the calls whose refusal is delayed, as a share of a pool. */
+export const DELAYED_REFUSALS_SHARE: number = 1 / 2;
 
 assertPolicy(
   WINDOW_GUARANTEED_BYTES <= WINDOW_SHARE_BYTES && WINDOW_SHARE_BYTES < WINDOW_BYTES,

@@ -5,6 +5,7 @@ import { holderOf } from "../../platform/certs/certificate.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
+import { RefusalPace } from "./refusal-pace.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";
 import type { WindowUser } from "./work-window.ts";
 
@@ -49,6 +50,9 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly active: MemoryAccount = { bytes: 0 };
   /** The cost of the long polls in flight. */
   readonly polling: MemoryAccount = { bytes: 0 };
+  /** The cost of the long polls whose refusal is delayed. */
+  readonly refused: MemoryAccount = { bytes: 0 };
+  readonly refusalPace: RefusalPace = new RefusalPace();
   /** The size assumed for the next result that holds stored data. */
   expectedResultBytes: number = FIRST_RESULT_BYTES;
   private readonly shared: SharedBudgets;

@@ -13,11 +13,13 @@ import type { CallContext } from "../../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
 import { type KvHeader, KvStatus } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
 import type { KvProcedure } from "../../protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Meters, ThrottleReason } from "../monitor/meters.ts";
+import { DELAYED_REFUSALS_SHARE } from "../policy.ts";
 import { ClientBudget, isRenewal } from "./client-budget.ts";
 import { MemoryPool } from "./memory-pool.ts";
 import { Reservation } from "./reservation.ts";
@@ -53,6 +55,9 @@ export class Fairness {
   readonly window: WorkWindow;
   readonly activePool: MemoryPool;
   readonly pollingPool: MemoryPool;
+  /** The memory of the long polls whose refusal is delayed. */
+  readonly refusedPool: MemoryPool;
+  private readonly stopping = new AbortController();
   private readonly options: FairnessOptions;
   private readonly log: ThrottleLog;
 
@@ -63,6 +68,7 @@ export class Fairness {
     this.window = new WorkWindow(clock);
     this.activePool = new MemoryPool(poolBytes);
     this.pollingPool = new MemoryPool(poolBytes);
+    this.refusedPool = new MemoryPool(DELAYED_REFUSALS_SHARE * poolBytes);
     this.log = new ThrottleLog(clock, onHeavyClient);
   }
 
@@ -70,6 +76,11 @@ export class Fairness {
     this.turns.noteConnection();
     return new ClientBudget(this, connection, resume);
   };
+
+  /** Sends all delayed refusals now, and later ones at once, so that they do not delay a shutdown. */
+  stop(): void {
+    this.stopping.abort();
+  }
 
   /** Counts that a client was delayed or refused, and names it in the log if that goes on. */
   report(client: string, reason: ThrottleReason): void {
@@ -90,7 +101,11 @@ export class Fairness {
       const isPoll = waitMs !== undefined && waitMs(args) > 0;
       const account = isPoll ? client.polling : client.active;
       const pool = isPoll ? this.pollingPool : this.activePool;
-      if (isRefusable && !pool.admits(account.bytes, bytes)) return this.refuse(client, OUT_OF_MEMORY);
+      if (isRefusable && !pool.admits(account.bytes, bytes))
+        // A wait for a lock is refused at once, because it also renews a lease.
+        return isPoll && !isWrite
+          ? this.refusePoll(context, waitMs(args))
+          : this.refuse(client, OUT_OF_MEMORY);
       const holdsData = procedure.holdsData?.(args, isEager) ?? false;
       const call = new Reservation(this.window, client, { pool, account, bytes, holdsData });
       context.reservation = call;
@@ -125,6 +140,20 @@ export class Fairness {
         expire: () => resolve(false),
       });
     });
+  }
+
+  /** Refuses a long poll at its connection's `RefusalPace`, but no later than the poll would have ended. */
+  private refusePoll(context: CallContext, waitMs: number): unknown {
+    const { clock } = this.options;
+    const client = context.budget as ClientBudget;
+    const { refused: account, refusalPace } = client;
+    const pool = this.refusedPool;
+    const bytes = baseCost(context.message!.length);
+    const busy = this.refuse(client, OUT_OF_MEMORY);
+    const delayMs = pool.admits(account.bytes, bytes) ? refusalPace.nextDelayMs(clock.nowMs(), waitMs) : 0;
+    if (delayMs === 0) return busy;
+    context.reservation = new Reservation(this.window, client, { pool, account, bytes, holdsData: false });
+    return sleep(clock, delayMs, this.stopping.signal).then(() => busy);
   }
 
   private refuse(client: ClientBudget, message: string): unknown {

@@ -3,7 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Fairness } from "../../../../src/kv/front/fairness/fairness.ts";
 import { withHandlers } from "../../../../src/kv/front/guard.ts";
-import { SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
+import { PROMPT_REFUSALS, SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
 import { KV_NULL, KV_VALUE_MAX, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { handlersFrom, kvService } from "../../../../src/kv/protocol/handlers.ts";
 import { type KvName, NAMES, nameOf, PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
@@ -310,6 +310,36 @@ benchTest(
     await bench.close();
     for (const { finish } of bench.started) finish();
     await until("the memory of closed connections is released", () => bench.heldBytes === 0);
+  },
+);
+
+benchTest(
+  "a flood of refused watches is answered slowly, in bounded memory, and at once on a stop",
+  async (bench) => {
+    const { fairness } = bench;
+    const heavy = bench.kv("heavy");
+    const watch = { ...WATCH, spans: Array(64).fill({ start: Buffer.alloc(256), end: Buffer.alloc(256) }) };
+    const statuses: KvStatus[] = [];
+    const send = (): unknown =>
+      heavy.watch(watch).then(
+        ({ result }) => statuses.push(result.status),
+        () => {},
+      );
+    times(500, send);
+    await until("all watches have arrived", () => bench.started.length + bench.throttled.refused === 500);
+    const delayed = bench.timers.length;
+    const prompt = bench.throttled.refused - delayed;
+    await until("the prompt refusals have arrived", () => statuses.length === prompt);
+    assert.ok(delayed > 0 && prompt > PROMPT_REFUSALS, "beyond their memory, refusals are prompt again");
+    assert.ok(fairness.refusedPool.usedBytes <= 8 << 20);
+    const admitted = bench.started.length;
+    void heavy.get(GET).catch(() => {});
+    await until("the connection's next call has started", () => bench.started.length === admitted + 1);
+    assert.is(statuses.length, prompt);
+    fairness.stop();
+    await until("the delayed refusals have arrived", () => statuses.length === prompt + delayed);
+    assert.equal([...new Set(statuses)], [KvStatus.KV_BUSY]);
+    assert.is(fairness.refusedPool.usedBytes, 0);
   },
 );
 
