@@ -9,6 +9,7 @@ import type { LivenessClock, Silence } from "../platform/liveness/watched-link.t
 import type { Clock, Link } from "../platform/ports.ts";
 import { processClock } from "../platform/process-clock.ts";
 import { RECONNECT_BACKOFF } from "./policy.ts";
+import { Lull } from "./watches/lull.ts";
 
 /** Creates the transport for one server. The default transport is TCP. */
 export type TransportFactory = (server: HostPort) => ClientTransport;
@@ -17,6 +18,8 @@ export type TransportFactory = (server: HostPort) => ClientTransport;
 export const WITHOUT_CHECKS: LivenessClock = { ...processClock, every: () => () => {} };
 
 const WALL_CLOCK_JUMP_MS = 50;
+
+const PROCESS_LULL = new Lull(processClock);
 
 /** A client's link to one server. */
 export interface ServerLink extends Link {
@@ -46,6 +49,8 @@ export interface ClientWorld extends Clock {
   bootMs(): number;
   /** Absent if the world has no DNS. */
   readonly names?: HostNames;
+  /** Shared by all clients of a process. Absent if their work takes no time, as in the simulator. */
+  readonly lull?: Pick<Lull, "wait">;
   /** Logs a problem for which the application has set no callback. */
   warn?(message: string, code: string): void;
   /** Returns a random number from 0 up to, but not including, 1. */
@@ -74,6 +79,7 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
     names: { pendingLookup, hasSeveralServers, avoidAddress, resolveAhead },
     timeOfDayMs: () => Date.now(),
     endOfTurn: (callback) => void setImmediate(callback),
+    lull: PROCESS_LULL,
     bootMs: bootClock(),
     warn: (message, code) => process.emitWarning(message, { code }),
     random: () => Math.random(),

@@ -112,6 +112,10 @@ assertPolicy(OUTAGE_PAUSE_MS <= REJECTED_PAUSE_MAX_MS, "the pause after a reject
 export const WATCH_WAIT_MS = 20_000;
 /** How long a response may take beyond the long poll's wait, before the watch fails over to another server. */
 export const WATCH_ANSWER_MS = 5_000;
+/** A cache sends its next poll when no cache of the process has received a response for this long. */
+export const LULL_MS = 1;
+/** The longest wait for such a lull. It is enough to apply about a hundred responses. */
+export const LULL_WAIT_MAX_MS = 10;
 
 assertPolicy(WATCH_WAIT_MS <= KV_WAIT_MAX_MS, "a server waits as long as a watch asks");
 

@@ -70,8 +70,7 @@ export class CacheFeed {
       for (;;) {
         // The rest of a backlog may change only other keys, for which a long poll would not return.
         await this.poll(this.lag.isBehind ? 0 : WATCH_WAIT_MS);
-        // Let the process's other caches apply their responses first. Sending a request takes longer than that.
-        await new Promise<void>((resolve) => world.endOfTurn(resolve));
+        await world.lull?.wait();
       }
     } finally {
       noteCancelled(this.line, WATCH_WAIT_MS);

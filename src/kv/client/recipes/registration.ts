@@ -309,7 +309,8 @@ export class KvRegistration<Value = Buffer> {
   private async nextChange(revision: number, limits: KvCallOptions): Promise<void> {
     try {
       const watch = this.store.pagedWatch({ key: this.key, from: revision + 1, ...limits }, this.job);
-      for await (const { changes } of watch.batches()) if (changes.length > 0) break;
+      for await (const batches of watch.pages())
+        for (const { changes } of batches) if (changes.length > 0) return;
     } catch (error) {
       if (!hasCode(error, "COMPACTED")) throw error;
     }

@@ -4,6 +4,51 @@ import { signalOf } from "../arguments/read-arguments.ts";
 import { KvCancelledError } from "../errors.ts";
 
 /**
+ * Like `leavable`, for a generator of pages. It yields the items of each page, and reads the next page after the last.
+ *
+ * A page can have a thousand items, and resuming an asynchronous generator costs more than building an item. `next`
+ * therefore takes an item directly from the current page if it can.
+ */
+export function leavablePages<Page, Item>(
+  options: KvCallOptions,
+  makePages: (signal: AbortSignal) => AsyncIterable<Page>,
+  itemsOf: (page: Page) => Generator<Item, void>,
+): AsyncGenerator<Item, void> {
+  const signal = signalOf(options);
+  /** The rest of the page in which the generator is suspended. */
+  let current: Generator<Item, void> | undefined;
+  /** The calls that the generator has not answered. A later call must not overtake them. */
+  let pendingCalls = 0;
+  async function* flatten(pages: AsyncIterable<Page>): AsyncGenerator<Item, void> {
+    for await (const page of pages) {
+      current = itemsOf(page);
+      for (const item of current) yield item;
+    }
+  }
+  const items = leavable(options, (stop) => flatten(makePages(stop)));
+  const onAnswer = (step: IteratorResult<Item, void>): IteratorResult<Item, void> => {
+    pendingCalls -= 1;
+    return step;
+  };
+  const onError = (error: unknown): never => {
+    pendingCalls -= 1;
+    throw error;
+  };
+  const counted = (answer: Promise<IteratorResult<Item, void>>): Promise<IteratorResult<Item, void>> => {
+    pendingCalls += 1;
+    return answer.then(onAnswer, onError);
+  };
+  const { next, return: end, throw: fail } = items;
+  items.return = (value) => counted(end(value));
+  items.throw = (error) => counted(fail(error));
+  items.next = () => {
+    const step = pendingCalls === 0 && signal?.aborted !== true ? current?.next() : undefined;
+    return step?.done === false ? Promise.resolve(step) : counted(next());
+  };
+  return items;
+}
+
+/**
  * Wraps an endless generator so that `return()` and `throw()` cancel the call that it waits for. Otherwise, leaving a
  * loop or destroying a stream would wait for the next item.
  * After the caller's signal is aborted, items that were already received are not yielded.

@@ -1,6 +1,6 @@
 /**
  * The client's watches, which turn KV_WATCH long polls into a resumable stream of changes. Start reading at
- * `Watch.batches`.
+ * `Watch.pages`.
  *
  * Tested in `test/kv/client/watches/shared-watches.test.ts` and `test/system/clients/typescript.test.ts`.
  */
@@ -10,6 +10,7 @@ import {
   type KvEvent,
   KvEventKind,
   KvStatus,
+  type KvWatchArgs,
   type KvWatchOk,
 } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
@@ -24,7 +25,7 @@ import type { Outages, RetryOptions } from "../calls/outages.ts";
 import { withUpgradeHint } from "../keys/old-servers.ts";
 import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
 import { WATCH_ANSWER_MS, WATCH_WAIT_MS } from "../policy.ts";
-import { leavable } from "./leavable.ts";
+import { leavablePages } from "./leavable.ts";
 import { type KvWatched, noteCancelled, type WatchLine, type WatchLines } from "./watch-lines.ts";
 import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
 
@@ -91,16 +92,20 @@ export interface WatchParts {
 
 /** Implements `KvClient.watchBatches`. Throws a `RangeError` or `KvLimitError` for invalid options. */
 export function watchBatches(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvBatch, void> {
-  return leavable(options, (signal) => new Watch(parts, { ...options, signal }).batches());
+  return leavablePages(
+    options,
+    (signal) => new Watch(parts, { ...options, signal }).pages(),
+    (batches) => batches,
+  );
 }
 
 /** Implements `KvClient.watch`. Throws a `RangeError` or `KvLimitError` for invalid options. */
 export function watchChanges(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvChange, void> {
-  return leavable(options, (signal) => changesOf(new Watch(parts, { ...options, signal }).batches()));
+  return leavablePages(options, (signal) => new Watch(parts, { ...options, signal }).pages(), changesOf);
 }
 
-async function* changesOf(batches: AsyncIterable<KvBatch>): AsyncGenerator<KvChange, void> {
-  for await (const { changes } of batches)
+function* changesOf(batches: Iterable<KvBatch>): Generator<KvChange, void> {
+  for (const { changes } of batches)
     for (const { kind, key, value, createRevision, modRevision, keyVersion } of changes)
       yield { kind, key, value, createRevision, modRevision, keyVersion };
 }
@@ -145,13 +150,11 @@ export class Watch {
     this.from = this.after ? this.after.revision + Number(!resumesWithin) : checkedInteger("from", from ?? 0);
   }
 
-  async *batches(): AsyncGenerator<KvBatch, void> {
+  /** Yields the batches of each response. The caller must consume them before it asks for the next response. */
+  async *pages(): AsyncGenerator<Generator<KvBatch, void>, void> {
     const line = this.parts.lines.take();
     try {
-      for (;;) {
-        // The batches are yielded in a loop, because `yield*` would cost extra microtasks for each batch.
-        for (const batch of this.advance(await this.read(line))) yield batch;
-      }
+      for (;;) yield this.advance(await this.read(line));
     } catch (error) {
       if (this.limits.signal?.aborted) noteCancelled(line, WATCH_WAIT_MS);
       throw error;
@@ -290,16 +293,8 @@ export class Watch {
         signal,
         isWrite: false,
       });
-      const { header, result } = await delivery.carryOut(KV_WATCH, {
-        cluster: after?.cluster ?? servers.cluster,
-        from,
-        spans: [span],
-        flags: withoutLocks ? KV_WATCH_NO_LOCKS : 0,
-        get waitMs(): number {
-          return delivery.waitMs;
-        },
-        gatherMs: 0,
-      });
+      const args = new PollArgs(delivery, after?.cluster ?? servers.cluster, from, span, withoutLocks);
+      const { header, result } = await delivery.carryOut(KV_WATCH, args);
       if (result.status !== KvStatus.KV_OK)
         throw delivery.refusal(withoutLocks ? withUpgradeHint(result) : result);
       return { cluster: header.cluster, revision: header.revision, ok: result.ok };
@@ -314,6 +309,29 @@ export class Watch {
     );
     this.cluster = watched.cluster;
     return watched;
+  }
+}
+
+/** The arguments of a poll. This is a class, because an object literal with a getter is slow to create. */
+class PollArgs implements KvWatchArgs {
+  readonly cluster: number;
+  readonly from: number;
+  readonly spans: readonly KeySpan[];
+  readonly flags: number;
+  readonly gatherMs = 0;
+  private readonly delivery: Delivery;
+
+  constructor(delivery: Delivery, cluster: number, from: number, span: KeySpan, withoutLocks: boolean) {
+    this.delivery = delivery;
+    this.cluster = cluster;
+    this.from = from;
+    this.spans = [span];
+    this.flags = withoutLocks ? KV_WATCH_NO_LOCKS : 0;
+  }
+
+  /** The wait of the current attempt. */
+  get waitMs(): number {
+    return this.delivery.waitMs;
   }
 }
 
