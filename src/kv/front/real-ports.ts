@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import type { Clock, Random } from "../platform/ports.ts";
 import { processClock } from "../platform/process-clock.ts";
 
@@ -21,10 +21,8 @@ export function busyMs(): number {
 
 /** The random numbers of the operating system. */
 export const realRandom: Random = {
-  identifier() {
-    const bytes = randomBytes(8);
-    return (bytes.readUInt32BE(0) >>> 11) * TWO_32 + bytes.readUInt32BE(4) || 1;
-  },
+  // Unlike `randomBytes`, `randomInt` draws from a buffer. Every long poll needs a number.
+  identifier: () => randomInt(2 ** 21) * TWO_32 + randomInt(TWO_32) || 1,
   bytes: (count) => randomBytes(count),
 };
 

@@ -402,11 +402,25 @@ assertPolicy(
 export const WATCH_TIME_SHARE = 0.1;
 /** How much unused time watchers can save up, so that an occasional change reaches all of them without a pause. */
 export const WATCH_BURST_MS = 100;
+/** The part of that time that streams of changes may use. It is small, so that the rest stays for occasional changes. */
+export const WATCH_STREAM_BURST_MS = 5;
+/** A poll that finds changes within this time belongs to a stream. It is also the shortest time that streams gather. */
+export const WATCH_GATHER_MS = 10;
+/** The longest time that streams gather, because other watchers may have used the time that they wait for. */
+export const WATCH_GATHER_MAX_MS = 50;
+/** How long a watch's key ranges stay indexed after its poll has ended. It covers the round trip to a distant client. */
+export const IDLE_INTEREST_MS = 1_000;
+/** The memory that such key ranges may keep, as `call-costs.ts` estimates it. */
+export const IDLE_INTERESTS_BYTES: number = 4 << 20;
+/** How many of these key ranges each poll of the main loop removes from the index, which takes about 2 ms. */
+export const PURGED_RANGES_PER_POLL = 1_000;
 /** Waits are shortened at random by up to this part, so that waits that began together do not end together for ever. */
 export const WAIT_JITTER: number = 1 / 16;
 /** A wait for a lock that lasted this fraction of its time has timed out, because KV_WATCH may end early. */
 export const TIMED_OUT_FRACTION: number = 15 / 16;
 
+assertPolicy(WATCH_STREAM_BURST_MS < WATCH_BURST_MS, "streams leave saved time for other watchers");
+assertPolicy(WATCH_GATHER_MS <= WATCH_GATHER_MAX_MS, "the time for gathering has a valid range");
 assertPolicy(TIMED_OUT_FRACTION <= 1 - WAIT_JITTER, "a shortened wait counts as timed out");
 
 // Self-checks

@@ -72,7 +72,7 @@ export function transaction({ branches }: KvTxnArgs): number {
   return Math.min(keys * ITEM_BYTES, TRANSACTION_BYTES_MAX);
 }
 
-export function watch({ spans }: KvWatchArgs): number {
+export function watch({ spans }: Pick<KvWatchArgs, "spans">): number {
   let bytes = POLL_BYTES;
   for (const { start, end } of spans) bytes += WATCHED_RANGE_BYTES + start.length + end.length;
   return bytes;

@@ -40,6 +40,7 @@ export type KvServiceParts = RouteParts &
 
 /** The KV program, version 1, as a member of a cluster serves it. */
 export function kvHandlers(parts: KvServiceParts): KvHandlers {
+  const { watch, watchOnce } = watchAnswers(parts);
   const handlers = routed(
     {
       null: () => {},
@@ -54,7 +55,7 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
       ...snapshotAnswers(parts),
       ...settingsAnswers(parts),
       ...accessAnswers(parts),
-      ...watchAnswers(parts),
+      watch,
       ...leaseAnswers(parts),
       ...reportAnswers(
         () => answerHeader(parts),
@@ -64,5 +65,5 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
     },
     parts,
   );
-  return { ...handlers, lockWait: waitForTurn(handlers, parts) };
+  return { ...handlers, lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, parts) };
 }

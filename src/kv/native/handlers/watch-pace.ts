@@ -1,7 +1,14 @@
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { THIS_SERVER } from "../../protocol/handlers.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
-import { WATCH_BURST_MS, WATCH_TIME_SHARE } from "../policy.ts";
+import {
+  WATCH_BURST_MS,
+  WATCH_GATHER_MAX_MS,
+  WATCH_GATHER_MS,
+  WATCH_STREAM_BURST_MS,
+  WATCH_TIME_SHARE,
+} from "../policy.ts";
 
 /** The maximum number of small watch responses in one turn of the event loop. */
 const ANSWERS_PER_TURN = 100;
@@ -15,6 +22,9 @@ const CHARGED_MS_MAX = 100;
  * Limits the rate of watch responses. Clients that watch busy keys call again as soon as they get an answer. Many such
  * clients would starve all other work, so watchers get only a share of the time. The busier the server, the more
  * changes each answer holds.
+ *
+ * Unused time is saved for occasional changes. The watchers of busy keys gather changes instead of spending it, so
+ * they do not make other watchers wait.
  */
 export class WatchPace {
   private readonly clock: Clock;
@@ -25,10 +35,31 @@ export class WatchPace {
   /** The time that responses may still take without a pause, as of `creditedAtMs`. */
   private creditMs = WATCH_BURST_MS;
   private creditedAtMs: number;
+  private gathering: Promise<void> | undefined;
 
   constructor(clock: Clock) {
     this.clock = clock;
     this.creditedAtMs = clock.nowMs();
+  }
+
+  /** Whether a poll that arrived at `arrivedMs` and already has changes must `gather` more of them. */
+  mustGather(caller: string, arrivedMs: number): boolean {
+    const nowMs = this.clock.nowMs();
+    if (caller === THIS_SERVER || nowMs - arrivedMs >= WATCH_GATHER_MS) return false;
+    return this.excessMs(nowMs) > 0;
+  }
+
+  /**
+   * Resolves when watchers are within their share again, for all callers at once. Identical watches thus reach the same
+   * revision, and share one search and one encoded response from then on.
+   */
+  gather(): Promise<void> {
+    const recoveryMs = this.excessMs(this.clock.nowMs()) / WATCH_TIME_SHARE;
+    const delayMs = Math.min(Math.max(recoveryMs, WATCH_GATHER_MS), WATCH_GATHER_MAX_MS);
+    this.gathering ??= sleep(this.clock, delayMs).then(() => {
+      this.gathering = undefined;
+    });
+    return this.gathering;
   }
 
   /**
@@ -58,10 +89,7 @@ export class WatchPace {
   private measure(): void {
     const { clock } = this;
     const beganMs = clock.nowMs();
-    this.creditMs = Math.min(
-      WATCH_BURST_MS,
-      this.creditMs + WATCH_TIME_SHARE * (beganMs - this.creditedAtMs),
-    );
+    this.creditMs = this.creditAt(beganMs);
     this.creditedAtMs = beganMs;
     clock.endOfTurn(() => {
       const tookMs = Math.min(clock.nowMs() - beganMs, CHARGED_MS_MAX);
@@ -71,6 +99,15 @@ export class WatchPace {
       if (restMs > 0) this.rest(restMs);
       else this.resume();
     });
+  }
+
+  private creditAt(nowMs: number): number {
+    return Math.min(WATCH_BURST_MS, this.creditMs + WATCH_TIME_SHARE * (nowMs - this.creditedAtMs));
+  }
+
+  /** How much more of the saved time has been used than streams may use. */
+  private excessMs(nowMs: number): number {
+    return WATCH_BURST_MS - WATCH_STREAM_BURST_MS - this.creditAt(nowMs);
   }
 
   private rest(durationMs: number): void {

@@ -62,13 +62,19 @@ const TOO_MANY = "too many clients are watching at this server; try another serv
 const STOPPING = "this server is stopping; try another server";
 const NO_LEADER = "the cluster has no leader, so changes cannot be reported; retry, or try another server";
 
+export interface WatchAnswers extends Pick<KvHandlers, "watch"> {
+  /** Like `watch`, for a caller that waits for one change, such as the release of a lock. It never gathers changes. */
+  readonly watchOnce: KvHandlers["watch"];
+}
+
 /** Returns the watch handler, a long poll that waits until there are changes. No state is kept between calls. */
-export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch"> {
+export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
   const slots = new WatcherSlots(parts.watchersLimit);
   const pace = new WatchPace(parts.clock);
   const finds = new SearchCache(parts.clock);
-  return {
-    watch: async (args, context) => {
+  const handlerWith =
+    (watching: Watching): KvHandlers["watch"] =>
+    async (args, context) => {
       const { flags } = args;
       const refused = (result: Refusal): KvWatchRes => ({ header: answerHeader(parts), result });
       if (args.cluster !== 0 && args.cluster !== parts.membership.clusterId)
@@ -76,16 +82,24 @@ export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch">
       if (!slots.enter(context.peer)) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
       try {
         const end =
-          args.from === 0
-            ? await findPresent(parts)
-            : await changesFrom({ ...parts, pace, finds }, args, context);
+          args.from === 0 ? await findPresent(parts) : await changesFrom(parts, watching, args, context);
         if ("status" in end) return refused(end);
         return new LateResult<KvWatchRes>(() => new EncodedResult(encodedOnce(parts, flags, end)));
       } finally {
         slots.leave(context.peer);
       }
-    },
+    };
+  return {
+    watch: handlerWith({ pace, finds, mayGather: true }),
+    watchOnce: handlerWith({ pace, finds, mayGather: false }),
   };
+}
+
+/** What the calls of one handler share. */
+interface Watching {
+  readonly pace: WatchPace;
+  readonly finds: SearchCache;
+  readonly mayGather: boolean;
 }
 
 /** Caches search results for one turn of the event loop, since many watchers may ask for the same changes. */
@@ -119,11 +133,12 @@ async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
 
 /** Looks for changes in the past, and waits if there are none. */
 async function changesFrom(
-  parts: WatchAnswerParts & { readonly pace: WatchPace; readonly finds: SearchCache },
+  parts: WatchAnswerParts,
+  { pace, finds, mayGather }: Watching,
   args: KvWatchArgs,
   context: KvContext,
 ): Promise<Found | Refusal> {
-  const { machine, clock, random, searches, waiters, reads, limits, pace, finds } = parts;
+  const { machine, clock, random, searches, waiters, reads, limits } = parts;
   const { store } = machine;
   const interest = interestOf(machine, args);
   // Build the key matcher lazily, because it copies the watched ranges and most watchers have no
@@ -134,11 +149,14 @@ async function changesFrom(
     return hasKey(change.key) && interest.wants(change) && !isLeap(change);
   };
   const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (WAIT_JITTER * random.identifier()) / RANDOM_RANGE);
-  const deadlineMs = clock.nowMs() + waitMs;
+  const arrivedMs = clock.nowMs();
+  const deadlineMs = arrivedMs + waitMs;
+  const mustGather = (): boolean => mayGather && waitMs > 0 && pace.mustGather(context.peer, arrivedMs);
   const onGone = (listener: () => void): (() => void) => context.onGone(listener);
   let { from } = args;
   for (let isTimeUp = false; ; ) {
     if (from <= store.revision) {
+      if (mustGather()) await pace.gather();
       await pace.turn(context.peer);
       const isKept = obstacleTo(store, from) === undefined;
       if (isKept && store.changes.leapOver(from - 1) !== undefined)
@@ -161,6 +179,7 @@ async function changesFrom(
     const waited: Waited =
       leftMs > 0 ? await waiters.wait(interest, from, leftMs, onGone) : { kind: "timeIsUp", next };
     if (waited.kind === "found") {
+      if (mustGather()) continue;
       await pace.turn(context.peer, args.flags & KV_WATCH_PREVIOUS ? undefined : waited.found.bytes);
       return waited.found;
     }

@@ -3,19 +3,17 @@
 import type { Raft } from "../../../raft/index.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
-import { SpanIndex } from "../../protocol/model/span-index.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import { isLast } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { ServerHealth } from "./health/server-health.ts";
+import { InterestIndex } from "./interest-index.ts";
 
 /** How many watchers are answered in one turn of the event loop, which takes a few milliseconds. */
 const ANSWERS_PER_TURN = 250;
 /** The number of matches between changes and watched ranges that applying one slice of the log may cause. */
 const MATCHES_MAX = 100_000;
-/** How many key ranges of finished watcher groups each poll removes from the index. */
-const PURGED_PER_POLL = 1_000;
 
 /** A watch's filter, which selects the changes to report. */
 export interface Interest {
@@ -84,9 +82,7 @@ export interface ChangeWaitersOptions {
  */
 export class ChangeWaiters {
   private readonly options: ChangeWaitersOptions;
-  private index = new SpanIndex<Group>();
-  /** Ended groups that are still in the index. Thousands can end at once, so they are removed a few at a time. */
-  private unpurged: Group[] = [];
+  private readonly index = new InterestIndex<Group>();
   private matchesLeft = 0;
   private readonly groups = new Set<Group>();
   /** Groups that have found nothing yet and can still be joined, by interest name. */
@@ -172,10 +168,10 @@ export class ChangeWaiters {
     for (const waiter of this.ahead) if (waiter.from <= revision + 1) this.endAhead(waiter, { kind: "look" });
   }
 
-  /** Ends all waits if this server stays behind or without a leader, and removes finished groups from the index. */
+  /** Ends all waits if this server stays behind or without a leader, and removes idle interests from the index. */
   poll(nowMs: number): void {
     const { raft, health, electionTimeoutMs } = this.options;
-    this.purge(PURGED_PER_POLL);
+    this.index.poll(nowMs);
     if (raft.leader !== 0) this.ledMs = nowMs;
     else if (nowMs - this.ledMs >= electionTimeoutMs) this.endAll({ kind: "noLeader" });
     if (health.isBehind) this.endAll({ kind: "behind" });
@@ -201,8 +197,7 @@ export class ChangeWaiters {
     };
     this.open.set(interest.name, group);
     this.groups.add(group);
-    this.purge(2 * interest.spans.length);
-    for (const span of interest.spans) this.index.add(span, group);
+    this.index.add(interest, group);
     return group;
   }
 
@@ -221,32 +216,27 @@ export class ChangeWaiters {
     for (const group of [...this.groups]) this.end(group, { kind: "look" });
   }
 
-  /** Removes about this many ranges of ended groups from the index. */
-  private purge(ranges: number): void {
-    for (let left = ranges; left > 0 && this.unpurged.length > 0; ) {
-      const group = this.unpurged.pop()!;
-      for (const span of group.interest.spans) this.index.delete(span, group);
-      left -= group.interest.spans.length;
-    }
-  }
-
   private addToGroups(change: Change): void {
-    const { recordRevision: revision, key, value } = change;
-    this.index.forEach(key, (group) => {
-      const { revisions, interest } = group;
-      this.matchesLeft -= 1;
-      if (!this.groups.has(group)) return;
-      // Record the change only once, even if the key is in several of the group's ranges.
-      if (revisions.at(-1) === revision || !interest.wants(change)) return;
-      revisions.push(revision);
-      group.bytes += key.length + value.length;
-      if (revisions.length === 1) this.begin(group);
-      if (revisions.length >= KV_EVENTS_MAX || group.bytes >= this.options.answerBytes) this.full.push(group);
+    const { recordRevision: revision, key } = change;
+    this.index.forEach(key, (groups) => {
+      this.matchesLeft -= Math.max(1, groups.size);
+      for (const group of groups) this.addToGroup(group, change);
     });
     if (this.full.length === 0 || !isLast(change)) return;
     for (const group of this.full)
       this.end(group, { kind: "found", found: { revisions: group.revisions, next: revision + 1 } });
     this.full = [];
+  }
+
+  private addToGroup(group: Group, change: Change): void {
+    const { recordRevision: revision, key, value } = change;
+    const { revisions, interest } = group;
+    // Record the change only once, even if the key is in several of the group's ranges.
+    if (revisions.at(-1) === revision || !interest.wants(change)) return;
+    revisions.push(revision);
+    group.bytes += key.length + value.length;
+    if (revisions.length === 1) this.begin(group);
+    if (revisions.length >= KV_EVENTS_MAX || group.bytes >= this.options.answerBytes) this.full.push(group);
   }
 
   /** Stops new watchers from joining a group once it has found a change, since they start from a later revision. */
@@ -299,10 +289,7 @@ export class ChangeWaiters {
     if (!this.groups.delete(group)) return;
     group.cancelGathering?.();
     if (this.open.get(name) === group) this.open.delete(name);
-    this.unpurged.push(group);
-    if (this.groups.size > 0) return;
-    this.index = new SpanIndex();
-    this.unpurged = [];
+    this.index.delete(group.interest, group, this.options.clock.nowMs());
   }
 
   /** Answers watchers whose groups have ended, as many as fit into this turn. */

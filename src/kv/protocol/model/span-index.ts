@@ -27,15 +27,20 @@ export function spanMatcher(spans: readonly KeySpan[]): (key: Uint8Array) => boo
 export class SpanIndex<Owner> {
   private readonly tree = new IntervalTree<Set<Owner>>();
 
-  add(span: KeySpan, owner: Owner): void {
+  /** Returns a copy of the span for `deleteInterval`, so that the caller need not keep the span's bytes. */
+  add(span: KeySpan, owner: Owner): Interval {
     const interval = intervalOf(span);
     const owners = this.tree.get(interval);
     if (owners === undefined) this.tree.add(interval, new Set([owner]));
     else owners.add(owner);
+    return interval;
   }
 
   delete(span: KeySpan, owner: Owner): void {
-    const interval = intervalOf(span);
+    this.deleteInterval(intervalOf(span), owner);
+  }
+
+  deleteInterval(interval: Interval, owner: Owner): void {
     const owners = this.tree.get(interval);
     owners?.delete(owner);
     if (owners?.size === 0) this.tree.delete(interval);
