@@ -1,7 +1,7 @@
 /** The watchers of busy keys gather changes once watchers exceed their share of the time. Nobody else waits for that. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_LOCK_WAIT, KvStatus, kvLockResCodec } from "../../../../src/kv/gen/kv.ts";
+import { KV_LOCK_WAIT, type KvEvent, KvStatus, kvLockResCodec } from "../../../../src/kv/gen/kv.ts";
 import {
   WATCH_GATHER_MAX_MS,
   WATCH_GATHER_MS,
@@ -25,7 +25,7 @@ async function exceedShare(bench: Bench, turnMs: number = 4 * WATCH_STREAM_BURST
 async function timed(bench: Bench, response: Promise<Settled>): Promise<[number[], number]> {
   const beganMs = bench.clock.nowMs;
   const { result } = await bench.clock.complete(response, 1_000, "the watch has responded");
-  return [result.ok.events.map(({ pair }: Settled) => pair.modRevision), bench.clock.nowMs - beganMs];
+  return [result.ok.events.map(({ pair }: KvEvent) => pair.modRevision), bench.clock.nowMs - beganMs];
 }
 
 test("within their share, watchers get a stream of changes without delay", async () => {
