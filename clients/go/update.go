@@ -9,13 +9,19 @@ import (
 )
 
 const (
-	// The pause after a conflict is at most the attempt's duration doubled this often, and at most maxBackoff.
-	maxBackoffDoublings = 4
-	maxBackoff          = 2 * time.Second
-	// streakCommits is how many commits may each build on the previous commit's result. Other clients always lose
-	// against such a streak, so it ends with a pause. It ends sooner if a conflict has shown that they want the keys.
-	streakCommits          = 32
-	contendedStreakCommits = 4
+	// eagerAttempts follow each other without a pause. More conflicts indicate a crowd of contenders.
+	eagerAttempts = 16
+	// The pause after a later conflict is at most this multiple of the attempt's duration.
+	maxBackoffFactor = 16
+	// maxUpdatePause limits every pause of an update.
+	maxUpdatePause = 2 * time.Second
+	// After a contended update, its client leaves the key to other clients for restShare of the time that the update
+	// has waited, and for at most maxRestFactor times the duration of a commit.
+	restShare     = 0.75
+	maxRestFactor = 32
+	// A streak's length starts at firstStreakCommits, and doubles with each pause that no other client uses.
+	firstStreakCommits = 4
+	maxStreakCommits   = 32
 	// An update logs a warning when it has had this many conflicts and has taken this long.
 	warningConflicts     = 10
 	conflictWarningDelay = 10 * time.Second
@@ -43,67 +49,137 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 	// Shutdown waits for work, but Close must not.
 	stop := context.AfterFunc(c.open, end)
 	defer stop()
-	// known has the keys that the next attempt need not read.
-	var known *snapshot
-	var turn *updateTurn
-	conflicts := conflictCounter{began: time.Now()}
-	defer func() {
-		if turn != nil {
-			turn.leave(known)
-		}
-	}()
-	for attempts := 1; ctx.Err() == nil; attempts++ {
-		began := time.Now()
-		attempt := newUpdateAttempt(ctx, c, known)
-		isComplete, err := attempt.run(work)
-		if err != nil || isComplete && len(attempt.writes) == 0 {
+	now := time.Now()
+	u := updater{client: c, conflicts: conflictCounter{began: now}, contestBegan: now}
+	defer u.leaveQueue()
+	for ctx.Err() == nil {
+		if isDone, err := u.attempt(ctx, work); isDone || err != nil {
 			return err
-		}
-		var contended []string
-		if turn == nil {
-			contended = attempt.contendedKeys()
-		}
-		key, hasQueue := c.updates.find(contended)
-		known = nil
-		if isComplete && !hasQueue {
-			var isApplied bool
-			commitBegan := time.Now()
-			if isApplied, known, err = attempt.commitWithRechecks(); err != nil {
-				return err
-			}
-			if isApplied {
-				if known = attempt.extendStreak(known, conflicts.count > 0); known.commitsLeft == 0 {
-					sleep(ctx, min(time.Since(commitBegan), maxBackoff))
-				}
-				return nil
-			}
-			conflicts.add()
-		}
-		if len(contended) > 0 {
-			if !hasQueue {
-				key = attempt.changedKey(contended, known)
-			}
-			turn = c.updates.join(key)
-			known = attempt.newest(known, turn.wait(ctx, c))
-		} else if known == nil || attempts%2 == 0 {
-			// Every other attempt starts at once, because a pause makes the known keys outdated.
-			backoff := min(time.Since(began)<<min(attempts, maxBackoffDoublings), maxBackoff)
-			sleep(ctx, rand.N(backoff+1))
-			known = nil
 		}
 	}
 	return contextError(ctx)
 }
 
-// extendStreak returns the result of the attempt's commit, with the number of commits that may still follow it.
-func (a *updateAttempt) extendStreak(result *snapshot, isContended bool) *snapshot {
-	commits := streakCommits
-	if a.base != nil && a.base.commitsLeft > 0 {
-		commits = a.base.commitsLeft
-	} else if isContended {
-		commits = contendedStreakCommits
+// updater runs the attempts of one update, and decides when the next attempt starts (rule 16.2).
+type updater struct {
+	client *Client
+	// known has the keys that the next attempt need not read.
+	known     *snapshot
+	turn      *updateTurn
+	attempts  int
+	conflicts conflictCounter
+	// contestBegan is when the update began to wait for other clients. Waiting for this client's updates does not count.
+	contestBegan time.Time
+	attemptBegan time.Time
+}
+
+// attempt runs work once, and commits its writes. Unless the update is done, it returns when the next attempt should start.
+func (u *updater) attempt(ctx context.Context, work func(*updateAttempt) error) (isDone bool, err error) {
+	u.attempts++
+	u.attemptBegan = time.Now()
+	attempt := newUpdateAttempt(ctx, u.client, u.known)
+	isComplete, err := attempt.run(work)
+	if err != nil || isComplete && len(attempt.writes) == 0 {
+		return true, err
 	}
-	return &snapshot{result.revision, result.pairs, commits - 1}
+	var contended []string
+	if u.turn == nil {
+		contended = attempt.contendedKeys()
+	}
+	key, hasQueue := u.client.updates.find(contended)
+	u.known = nil
+	if isComplete && !hasQueue {
+		if isApplied, err := u.commit(ctx, attempt); isApplied || err != nil {
+			return true, err
+		}
+	}
+	if len(contended) == 0 {
+		u.backOff(ctx)
+		return false, nil
+	}
+	if !hasQueue {
+		key = attempt.changedKey(contended, u.known)
+	}
+	u.waitForTurn(ctx, key, attempt)
+	return false, nil
+}
+
+func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied bool, err error) {
+	began := time.Now()
+	if isApplied, u.known, err = attempt.commitWithRechecks(); err != nil {
+		return false, err
+	}
+	if !isApplied {
+		u.conflicts.add()
+		return false, nil
+	}
+	duration := time.Since(began)
+	waited := u.attemptBegan.Sub(u.contestBegan)
+	rest := min(time.Duration(restShare*float64(waited)), maxRestFactor*duration)
+	if u.turn != nil && rest > duration {
+		u.client.updates.startRest(u.turn.key, min(rest, maxUpdatePause))
+		return true, nil
+	}
+	var previous streak
+	if attempt.base != nil {
+		previous = attempt.base.streak
+	}
+	u.known = &snapshot{u.known.revision, u.known.pairs, previous.next()}
+	if u.known.streak.commitsLeft == 0 {
+		sleep(ctx, min(duration, maxUpdatePause))
+	}
+	return true, nil
+}
+
+func (u *updater) waitForTurn(ctx context.Context, key string, attempt *updateAttempt) {
+	queues := &u.client.updates
+	u.turn = queues.join(key)
+	u.known = attempt.newest(u.known, u.turn.wait(ctx, u.client))
+	if u.turn.isBehindOthers {
+		u.contestBegan = time.Now()
+	}
+	rest := queues.restLeft(key)
+	if rest <= 0 {
+		return
+	}
+	// The rest must leave the update time to commit.
+	if deadline, ok := ctx.Deadline(); ok {
+		rest = min(rest, time.Until(deadline)/2)
+	}
+	sleep(ctx, rest)
+	u.known = nil
+}
+
+func (u *updater) backOff(ctx context.Context) {
+	// Even in a crowd, every other attempt starts at once, because a pause makes the known keys outdated.
+	if u.attempts <= eagerAttempts || u.known != nil && u.attempts%2 == 1 {
+		return
+	}
+	longest := min(maxBackoffFactor*time.Since(u.attemptBegan), maxUpdatePause)
+	sleep(ctx, rand.N(longest+1))
+	u.known = nil
+}
+
+func (u *updater) leaveQueue() {
+	if u.turn != nil {
+		u.turn.leave(u.known)
+	}
+}
+
+// streak counts commits that each build on the previous commit's result. Other clients always lose against a streak,
+// so it ends with a pause.
+type streak struct {
+	length      int
+	commitsLeft int
+}
+
+// next counts a commit. If s has ended, no other client has used its pause, so the next streak is longer.
+func (s streak) next() streak {
+	if s.commitsLeft > 0 {
+		return streak{s.length, s.commitsLeft - 1}
+	}
+	length := min(max(2*s.length, firstStreakCommits), maxStreakCommits)
+	return streak{length, length - 1}
 }
 
 // conflictCounter counts the conflicts of one update, and logs a warning if they do not end.

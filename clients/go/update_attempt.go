@@ -27,8 +27,8 @@ type rangeRead struct {
 type snapshot struct {
 	revision uint64
 	pairs    map[string]*Pair
-	// If the snapshot is the result of a successful commit, commitsLeft more commits may follow it without a pause.
-	commitsLeft int
+	// streak is zero unless the snapshot is the result of a successful commit.
+	streak streak
 }
 
 // updateAttempt records the reads and writes of one run of an update's function.

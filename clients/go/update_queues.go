@@ -10,9 +10,11 @@ import (
 )
 
 // updateQueues lets the updates of one client take turns on a contended key, because only one commit could succeed.
+// A queue can also rest, which gives other clients their turns.
 type updateQueues struct {
-	mu    sync.Mutex
-	byKey map[string]*updateQueue
+	mu       sync.Mutex
+	byKey    map[string]*updateQueue
+	restEnds map[string]time.Time
 }
 
 type updateQueue struct {
@@ -27,14 +29,16 @@ type updateTurn struct {
 	queue    *updateQueue
 	key      string
 	hasToken bool
+	// isBehindOthers is whether the queue had members when the update joined it.
+	isBehindOthers bool
 }
 
-// find returns the first of the keys that has a queue.
+// find returns the first of the keys whose queue has members or is resting.
 func (q *updateQueues) find(keys []string) (_ string, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, key := range keys {
-		if q.byKey[key] != nil {
+		if q.byKey[key] != nil || time.Until(q.restEnds[key]) > 0 {
 			return key, true
 		}
 	}
@@ -51,7 +55,24 @@ func (q *updateQueues) join(key string) *updateTurn {
 		q.byKey[key] = queue
 	}
 	queue.members++
-	return &updateTurn{queues: q, queue: queue, key: key}
+	return &updateTurn{queues: q, queue: queue, key: key, isBehindOthers: queue.members > 1}
+}
+
+func (q *updateQueues) startRest(key string, duration time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	now := time.Now()
+	if q.restEnds == nil {
+		q.restEnds = map[string]time.Time{}
+	}
+	maps.DeleteFunc(q.restEnds, func(_ string, end time.Time) bool { return !end.After(now) })
+	q.restEnds[key] = now.Add(duration)
+}
+
+func (q *updateQueues) restLeft(key string) time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return max(time.Until(q.restEnds[key]), 0)
 }
 
 // wait waits for the earlier updates. The wait is limited, so that a function that hangs does not block other updates.

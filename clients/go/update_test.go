@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 )
@@ -24,15 +25,28 @@ func TestAnUpdateLogsOneWarningAfterManyConflictsAndALongTime(t *testing.T) {
 	}
 }
 
-func TestAStreakOfCommitsEndsSoonerAfterAConflict(t *testing.T) {
-	for isContended, want := range map[bool]int{false: streakCommits, true: contendedStreakCommits} {
-		attempt := &updateAttempt{}
-		for commits := 1; commits <= want; commits++ {
-			attempt.base = attempt.extendStreak(&snapshot{}, isContended && commits == 1)
-			if left := attempt.base.commitsLeft; left != want-commits {
-				t.Fatalf("%d commits are left after %d of %d", left, commits, want)
-			}
+func TestStreaksDoubleWhileNoOtherClientUsesTheirPauses(t *testing.T) {
+	var current streak
+	var pauses []int
+	for commits := 1; commits <= 100; commits++ {
+		if current = current.next(); current.commitsLeft == 0 {
+			pauses = append(pauses, commits)
 		}
+	}
+	if want := []int{4, 12, 28, 60, 92}; !slices.Equal(pauses, want) {
+		t.Fatalf("got pauses after the commits %v, want %v", pauses, want)
+	}
+}
+
+func TestAQueueWithoutMembersHoldsUpdatesBackOnlyWhileItRests(t *testing.T) {
+	var queues updateQueues
+	queues.startRest("over", 0)
+	queues.startRest("resting", time.Hour)
+	if key, ok := queues.find([]string{"unknown", "over", "resting"}); key != "resting" || !ok {
+		t.Fatalf("found the queue %q", key)
+	}
+	if len(queues.restEnds) != 1 {
+		t.Fatalf("an ended rest is still stored: %v", queues.restEnds)
 	}
 }
 

@@ -167,16 +167,30 @@ assertPolicy(LOCK_WAIT_PART < FRESH_PART, "a lock that is granted at the end of 
 
 // Updates
 
-/** The longest pause after a conflict, as a multiple of the attempt's duration. */
-export const CONFLICT_PAUSE_MAX_FACTOR = 64;
-/** The longest pause after a conflict, however long the attempt took. */
+/** How many attempts of an update follow each other without a pause. More conflicts indicate a crowd of contenders. */
+export const EAGER_ATTEMPTS = 16;
+/** The longest pause after a later conflict, as a multiple of the attempt's duration. */
+export const CONFLICT_PAUSE_MAX_FACTOR = 16;
+/** The limit of every pause of an update. */
 export const CONFLICT_PAUSE_MAX_MS = 2_000;
+/**
+ * After a contended update, its client leaves the key to other clients for this share of the time that the update has
+ * waited. About this share of the clients that keep updating a key is therefore resting at any time.
+ */
+export const REST_SHARE: number = 3 / 4;
+/** The longest rest, as a multiple of a commit's duration. */
+export const REST_MAX_FACTOR = 32;
 /**
  * How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
  * it ends with a pause.
  */
 export const STREAK_COMMITS = 32;
-/** The length of a streak after a conflict has shown that other clients want the keys. */
-export const CONTENDED_STREAK_COMMITS = 4;
+/** The length of the first streak. Each pause that no other client uses doubles the length, up to `STREAK_COMMITS`. */
+export const FIRST_STREAK_COMMITS = 4;
 
-assertPolicy(CONTENDED_STREAK_COMMITS <= STREAK_COMMITS, "contention shortens a streak");
+assertPolicy(FIRST_STREAK_COMMITS <= STREAK_COMMITS, "streaks grow while nobody contends");
+assertPolicy(
+  FIRST_STREAK_COMMITS < EAGER_ATTEMPTS,
+  "a loser does not sleep through the first streak's pause",
+);
+assertPolicy(REST_SHARE < 1, "rests get shorter when the contention has ended");

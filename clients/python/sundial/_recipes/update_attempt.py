@@ -35,7 +35,9 @@ class Snapshot:
 
     revision: int
     keys: dict[bytes, State]
-    #: If the snapshot is the result of a successful commit, how many more commits may follow it without a pause.
+    #: If the snapshot is the result of a successful commit, the length of that commit's streak.
+    streak_length: int = 0
+    #: How many more commits of the streak may follow without a pause.
     commits_left: int = 0
 
 

@@ -2,8 +2,8 @@ import type { Clock } from "../../platform/ports.ts";
 import type { Snapshot } from "./update-commit.ts";
 
 /**
- * The results of the commits that have completed in this turn of the event loop. An update that starts in the same
- * turn, as in a loop, uses such a result instead of its first read. It is as recent as the response to a read would be.
+ * The results of the commits whose updates have ended in this turn of the event loop. An update that starts in the same
+ * turn, as in a loop, uses such a result instead of its first read.
  */
 export class LatestCommits {
   private readonly clock: Pick<Clock, "endOfTurn">;

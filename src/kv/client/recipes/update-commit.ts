@@ -25,8 +25,14 @@ export interface RangeRead extends KeyRange {
 export interface Snapshot {
   readonly revision: number;
   readonly keys: ReadonlyMap<string, Version>;
-  /** If the snapshot is the result of a successful commit, how many more commits may follow it without a pause. */
-  readonly commitsLeft?: number;
+  /** If the snapshot is the result of a successful commit, the streak of that commit. */
+  readonly streak?: Streak;
+}
+
+/** Commits that each build on the previous commit's result, without a pause. */
+export interface Streak {
+  readonly length: number;
+  readonly commitsLeft: number;
 }
 
 /** The reads and writes of one attempt. */

@@ -8,13 +8,16 @@ import type { Scope } from "../keys/scope.ts";
 import {
   CONFLICT_PAUSE_MAX_FACTOR,
   CONFLICT_PAUSE_MAX_MS,
-  CONTENDED_STREAK_COMMITS,
+  EAGER_ATTEMPTS,
+  FIRST_STREAK_COMMITS,
+  REST_MAX_FACTOR,
+  REST_SHARE,
   STREAK_COMMITS,
 } from "../policy.ts";
 import { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
 import { type KvUpdate, UpdateAttempt } from "./update-attempt.ts";
-import { type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
+import { type Footprint, isInRange, type Snapshot, type Streak } from "./update-commit.ts";
 import { type Turn, UpdateQueues } from "./update-queues.ts";
 import { commitWithRechecks } from "./update-recheck.ts";
 
@@ -60,6 +63,8 @@ class Updater {
   private readonly shared: SharedState;
   private readonly options: KvCallOptions;
   private readonly startMs: number;
+  /** When the update began to wait for other clients. Waiting for other updates of this client does not count. */
+  private contestStartMs: number;
   private attemptStartMs = 0;
   private attempts = 0;
   private conflicts = 0;
@@ -79,6 +84,7 @@ class Updater {
     this.shared = sharedStateOf(store.core);
     this.options = options;
     this.startMs = store.core.world.nowMs();
+    this.contestStartMs = this.startMs;
   }
 
   startAttempt<Value>(scope: Scope<Value>): UpdateAttempt<Value> {
@@ -103,8 +109,7 @@ class Updater {
     if (isComplete && queued === undefined && (await this.commit(attempt))) return true;
     if (contended.length > 0)
       await this.waitForTurn(queued ?? changedKey(contended, footprint, this.snapshot), attempt);
-    // Retry at once after every other conflict, because a pause makes the values from the failed commit outdated.
-    else if (this.snapshot === undefined || this.attempts % 2 === 0) await this.backOff();
+    else await this.backOff();
     return false;
   }
 
@@ -128,18 +133,30 @@ class Updater {
       return false;
     }
     if (footprint.writes.size === 0) return true;
-    const streakCommits = this.conflicts > 0 ? CONTENDED_STREAK_COMMITS : STREAK_COMMITS;
-    const commitsLeft = (known?.commitsLeft ?? streakCommits) - 1;
-    if (commitsLeft > 0) {
-      this.snapshot = { ...committed.snapshot!, commitsLeft };
-      this.shared.commits.add(this.snapshot);
-    } else await this.pause(this.core.world.nowMs() - commitStartMs);
+    const commitMs = this.core.world.nowMs() - commitStartMs;
+    const restMs = Math.min(
+      REST_SHARE * (this.attemptStartMs - this.contestStartMs),
+      REST_MAX_FACTOR * commitMs,
+    );
+    if (this.turn !== undefined && restMs > commitMs)
+      this.shared.queues.startRest(this.turn.name, Math.min(restMs, CONFLICT_PAUSE_MAX_MS));
+    else await this.extendStreak(known, committed.snapshot!, commitMs);
     return true;
+  }
+
+  /** Offers the result of a commit to the client's next update, after a pause if the commit ends a streak. */
+  private async extendStreak(base: Snapshot | undefined, result: Snapshot, commitMs: number): Promise<void> {
+    const streak = nextInStreak(base?.streak);
+    if (streak.commitsLeft === 0) await this.pause(commitMs);
+    this.snapshot = { ...result, streak };
+    this.shared.commits.add(this.snapshot);
   }
 
   private async waitForTurn(name: string, { revision = 0 }: Attempt): Promise<void> {
     const { core } = this;
-    this.turn = this.shared.queues.join(name);
+    const { queues } = this.shared;
+    const isBehindOthers = queues.hasMembers(name);
+    this.turn = queues.join(name);
     // The wait is limited, so that a callback that hangs does not block other updates.
     const timeoutMs = core.timeoutOf(this.limits());
     const inherited = await new Deadline(core.world, timeoutMs, this.options.signal).race(this.turn.ready);
@@ -147,12 +164,21 @@ class Updater {
     // reads. Older keys could lack writes that had completed before this update began.
     if (inherited !== undefined && inherited.revision >= (this.snapshot?.revision ?? revision))
       this.snapshot = inherited;
+    if (isBehindOthers) this.contestStartMs = core.world.nowMs();
+    const restMs = queues.restLeftMs(name);
+    if (restMs === 0) return;
+    // The rest must leave the update time to commit.
+    await this.pause(Math.min(restMs, this.leftMs / 2));
+    this.snapshot = undefined;
   }
 
   private async backOff(): Promise<void> {
+    if (this.attempts <= EAGER_ATTEMPTS) return;
+    // Even in a crowd, every other attempt starts at once, because a pause makes the failed commit's values outdated.
+    if (this.snapshot !== undefined && this.attempts % 2 === 1) return;
     const { world } = this.core;
-    const factor = Math.min(2 ** this.attempts, CONFLICT_PAUSE_MAX_FACTOR);
-    const longestMs = Math.min((world.nowMs() - this.attemptStartMs) * factor, CONFLICT_PAUSE_MAX_MS);
+    const attemptMs = world.nowMs() - this.attemptStartMs;
+    const longestMs = Math.min(attemptMs * CONFLICT_PAUSE_MAX_FACTOR, CONFLICT_PAUSE_MAX_MS);
     await this.pause(world.random() * longestMs);
     this.snapshot = undefined;
   }
@@ -194,9 +220,20 @@ class Updater {
   };
 }
 
+/** Counts a commit. If the previous streak has ended, no other client has used its pause, so the next one is longer. */
+function nextInStreak(streak: Streak | undefined): Streak {
+  if (streak !== undefined && streak.commitsLeft > 0)
+    return { ...streak, commitsLeft: streak.commitsLeft - 1 };
+  const length = streak === undefined ? FIRST_STREAK_COMMITS : Math.min(2 * streak.length, STREAK_COMMITS);
+  return { length, commitsLeft: length - 1 };
+}
+
 function sharedStateOf(core: ClientCore): SharedState {
   if (!statesOfClients.has(core))
-    statesOfClients.set(core, { queues: new UpdateQueues(), commits: new LatestCommits(core.world) });
+    statesOfClients.set(core, {
+      queues: new UpdateQueues(core.world),
+      commits: new LatestCommits(core.world),
+    });
   return statesOfClients.get(core)!;
 }
 
