@@ -10,6 +10,8 @@ import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
 const READERS = 100;
+/** V8 optimizes code after thousands of calls, but one key allows only one update per disk sync. */
+const WARM_UP_LOOPS = 16;
 const WARM_UP: Contest = { contenders: 8, clients: 4 };
 const CONTESTS: readonly Contest[] = [
   { contenders: 1, clients: 1 },
@@ -18,8 +20,8 @@ const CONTESTS: readonly Contest[] = [
   { contenders: 100, clients: 1 },
   { contenders: 100, clients: 100 },
 ];
-const FULL = { rounds: 3, contestMs: 1_000, writes: 50, keys: 10_000 };
-const QUICK = { rounds: 1, contestMs: 500, writes: 10, keys: 1_000 };
+const FULL = { rounds: 3, warmUpMs: 3_000, contestMs: 1_000, writes: 50, keys: 10_000 };
+const QUICK = { rounds: 1, warmUpMs: 100, contestMs: 500, writes: 10, keys: 1_000 };
 
 async function leaderOf(cluster: KvCluster): Promise<string> {
   return cluster.addresses.split(",")[await cluster.leader()]!;
@@ -78,7 +80,7 @@ async function measureLoads({ workspace, quick }: PartContext, server: string): 
 
 async function run(context: PartContext): Promise<PartReport> {
   const { workspace, quick, progress } = context;
-  const { rounds, contestMs, writes } = quick ? QUICK : FULL;
+  const { rounds, warmUpMs, contestMs, writes } = quick ? QUICK : FULL;
   const [sundial, etcd] = await Promise.all([
     prepareSundial(workspace),
     prepareEtcd(workspace),
@@ -89,6 +91,8 @@ async function run(context: PartContext): Promise<PartReport> {
   const runRound = async (round: number, [program, ...args]: readonly string[]): Promise<JobsResult> => {
     const plan: JobsPlan = {
       prefix: `jobs/${round}/`,
+      warmUpLoops: WARM_UP_LOOPS,
+      warmUpMs,
       contests: [WARM_UP, ...CONTESTS],
       contestMs,
       readers: READERS,

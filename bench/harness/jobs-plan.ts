@@ -2,6 +2,9 @@
 export interface JobsPlan {
   /** A prefix that no earlier round has used. */
   readonly prefix: string;
+  /** Before the contests, this many loops update a key each for `warmUpMs`. */
+  readonly warmUpLoops: number;
+  readonly warmUpMs: number;
   readonly contests: readonly Contest[];
   readonly contestMs: number;
   /** The number of caches or watches. Each has its own client, and the contests use the same clients. */

@@ -9,8 +9,12 @@ const plan = JSON.parse(process.argv[3]!) as JobsPlan;
 const writer = new KvClient({ servers });
 const pool = Array.from({ length: plan.readers }, () => new KvClient({ servers }));
 
-async function runContest(key: string, { contenders, clients }: Contest): Promise<ContestResult> {
-  const endMs = performance.now() + plan.contestMs;
+async function runContest(
+  key: string,
+  { contenders, clients }: Contest,
+  durationMs: number,
+): Promise<ContestResult> {
+  const endMs = performance.now() + durationMs;
   let total = 0;
   let inTime = 0;
   let slowestMs = 0;
@@ -29,7 +33,7 @@ async function runContest(key: string, { contenders, clients }: Contest): Promis
   await Promise.all(Array.from({ length: contenders }, (_, at) => contend(pool[at % clients]!)));
   const stored = Number((await writer.get(key))?.value);
   if (stored !== total) throw new Error(`the counter is ${stored} after ${total} updates`);
-  return { perSecond: (inTime * 1_000) / plan.contestMs, slowestMs };
+  return { perSecond: (inTime * 1_000) / durationMs, slowestMs };
 }
 
 async function measureDeliveries(prefix: string): Promise<number[]> {
@@ -55,9 +59,14 @@ async function measureDeliveries(prefix: string): Promise<number[]> {
 }
 
 await Promise.all(pool.map((kv) => kv.put(`${plan.prefix}connected`, "")));
+await Promise.all(
+  Array.from({ length: plan.warmUpLoops }, (_, at) =>
+    runContest(`${plan.prefix}warm-up/${at}`, { contenders: 1, clients: 1 }, plan.warmUpMs),
+  ),
+);
 const contests: ContestResult[] = [];
 for (const [at, contest] of plan.contests.entries())
-  contests.push(await runContest(`${plan.prefix}counter/${at}`, contest));
+  contests.push(await runContest(`${plan.prefix}counter/${at}`, contest, plan.contestMs));
 const result: JobsResult = { contests, deliveriesMs: await measureDeliveries(`${plan.prefix}flags/`) };
 console.log(JSON.stringify(result));
 for (const kv of [writer, ...pool]) kv.close();

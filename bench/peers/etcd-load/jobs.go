@@ -14,6 +14,8 @@ import (
 // jobsPlan is the JobsPlan of bench/harness/jobs-plan.ts, with the clients that run it.
 type jobsPlan struct {
 	Prefix       string
+	WarmUpLoops  int
+	WarmUpMs     int
 	Contests     []contest
 	ContestMs    int
 	Readers      int
@@ -46,8 +48,8 @@ func increment(c *client, key string) {
 	}))
 }
 
-func (p *jobsPlan) runContest(ctx context.Context, key string, shape contest) contestResult {
-	duration := time.Duration(p.ContestMs) * time.Millisecond
+func (p *jobsPlan) runContest(ctx context.Context, key string, shape contest, durationMs int) contestResult {
+	duration := time.Duration(durationMs) * time.Millisecond
 	end := time.Now().Add(duration)
 	var total, inTime int
 	var slowestMs float64
@@ -75,6 +77,18 @@ func (p *jobsPlan) runContest(ctx context.Context, key string, shape contest) co
 		must(0, fmt.Errorf("the counter is %s after %d updates", stored, total))
 	}
 	return contestResult{PerSecond: float64(inTime) / duration.Seconds(), SlowestMs: slowestMs}
+}
+
+func (p *jobsPlan) warmUp(ctx context.Context) {
+	var running sync.WaitGroup
+	for at := 0; at < p.WarmUpLoops; at++ {
+		running.Add(1)
+		go func(key string) {
+			defer running.Done()
+			p.runContest(ctx, key, contest{Contenders: 1, Clients: 1}, p.WarmUpMs)
+		}(fmt.Sprintf("%swarm-up/%d", p.Prefix, at))
+	}
+	running.Wait()
 }
 
 func (p *jobsPlan) measureDeliveries(ctx context.Context, prefix string) []float64 {
@@ -111,10 +125,11 @@ func runJobs(ctx context.Context, s settings) (any, error) {
 		must(c.Put(ctx, p.Prefix+"connected", ""))
 		p.pool = append(p.pool, c)
 	}
+	p.warmUp(ctx)
 	var result jobsResult
 	for at, shape := range p.Contests {
 		key := fmt.Sprintf("%scounter/%d", p.Prefix, at)
-		result.Contests = append(result.Contests, p.runContest(ctx, key, shape))
+		result.Contests = append(result.Contests, p.runContest(ctx, key, shape, p.ContestMs))
 	}
 	result.DeliveriesMs = p.measureDeliveries(ctx, p.Prefix+"flags/")
 	return result, nil
