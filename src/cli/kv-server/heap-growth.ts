@@ -1,11 +1,60 @@
 /**
- * Lets V8's heap triple between full collections. A server's heap is small and the buffers that pass through it are
- * many, so V8 would collect every second under load, which costs a twentieth of the processor time (ADR 6).
+ * Lets V8's heap grow only while garbage collection is costly.
+ *
+ * V8 derives the largest young generation from the memory of the container or machine, and reaches that size under any
+ * lasting load, however light. It then takes up to 128 MiB.
+ */
+import {
+  BUSY_COLLECTION_SHARE,
+  BUSY_HEAP_GROWTH_PERCENT,
+  COLLECTION_SAMPLE_MS,
+  QUIET_HEAP_GROWTH_PERCENT,
+  SAMPLES_UNTIL_BUSY,
+  SAMPLES_UNTIL_QUIET,
+} from "../policy.ts";
+
+/** V8 reads both flags at each collection. The flags for sizes, in contrast, have no effect after startup. */
+const QUIET_FLAGS = `--semi-space-growth-factor=1 --heap-growing-percent=${QUIET_HEAP_GROWTH_PERCENT}`;
+const BUSY_FLAGS = `--semi-space-growth-factor=2 --heap-growing-percent=${BUSY_HEAP_GROWTH_PERCENT}`;
+const EITHER_FLAG = /^--(semi.space.growth.factor|heap.growing.percent)/;
+
+/** Sets V8's flags for a quiet or a busy server. A short burst or lull changes nothing. */
+export class HeapGrowth {
+  private readonly setFlags: (flags: string) => void;
+  private isBusy = false;
+  private contrarySamples = 0;
+
+  constructor(setFlags: (flags: string) => void) {
+    this.setFlags = setFlags;
+    setFlags(QUIET_FLAGS);
+  }
+
+  /** @param collectionShare  the share of the time since the last sample that garbage collections have taken */
+  sample(collectionShare: number): void {
+    const looksBusy = collectionShare >= BUSY_COLLECTION_SHARE;
+    this.contrarySamples = looksBusy === this.isBusy ? 0 : this.contrarySamples + 1;
+    if (this.contrarySamples < (looksBusy ? SAMPLES_UNTIL_BUSY : SAMPLES_UNTIL_QUIET)) return;
+    this.isBusy = looksBusy;
+    this.contrarySamples = 0;
+    this.setFlags(looksBusy ? BUSY_FLAGS : QUIET_FLAGS);
+  }
+}
+
+/**
+ * Adapts the heap's growth to the load from now on, unless Node's command line sets it.
  *
  * Call this after startup: once a V8 flag has changed, Node has to compile each of its own modules that it loads.
  */
 export async function allowHeapGrowth(): Promise<void> {
-  if (process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag))) return;
+  if (process.execArgv.some((flag) => EITHER_FLAG.test(flag))) return;
   const { setFlagsFromString } = await import("node:v8");
-  setFlagsFromString("--heap-growing-percent=200");
+  let collectingMs = 0;
+  new PerformanceObserver((list) => {
+    for (const { duration } of list.getEntries()) collectingMs += duration;
+  }).observe({ type: "gc" });
+  const growth = new HeapGrowth(setFlagsFromString);
+  setInterval(() => {
+    growth.sample(collectingMs / COLLECTION_SAMPLE_MS);
+    collectingMs = 0;
+  }, COLLECTION_SAMPLE_MS).unref();
 }
