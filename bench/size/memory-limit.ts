@@ -14,7 +14,7 @@ import { SundialCluster } from "../sundial/sundial-cluster.ts";
 import { LimitedWorkspace } from "./limited-workspace.ts";
 
 const MIB = 2 ** 20;
-const DEFAULT_LIMITS_MIB = [128, 96, 80, 64];
+const DEFAULT_LIMITS_MIB = [192, 160, 144, 128];
 const STEADY: Work = workOf(selectWorkloads(["steady"])[0]!, { warmUpMs: 0, measureMs: 45_000 });
 /** These keys fill more than two log segments, so a server that misses them needs a snapshot. */
 const FILL: Work = {
@@ -52,7 +52,7 @@ async function runSteps(workspace: LimitedWorkspace): Promise<void> {
   );
   await report("a snapshot for a follower");
 
-  const backup = ["snapshot", "save", join(workspace.directory, "backup"), `--servers=${address}`];
+  const backup = ["snapshot", "save", join(workspace.directory, "backup"), `--server=${address}`];
   await runProgram(workspace, process.execPath, [join(ROOT, "bin", "kv_client"), ...backup]);
   await report("a backup");
 }
