@@ -144,11 +144,12 @@ export class StateMachine {
    * @throws only when the disk, the memory or an assertion fails; the server cannot continue then
    */
   apply(entries: EntryRun, index: LogIndex): WriteResult | null {
-    this.assertIsNext(entries, index);
+    const term = entries.termAt(index);
+    this.assertIsNext(index, term);
     const kind = entries.kindAt(index);
     const command = kind === EntryKind.COMMAND ? this.decoder.decode(entries, index) : null;
     this.index = index;
-    this.term = entries.termAt(index);
+    this.term = term;
     if (kind === EntryKind.LEVEL)
       this.parts.featureLevel.raise(decodeXdr(uint32Codec, entries.dataAt(index)));
     const result = command === null ? null : this.execute(command, entries);
@@ -156,16 +157,12 @@ export class StateMachine {
     return result;
   }
 
-  private assertIsNext(entries: EntryRun, index: LogIndex): void {
+  private assertIsNext(index: LogIndex, term: Term): void {
     if (this.isInstalling) violated("no entry is applied while a snapshot is being installed", { index });
     if (index !== this.index + 1)
       violated("entries are applied in order, without gaps", { index, appliedIndex: this.index });
-    if (entries.termAt(index) < this.term)
-      violated("the term of applied entries never decreases", {
-        index,
-        term: entries.termAt(index),
-        appliedTerm: this.term,
-      });
+    if (term < this.term)
+      violated("the term of applied entries never decreases", { index, term, appliedTerm: this.term });
   }
 
   private execute(command: Command, entries: EntryRun): WriteResult {
@@ -173,13 +170,14 @@ export class StateMachine {
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
     if (this.featureLevel >= COMPACTION_LEVEL) this.settings.mark(this.timeMs, this.revision, timeMs);
     this.timeMs = timeMs;
-    const { stamps, revision } = this;
+    const { stamps, store } = this;
+    const { revision } = store;
     if (command.clockMs !== undefined) stamps.clock.advance(command.clockMs, timeMs, revision);
     const decision = this.decideOrRefuse(command, entries);
-    if (this.revision !== revision)
-      violated("evaluating a write changes no key", { before: revision, after: this.revision });
+    if (store.revision !== revision)
+      violated("evaluating a write changes no key", { before: revision, after: store.revision });
     const result = carryOut(decision);
-    if (this.revision > revision) stamps.record(revision + 1, authorOf(command));
+    if (store.revision > revision) stamps.record(revision + 1, authorOf(command));
     return result;
   }
 

@@ -185,8 +185,9 @@ export class MvccStore {
   /** Looks up a key in the index, without reading the disk. The result is valid until the next write. */
   locate(key: Uint8Array): LocatedKey {
     const { index } = this;
-    const ref = index.find(key);
-    return { key, ref, modRevision: index.exists(ref) ? index.entries.modRevision(ref) : 0 };
+    const hash = index.hashOf(key);
+    const ref = index.find(key, hash);
+    return { key, ref, modRevision: index.exists(ref) ? index.entries.modRevision(ref) : 0, hash };
   }
 
   /**
@@ -232,7 +233,7 @@ export class MvccStore {
   /** Like `put`, for a key that `locate` has just returned. */
   putAt(at: LocatedKey, value: Uint8Array): { readonly revision: number; readonly keyVersion: number } {
     const change = changeTo(at, value, this.index.entries, this.currentRevision + 1);
-    this.add(change, at.ref);
+    this.add(change, at.ref, at.hash);
     const { recordRevision: revision, keyVersion } = change;
     return { revision, keyVersion };
   }
@@ -258,16 +259,17 @@ export class MvccStore {
     const last = changes.length - 1;
     const baseRevision = this.currentRevision;
     changes.forEach(({ at, value }, before) => {
-      this.assertMayChange(at.key, value === null, baseRevision);
+      this.assertMayChange(at, value === null, baseRevision);
       const together = last > 0 ? { before, behind: last - before } : undefined;
-      this.add(changeTo(at, value, this.index.entries, this.currentRevision + 1, together), at.ref);
+      this.add(changeTo(at, value, this.index.entries, this.currentRevision + 1, together), at.ref, at.hash);
     });
   }
 
   /** @param baseRevision the store's revision before the first change of the transaction */
-  private assertMayChange(key: Uint8Array, isDeletion: boolean, baseRevision: number): void {
+  private assertMayChange(at: LocatedKey, isDeletion: boolean, baseRevision: number): void {
     const { index, currentRevision: revision } = this;
-    const ref = index.find(key);
+    // Look a new key up again, because an earlier change of the transaction may have added it.
+    const ref = at.ref || index.find(at.key, at.hash);
     if (ref !== 0 && index.entries.recordRevision(ref) > baseRevision)
       violated("the keys of a transaction are distinct", { baseRevision, revision });
     if (isDeletion && !index.exists(ref)) violated("only an existing key is deleted", { revision });
@@ -472,14 +474,14 @@ export class MvccStore {
     return change;
   }
 
-  /** Appends a change to the store. `ref` is the key's address in the index, or 0 for a new key. */
-  private add(change: Change, ref: number): void {
+  /** Appends a change to the store. `ref` and `hash` are those of its `LocatedKey`. */
+  private add(change: Change, ref: number, hash?: number): void {
     const { recordRevision: revision, key, value } = change;
-    if (isLeap(change) ? revision <= this.currentRevision : revision !== this.currentRevision + 1)
+    if (revision !== this.currentRevision + 1 && !(isLeap(change) && revision > this.currentRevision))
       violated("the revision rises by one, except for a leap", { revision, previous: this.currentRevision });
     const size = recordBytes(key.length, value.length, change.together !== undefined);
     this.rollingHash.add(this.recent.add(change));
-    this.index.change(key, ref, stateAfter(change, size));
+    this.index.change(key, ref, stateAfter(change, size), hash);
     this.recordsBytes += size;
     this.currentRevision = revision;
     this.hashes.note(revision, this.hash);

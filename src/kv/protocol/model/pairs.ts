@@ -19,6 +19,8 @@ export interface LocatedKey {
   readonly ref: number;
   /** The revision that last changed the key, or 0 if the key does not exist. */
   readonly modRevision: number;
+  /** The key's hash in the index, if the store has one. It saves hashing a new key again when the key is added. */
+  readonly hash?: number;
 }
 
 /** A put or deletion of one key. */

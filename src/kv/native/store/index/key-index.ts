@@ -92,37 +92,47 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return arenaBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
   }
 
-  find(key: Uint8Array): number {
-    return this.refs.find(key, keyHash(key, 0, key.length, this.hashKey));
+  /** Returns a key's hash as a signed integer, which V8 can store in a field without allocating. */
+  hashOf(key: Uint8Array): number {
+    return keyHash(key, 0, key.length, this.hashKey) | 0;
+  }
+
+  find(key: Uint8Array, hash: number = this.hashOf(key)): number {
+    return this.refs.find(key, hash);
   }
 
   exists(ref: number): boolean {
     return ref !== 0 && this.entries.keyVersion(ref) !== 0;
   }
 
-  /** Records a put, or a deletion if `state.keyVersion` is 0. `known` must be the result of `find(key)`. */
-  change(key: Uint8Array, known: number, state: KeyState): void {
+  /**
+   * Records a put, or a deletion if `state.keyVersion` is 0.
+   * @param known the result of `find(key)`
+   * @param hash the result of `hashOf(key)`, if the caller has it
+   */
+  change(key: Uint8Array, known: number, state: KeyState, hash?: number): void {
     const { entries, chains } = this;
     const lives = state.keyVersion !== 0;
+    const revision = state.recordRevision;
     if (known === 0) {
       const ref = entries.add(key, state);
-      this.refs.add(keyHash(key, 0, key.length, this.hashKey), ref);
+      this.refs.add(hash ?? this.hashOf(key), ref);
       (lives ? this.living : this.deleted).add(ref, key);
-      this.count(ref);
+      this.count(ref, revision, lives);
       return;
     }
     const lived = this.exists(known);
-    this.uncount(known);
-    if (lived !== lives) (lived ? this.living : this.deleted).remove(key);
     const before = entries.recordRevision(known);
+    this.uncount(known, before, lived);
+    if (lived !== lives) (lived ? this.living : this.deleted).remove(key);
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
-    else (lives ? this.living : this.deleted).noteRecord(known, key, state.recordRevision);
+    else (lives ? this.living : this.deleted).noteRecord(known, key, revision);
     // Record the newer revision if a deleted key is deleted again. A compacted snapshot may lack the put in between.
     if (!lived && !lives) this.deleted.updateNewest(key);
-    this.count(known);
-    if (lived) this.onReplaced(before, lives ? state.recordRevision : 0);
+    this.count(known, revision, lives);
+    if (lived) this.onReplaced(before, lives ? revision : 0);
   }
 
   /** Preallocates space for this many keys. The index must be empty. */
@@ -138,8 +148,9 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     for (let at = 0; at < refs.length; at++) {
       const ref = refs[at]!;
       hashes[at] = this.hashAt(ref);
-      (this.exists(ref) ? living : deleted).push(ref);
-      this.count(ref);
+      const lives = this.exists(ref);
+      (lives ? living : deleted).push(ref);
+      this.count(ref, this.entries.recordRevision(ref), lives);
     }
     this.refs.addAll(hashes, refs);
     this.living.append(living);
@@ -279,7 +290,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const { entries, chains } = this;
     if (this.exists(ref) || entries.recordRevision(ref) !== revision) return;
     const key = entries.key(ref).slice();
-    this.uncount(ref);
+    this.uncount(ref, revision, false);
     this.deleted.remove(key);
     this.refs.delete(key, this.hashAt(ref));
     chains.forgetBefore(entries.chain(ref), Number.POSITIVE_INFINITY);
@@ -297,23 +308,21 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   }
 
   /** Adds the key's latest change to the size totals, the hash and the ring of recent changes. */
-  private count(ref: number): void {
-    const revision = this.entries.recordRevision(ref);
+  private count(ref: number, revision: number, lives: boolean): void {
     this.latest = Math.max(this.latest, revision);
     if (revision > this.latest - RECENT_CHANGES) this.recentRefs[revision & (RECENT_CHANGES - 1)] = ref;
-    this.add(ref, revision, 1);
+    this.add(ref, revision, lives, 1);
   }
 
-  private uncount(ref: number): void {
-    const revision = this.entries.recordRevision(ref);
+  private uncount(ref: number, revision: number, lives: boolean): void {
     if (this.recentRefs[revision & (RECENT_CHANGES - 1)] === ref)
       this.recentRefs[revision & (RECENT_CHANGES - 1)] = 0;
-    this.add(ref, revision, -1);
+    this.add(ref, revision, lives, -1);
   }
 
-  private add(ref: number, revision: number, sign: 1 | -1): void {
+  private add(ref: number, revision: number, lives: boolean, sign: 1 | -1): void {
     const bytes = sign * this.entries.recordBytes(ref);
-    if (this.exists(ref)) {
+    if (lives) {
       this.latestBytes += bytes;
       this.sum = (this.sum + sign * mixed(0, revision)) | 0;
     } else this.deletionBytes += bytes;
