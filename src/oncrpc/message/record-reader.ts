@@ -117,13 +117,20 @@ export class RecordReader {
     let records: Uint8Array[] | undefined;
     let at = 0;
     while (at < end && this.violation === undefined) {
-      const length = this.wholeRecordBytes(chunk, at);
       let record: Uint8Array | undefined;
-      if (length >= 0) {
-        record = new Uint8Array(buffer, byteOffset + at + HEADER_BYTES, length);
-        at += HEADER_BYTES + length;
-      } else {
-        at = this.insideFragment ? this.readFragment(chunk, at) : this.readHeaderByte(chunk, at);
+      if (this.insideFragment) at = this.readFragment(chunk, at);
+      else if (this.headerBytes > 0 || end - at < HEADER_BYTES) this.readHeaderByte(chunk[at++]!);
+      else {
+        const header = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
+        const length = header & LENGTH_MASK;
+        at += HEADER_BYTES;
+        // A record that is a single fragment and lies within the chunk needs no copy.
+        if (header < 0 && this.fragments === 0 && length <= end - at && length <= this.recordLimitBytes) {
+          record = new Uint8Array(buffer, byteOffset + at, length);
+          at += length;
+        } else this.beginFragment(header);
+      }
+      if (this.completed !== undefined) {
         record = this.completed;
         this.completed = undefined;
       }
@@ -141,23 +148,13 @@ export class RecordReader {
     this.release();
   }
 
-  /** Returns the length of the record at `at` if it is a single fragment that lies within `chunk`, and otherwise −1. */
-  private wholeRecordBytes(chunk: Uint8Array, at: number): number {
-    const availableBytes = chunk.length - at - HEADER_BYTES;
-    if (this.isInsideRecord || availableBytes < 0) return -1;
-    const header = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
-    const length = header & LENGTH_MASK;
-    return header < 0 && length <= availableBytes && length <= this.recordLimitBytes ? length : -1;
-  }
-
-  private readHeaderByte(chunk: Uint8Array, at: number): number {
-    this.header = (this.header << 8) | chunk[at]!;
+  private readHeaderByte(byte: number): void {
+    this.header = (this.header << 8) | byte;
     this.headerBytes += 1;
     if (this.headerBytes === HEADER_BYTES) {
       this.headerBytes = 0;
       this.beginFragment(this.header);
     }
-    return at + 1;
   }
 
   private beginFragment(header: number): void {
@@ -218,7 +215,7 @@ export class RecordReader {
     if (this.violation !== undefined) return false;
     // Uninitialized memory is safe here, because every byte is overwritten before the record is returned.
     const larger = Buffer.allocUnsafeSlow(capacity);
-    larger.set(new Uint8Array(this.joined.buffer, 0, this.joinedBytes));
+    if (this.joinedBytes > 0) larger.set(new Uint8Array(this.joined.buffer, 0, this.joinedBytes));
     this.joined = larger;
     return true;
   }

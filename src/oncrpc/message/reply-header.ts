@@ -33,7 +33,8 @@ export function encodeVerifiedHeader(writer: XdrWriter, xid: number, verifier: O
 export function hasSuccessHeader(message: Uint8Array): boolean {
   if (message.length < SUCCESS_HEADER_BYTES) return false;
   // Check that the message type (byte 7) is REPLY, and that every other header byte after the xid is zero.
-  if (message[7] !== MsgType.REPLY) return false;
-  for (let at = 4; at < SUCCESS_HEADER_BYTES; at++) if (message[at] !== 0 && at !== 7) return false;
+  if (message[7] !== MsgType.REPLY || (message[4]! | message[5]! | message[6]!) !== 0) return false;
+  for (let at = 8; at < SUCCESS_HEADER_BYTES; at += 4)
+    if ((message[at]! | message[at + 1]! | message[at + 2]! | message[at + 3]!) !== 0) return false;
   return true;
 }

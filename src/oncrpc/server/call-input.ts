@@ -44,8 +44,9 @@ export class CallInput extends RecordReader implements Holding {
     const wasInsideRecord = this.isInsideRecord;
     const { missingBytes } = this;
     const records = super.push(chunk);
-    if (records.length > 0) this.lateBytes = records.length === 1 && this.isInsideRecord ? missingBytes : 0;
-    if (!this.isInsideRecord) this.heldSinceMs = undefined;
+    const { isInsideRecord } = this;
+    if (records.length > 0) this.lateBytes = records.length === 1 && isInsideRecord ? missingBytes : 0;
+    if (!isInsideRecord) this.heldSinceMs = undefined;
     else if (!wasInsideRecord || records.length > 0) this.heldSinceMs = performance.now();
     return records;
   }
