@@ -59,13 +59,14 @@ export const LOST_IN_RESTORE: string = `${HISTORY_COMPACTED} or lost: the cluste
  * @param compacted  the status for a compacted revision. Clients of the oldest procedures do not know KV_COMPACTED.
  */
 export function unreadable<Compacted extends typeof KvStatus.KV_INVALID | typeof KvStatus.KV_COMPACTED>(
-  { revision: latest, store: { oldestRevision, isBetweenHistories, changes } }: StateMachine,
+  { store }: StateMachine,
   revision: number,
   compacted: Compacted,
 ): { readonly status: UnreadableStatus | Compacted; readonly message: string } | undefined {
-  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
-  if (revision > latest) return refusal(KvStatus.KV_FUTURE_REVISION);
+  if (store.isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   if (revision === 0) return undefined;
+  if (revision > store.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
+  const { oldestRevision, changes } = store;
   if (revision >= oldestRevision)
     return changes.leapOver(revision) === undefined ? undefined : refusal(compacted, LOST_IN_RESTORE);
   const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldestRevision}`;

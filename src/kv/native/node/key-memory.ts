@@ -39,15 +39,17 @@ export class KeyMemory implements CapacityLimit {
 
   /** No write of any kind can be accepted. */
   get isExhausted(): boolean {
-    return this.taken > KEY_MEMORY_LOGGING_SHARE || this.parts.store.indexBytes > LOGGING_BYTES_MAX;
+    const { indexBytes } = this.parts.store;
+    return indexBytes / this.parts.limitBytes() > KEY_MEMORY_LOGGING_SHARE || indexBytes > LOGGING_BYTES_MAX;
   }
 
   /** Returns the error message if there is too little memory for a write, or undefined if it may proceed. */
   obstacleTo({ adds, frees }: SpaceEffect): string | undefined {
     if (frees === true && !this.isExhausted) return undefined;
+    if (adds && !this.isFull) return undefined;
     const mayDelete =
       this.taken <= KEY_MEMORY_DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
-    if (adds ? !this.isFull : mayDelete) return undefined;
+    if (!adds && mayDelete) return undefined;
     const taken = `keys and their history use ${megabytes(this.parts.store.indexBytes)} MB`;
     const goesOn = mayDelete ? "but reads and deletes still work" : "but reads still work";
     const more = "start the servers with a larger --key-memory-mib";

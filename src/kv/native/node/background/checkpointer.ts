@@ -165,8 +165,9 @@ export class Checkpointer {
   private isDue(): boolean {
     const { machine, clock, log } = this.parts;
     const hasChanges = machine.appliedIndex > this.checkpointIndex || this.isFromSnapshot;
+    if (!hasChanges) return false;
     const mayWait = !log.full && !this.isEnding;
-    if (!hasChanges || !(mayWait || this.isLogDurable)) return false;
+    if (!(mayWait || this.isLogDurable)) return false;
     // Checkpoint soon after a snapshot. Until then, a restart cannot tell whether the log has already been reset to the
     // snapshot's position.
     if (this.isFromSnapshot && this.lack === null) return true;

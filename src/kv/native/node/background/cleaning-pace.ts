@@ -40,8 +40,9 @@ export class CleaningPace {
   /** Updates the measurements of write load and backlog. Call whenever the store may have changed. */
   poll(): void {
     const { store } = this;
-    const removedBytes = store.historyBytesEver - store.historyBytes;
-    const balance = CLEANING_PACE * store.historyBytesEver - removedBytes;
+    const { historyBytesEver } = store;
+    const removedBytes = historyBytesEver - store.historyBytes;
+    const balance = CLEANING_PACE * historyBytesEver - removedBytes;
     const { isToBeCleaned } = store.reclaimer;
     this.owedBytes = isToBeCleaned ? Math.max(0, this.owedBytes + balance - (this.balance ?? balance)) : 0;
     this.balance = balance;
