@@ -1,12 +1,16 @@
 /**
- * Compares the CPU time per call of this checkout with other commits: `npm run compare -- COMMIT…`.
+ * Compares the cost per call of this checkout with other commits: `npm run compare -- COMMIT…`.
  *
- * The clusters and clients of all builds stay running and warm. They take turns in short bursts, so that a slow minute
- * of the machine affects all builds equally.
+ * By default, it measures CPU time. The clusters and clients of all builds stay running and warm. They take turns in
+ * short bursts, so that a slow minute of the machine affects all builds equally. With `--count`, it counts the work
+ * instead (`count/count.ts`), and exits with 1 if this checkout is costlier.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { integerParser } from "../src/cli/command-line.ts";
+import { countWorkload } from "./count/count.ts";
+import { requireCountable } from "./count/plan.ts";
+import { type CountPair, formatCounts, formatDifferences, isCostlier } from "./count/report.ts";
 import { type Comparison, judge } from "./harness/comparison.ts";
 import { cpuMicroseconds } from "./harness/machine.ts";
 import { formatTable } from "./harness/table.ts";
@@ -23,11 +27,20 @@ const TIMES = { warmUpMs: 0, measureMs: 500 };
 /** The builds warm up in turns too, because V8 shrinks the heap of a process that has to wait for long. */
 const WARM_UP_MS = 4_000;
 const PAUSE_MS = 100;
+const TIMED_BY_DEFAULT = "put-1000,put-1,get-64,get-1,put-64";
+const COUNTED_BY_DEFAULT = "mixed,history";
 
 interface Options {
-  readonly only: string;
+  readonly only?: string;
+  readonly count?: boolean;
   readonly rounds: number;
   readonly build: boolean;
+}
+
+interface OtherBuild {
+  /** The revision or directory, as it was typed. */
+  readonly name: string;
+  readonly root: string;
 }
 
 /** One build's results for one workload. */
@@ -81,27 +94,60 @@ function rowsOf({ name }: Workload, ours: Outcome, peer: Outcome, peerName: stri
   ];
 }
 
-async function compare(names: readonly string[], { only, rounds, build }: Options): Promise<void> {
-  const workloads = selectWorkloads(only.split(","));
-  const workspace = new Workspace();
-  process.on("exit", () => workspace.close());
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
-  const roots = [ROOT];
-  for (const name of names) roots.push(await otherBuild(workspace, name));
-  if (build) await prepareSundial(workspace);
-  await buildWorkers(workspace);
+async function compareTimes(
+  workspace: Workspace,
+  others: readonly OtherBuild[],
+  workloads: readonly Workload[],
+  rounds: number,
+): Promise<void> {
   const builds: Servers[] = [];
-  for (const [at, root] of roots.entries()) {
+  for (const [at, root] of [ROOT, ...others.map((other) => other.root)].entries()) {
     const cluster = await SundialCluster.start(workspace, root, `${at}-`);
     builds.push(await serversOf(cluster, (addresses) => kvWork(root, addresses)));
   }
   const rows: Comparison[] = [];
   for (const workload of workloads) {
     console.error(`... ${workload.name}`);
-    const [ours, ...others] = await runBursts(workspace, builds, workload, rounds);
-    rows.push(...others.flatMap((other, at) => rowsOf(workload, ours!, other, names[at]!)));
+    const [ours, ...theirs] = await runBursts(workspace, builds, workload, rounds);
+    rows.push(...theirs.flatMap((outcome, at) => rowsOf(workload, ours!, outcome, others[at]!.name)));
   }
   console.log(`\n${formatTable(rows.map(judge))}`);
+}
+
+async function compareCounts(
+  workspace: Workspace,
+  others: readonly OtherBuild[],
+  workloads: readonly Workload[],
+): Promise<void> {
+  const pairs: CountPair[][] = others.map(() => []);
+  const roots = [ROOT, ...others.map((other) => other.root)];
+  for (const workload of workloads) {
+    console.error(`... ${workload.name}`);
+    const [ours, ...theirs] = await Promise.all(
+      roots.map((root) => countWorkload(workspace, root, workload)),
+    );
+    for (const [at, count] of theirs.entries())
+      pairs[at]!.push({ name: workload.name, ours: ours!, theirs: count });
+  }
+  for (const [at, { name }] of others.entries()) {
+    console.log(`\nCompared with ${name}:\n\n${formatCounts(pairs[at]!)}`);
+    for (const pair of pairs[at]!.filter(isCostlier)) console.log(`\n${formatDifferences(pair)}`);
+  }
+  if (pairs.flat().some(isCostlier)) process.exitCode = 1;
+}
+
+async function compare(names: readonly string[], { only, count, rounds, build }: Options): Promise<void> {
+  const workloads = selectWorkloads((only ?? (count ? COUNTED_BY_DEFAULT : TIMED_BY_DEFAULT)).split(","));
+  if (count) requireCountable(workloads);
+  const workspace = new Workspace();
+  process.on("exit", () => workspace.close());
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
+  const others: OtherBuild[] = [];
+  for (const name of names) others.push({ name, root: await otherBuild(workspace, name) });
+  if (build) await prepareSundial(workspace);
+  await buildWorkers(workspace);
+  if (count) await compareCounts(workspace, others, workloads);
+  else await compareTimes(workspace, others, workloads, rounds);
 }
 
 try {
@@ -109,14 +155,14 @@ try {
     .argument("<builds...>", "git revisions, or directories with a build")
     .option(
       "--only <names>",
-      "workloads or groups of the work benchmark",
-      "put-1000,put-1,get-64,get-1,put-64",
+      `workloads or groups of the work benchmark (default: ${TIMED_BY_DEFAULT}; with --count, ${COUNTED_BY_DEFAULT})`,
     )
+    .addOption(new Option("--count", "count the work per call instead of timing it").conflicts("rounds"))
     .option("--rounds <count>", "bursts for each build and workload", integerParser(1, 1_000), 12)
     .option("--no-build", "use this checkout's dist/ as it is")
     .action(compare)
     .parseAsync();
-  process.exit(0);
+  process.exit();
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exit(2);

@@ -5,14 +5,18 @@ const NUMBER_COLUMNS: ReadonlySet<number> = new Set([2, 3, 4]);
 
 /** The results as one table of text, a line each; it reads as Markdown, too. */
 export function formatTable(results: readonly Result[]): string {
-  const rows = [[...HEADINGS], ...results.map(cells)];
-  const widths = HEADINGS.map((_, column) => Math.max(3, ...rows.map((row) => row[column]!.length)));
-  const lines = rows.map(
-    (row) => `| ${row.map((cell, column) => align(cell, column, widths)).join(" | ")} |`,
-  );
+  return formatRows([HEADINGS, ...results.map(cells)], NUMBER_COLUMNS);
+}
+
+/** Formats rows of text as a table. The first row has the headings, and `numberColumns` are aligned to the right. */
+export function formatRows(rows: readonly (readonly string[])[], numberColumns: ReadonlySet<number>): string {
+  const widths = rows[0]!.map((_, column) => Math.max(3, ...rows.map((row) => row[column]!.length)));
+  const align = (cell: string, column: number): string =>
+    numberColumns.has(column) ? cell.padStart(widths[column]!) : cell.padEnd(widths[column]!);
+  const lines = rows.map((row) => `| ${row.map(align).join(" | ")} |`);
   const rule = widths.map((width, column) => {
     const dashes = "-".repeat(width - 1);
-    return NUMBER_COLUMNS.has(column) ? `${dashes}:` : `-${dashes}`;
+    return numberColumns.has(column) ? `${dashes}:` : `-${dashes}`;
   });
   lines.splice(1, 0, `| ${rule.join(" | ")} |`);
   return lines.join("\n");
@@ -49,9 +53,4 @@ function formatTarget(target: Target, unit: string): string {
 function formatNumber(value: number): string {
   if (value >= 100) return Math.round(value).toLocaleString("en-US");
   return value.toPrecision(3);
-}
-
-function align(cell: string, column: number, widths: readonly number[]): string {
-  const width = widths[column]!;
-  return NUMBER_COLUMNS.has(column) ? cell.padStart(width) : cell.padEnd(width);
 }

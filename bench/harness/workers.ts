@@ -41,7 +41,12 @@ export async function buildPeer(workspace: Workspace, folder: string): Promise<v
   symlinkSync(join(ROOT, folder, "node_modules"), link);
 }
 
+/** Returns the compiled file of a program, given its path in bench/ without the extension. */
+export function compiledPath(program: string): string {
+  return join(BUILD_DIRECTORY, "bench", `${program}.js`);
+}
+
 /** The arguments with which Node runs a program of bench/workers. */
 export function workerArgs(name: string, args: readonly string[]): string[] {
-  return [join(BUILD_DIRECTORY, "bench", "workers", `${name}.js`), ...args];
+  return [compiledPath(`workers/${name}`), ...args];
 }
