@@ -43,7 +43,12 @@ export class Outages {
     isLate: () => boolean = () => false,
   ): Promise<Result> {
     const { signal, job } = options;
-    const onFailure = this.warnIfProlonged();
+    let cutOff: { readonly sinceMs: number; readonly recoveries: number } | undefined;
+    const onFailure = (reason: string): void => {
+      const nowMs = this.servers.world.nowMs();
+      if (cutOff?.recoveries !== this.recoveries) cutOff = { sinceMs: nowMs, recoveries: this.recoveries };
+      if (nowMs - cutOff.sinceMs >= OUTAGE_WARNING_MS) this.warn(reason);
+    };
     let rejections = 0;
     let denial: KvError | undefined;
     let result: Result;
@@ -101,16 +106,6 @@ export class Outages {
     if (job?.retries(error)) return true;
     if (!isOutage(error) || isHopeless(error) || timeoutMs !== undefined) return false;
     return this.servers.shared.hasReachedServer || beforeFirstContact === true;
-  }
-
-  /** Returns a function that receives the consecutive failures of one operation. */
-  private warnIfProlonged(): (reason: string) => void {
-    let cutOff: { readonly sinceMs: number; readonly recoveries: number } | undefined;
-    return (reason) => {
-      const nowMs = this.servers.world.nowMs();
-      if (cutOff?.recoveries !== this.recoveries) cutOff = { sinceMs: nowMs, recoveries: this.recoveries };
-      if (nowMs - cutOff.sinceMs >= OUTAGE_WARNING_MS) this.warn(reason);
-    };
   }
 
   private warn(reason: string): void {
