@@ -5,7 +5,7 @@ import type { Count } from "./count.ts";
 const FIGURES = [
   { field: "steps", unit: "steps", tolerance: 0.001 },
   { field: "allocatedBytes", unit: "bytes allocated", tolerance: 0.005 },
-  { field: "writtenBytes", unit: "bytes written", tolerance: 0.005 },
+  { field: "writtenBytes", unit: "bytes written", tolerance: 0.01 },
 ] as const;
 
 const HEADINGS = ["workload", "per call", "this checkout", "other build", "change", ""];

@@ -48,7 +48,7 @@ test("a build is costlier if any figure exceeds its tolerance", () => {
   assert.not.ok(isCostlierThanBase(count(5_000)));
   assert.ok(isCostlierThanBase(count(10_020)));
   assert.ok(isCostlierThanBase(count(5_000, 1_010)));
-  assert.ok(isCostlierThanBase(count(5_000, 1_000, 1_010)));
+  assert.ok(isCostlierThanBase(count(5_000, 1_000, 1_020)));
 });
 
 test("the report shows each change, and the functions that caused it", () => {
