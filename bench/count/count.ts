@@ -1,5 +1,5 @@
 /**
- * This folder counts the work per call of a build, which unlike its CPU time is the same in every run. Start reading at
+ * This folder counts the work per call of a build, which unlike its CPU time hardly varies between runs. Start reading at
  * `countWorkload` below, and continue with `worker.ts`. bench/README.md describes what the counts include.
  */
 import { readFileSync } from "node:fs";
