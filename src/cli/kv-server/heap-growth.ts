@@ -14,7 +14,8 @@ import {
 } from "../policy.ts";
 
 /** V8 reads both flags at each collection. The flags for sizes, in contrast, have no effect after startup. */
-const QUIET_FLAGS = `--semi-space-growth-factor=1 --heap-growing-percent=${QUIET_HEAP_GROWTH_PERCENT}`;
+const QUIET_OLD_GENERATION = `--heap-growing-percent=${QUIET_HEAP_GROWTH_PERCENT}`;
+const QUIET_FLAGS = `--semi-space-growth-factor=1 ${QUIET_OLD_GENERATION}`;
 const BUSY_FLAGS = `--semi-space-growth-factor=2 --heap-growing-percent=${BUSY_HEAP_GROWTH_PERCENT}`;
 const EITHER_FLAG = /^--(semi.space.growth.factor|heap.growing.percent)/;
 
@@ -40,21 +41,28 @@ export class HeapGrowth {
   }
 }
 
-/**
- * Adapts the heap's growth to the load from now on, unless Node's command line sets it.
- *
- * Call this after startup: once a V8 flag has changed, Node has to compile each of its own modules that it loads.
- */
-export async function allowHeapGrowth(): Promise<void> {
-  if (process.execArgv.some((flag) => EITHER_FLAG.test(flag))) return;
-  const { setFlagsFromString } = await import("node:v8");
+function adaptToLoad(setFlags: (flags: string) => void): void {
   let collectingMs = 0;
   new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) collectingMs += duration;
   }).observe({ type: "gc" });
-  const growth = new HeapGrowth(setFlagsFromString);
+  const growth = new HeapGrowth(setFlags);
   setInterval(() => {
     growth.sample(collectingMs / COLLECTION_SAMPLE_MS);
     collectingMs = 0;
   }, COLLECTION_SAMPLE_MS).unref();
+}
+
+/**
+ * Limits the growth of the old generation, unless Node's command line sets it.
+ *
+ * Call this just before the engine starts, because that causes the first full collection, which sets the limit for the
+ * next one. Do not call it earlier: once a V8 flag has changed, Node has to compile each of its own modules that it
+ * loads. Call `adaptToLoad` after startup, so that the young generation can grow while the data is loaded.
+ */
+export async function limitHeapGrowth(): Promise<{ adaptToLoad(): void } | undefined> {
+  if (process.execArgv.some((flag) => EITHER_FLAG.test(flag))) return undefined;
+  const { setFlagsFromString } = await import("node:v8");
+  setFlagsFromString(QUIET_OLD_GENERATION);
+  return { adaptToLoad: () => adaptToLoad(setFlagsFromString) };
 }

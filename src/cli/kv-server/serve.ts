@@ -20,7 +20,7 @@ import { Audit } from "./audit.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
 import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
-import { allowHeapGrowth } from "./heap-growth.ts";
+import { limitHeapGrowth } from "./heap-growth.ts";
 import { type HttpSettings, newApi, openSite, whereText } from "./http-option.ts";
 import { type LogFormat, ServerLog } from "./server-log.ts";
 import { tellServiceManager } from "./service-manager.ts";
@@ -88,13 +88,14 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
   const reservedFiles = api?.connectionsLimit ?? 0;
+  const heapGrowth = await limitHeapGrowth();
   server = await startEngine({ ...options, reservedFiles, guards, observation, onEvent }).catch(fail);
   if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   site?.show(server.port.monitor);
   api?.open(server.port);
   tellServiceManager("READY=1", say);
-  void allowHeapGrowth();
+  heapGrowth?.adaptToLoad();
   if (http !== undefined) say(whereText(http.address, options.certs?.directory, api !== undefined));
   if (!rpcbind || isStopping) return;
   await listing.begin(server.port.address!).catch(async (error: unknown) => {
