@@ -17,8 +17,13 @@ let last = { cluster: 0, text: "0" };
 
 export function positionText({ cluster, revision, isInState, count }: WatchPosition): string {
   const part = count === undefined ? "" : `:${isInState ? "s" : "c"}${count}`;
+  return positionAfter(cluster, revision) + part;
+}
+
+/** Returns the text of the position after all changes of a revision. */
+export function positionAfter(cluster: number, revision: number): string {
   if (cluster !== last.cluster) last = { cluster, text: cluster.toString(16) };
-  return `${last.text}:${revision}${part}`;
+  return `${last.text}:${revision}`;
 }
 
 /** Parses the output of `positionText`. Throws a `RangeError` if the text is malformed. */

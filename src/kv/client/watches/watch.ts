@@ -27,7 +27,7 @@ import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
 import { WATCH_ANSWER_MS, WATCH_WAIT_MS } from "../policy.ts";
 import { leavablePages } from "./leavable.ts";
 import { type KvWatched, noteCancelled, type WatchLine, type WatchLines } from "./watch-lines.ts";
-import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
+import { parsePosition, positionAfter, positionText, type WatchPosition } from "./watch-position.ts";
 
 /** Selects the changes to watch. By default, all keys are watched. */
 export interface KvWatchOptions extends KvCallOptions {
@@ -225,8 +225,9 @@ export class Watch {
   private *revisions(events: readonly KvEvent[]): Generator<KvBatch, void> {
     for (let first = 0, end = 0; first < events.length; first = end) {
       const revision = events[first]!.pair.modRevision;
+      end = first + 1;
       while (events[end]?.pair.modRevision === revision) end += 1;
-      const position = this.position(revision);
+      const position = positionAfter(this.cluster, revision);
       const changes: (KvChange & { position: string })[] = [];
       for (let at = first + (this.resumesWithin(revision) ? this.after!.count! : 0); at < end; at++) {
         const { kind, pair } = events[at]!;
@@ -254,10 +255,10 @@ export class Watch {
   }
 
   private batch(kind: KvBatch["kind"], revision: number): KvBatch {
-    return { kind, revision, changes: [], position: this.position(revision) };
+    return { kind, revision, changes: [], position: positionAfter(this.cluster, revision) };
   }
 
-  private position(revision: number, count?: number, isInState: boolean = false): string {
+  private position(revision: number, count: number, isInState: boolean = false): string {
     return positionText({ cluster: this.cluster, revision, isInState, count });
   }
 

@@ -54,7 +54,7 @@ export class InterestIndex<Owner> {
 
   /** Removes some of the interests whose watchers have not returned. Call it periodically. */
   poll(nowMs: number): void {
-    this.purge(PURGED_RANGES_PER_POLL, nowMs - IDLE_INTEREST_MS);
+    if (this.idleBytes > 0) this.purge(PURGED_RANGES_PER_POLL, nowMs - IDLE_INTEREST_MS);
   }
 
   private insert({ name, spans }: NamedSpans): Entry<Owner> {

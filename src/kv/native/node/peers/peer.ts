@@ -161,7 +161,8 @@ export class Peer {
     // Ask again, because the member may not have known this server yet at the first request.
     if (this.control.isVerified && this.reportedOn !== this.control.connection)
       this.askForVersion().catch(problem);
-    this.control.whenVerified(() => this.openWriteLinks()).catch(problem);
+    if (!this.control.isVerified || !this.replication.isVerified || !this.forwarder.isConnected)
+      this.control.whenVerified(() => this.openWriteLinks()).catch(problem);
   }
 
   /** Opens the links for entries and forwarded calls in advance, so that no write waits for them after an election. */
