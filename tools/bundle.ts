@@ -183,7 +183,7 @@ placeEmbeddingApi();
 await buildCommonJs();
 writeManPages();
 await Promise.all([
-  build({ ...optionsFor("rpcinfo-ts", [], REQUIRE), external: ["debug"] }),
+  build({ ...optionsFor("rpcinfo-ts", ["commander"], REQUIRE), external: ["debug"] }),
   build({
     ...optionsFor("rpcbind-ts", ["commander"], REQUIRE),
     external: ["debug"],

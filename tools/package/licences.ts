@@ -65,7 +65,7 @@ export function dependencyList(application: string): string {
   });
   return `# The archive and the Debian package of ${MANIFEST.name} ${MANIFEST.version} bundle these dependencies. Their licence texts, and those
 # of the libraries that are linked into Node.js and lmdb, are in share/doc/${MANIFEST.name}/copyright.
-# The npm package ${MANIFEST.name} bundles only commander. The other packages bundle nothing.
+# The programs in the npm packages bundle only commander. The client libraries bundle nothing.
 Node.js\t${process.versions.node}\tMIT
 ${packages.join("\n")}
 `;

@@ -39,7 +39,9 @@ export function releasedChangelog(changelog: string, version: string): string {
   if (earlier.some(({ title }) => title === version))
     throw new Error(`the changelog already has the release ${version}; choose a higher version`);
   if (first === undefined || (first.title !== UNRELEASED && first.title !== version))
-    throw new Error(`the changelog must begin with the section "${UNRELEASED}" or "${version}"`);
+    throw new Error(
+      `the changelog must begin with the section "${UNRELEASED}" or "${version}"; add or rename it`,
+    );
   checkParts(first);
   return changelog.replace(`## ${first.title}`, `## ${version}`);
 }

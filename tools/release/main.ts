@@ -5,10 +5,16 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { MANIFEST, ROOT } from "../manifest.ts";
 import { releasedChangelog } from "./changelog.ts";
-import { requireCommitted, requireReleaseMachine } from "./prerequisites.ts";
-import { checkGoModule, checkVersion, setVersion, VERSIONED_FILES } from "./version.ts";
+import { requireReleaseMachine } from "./prerequisites.ts";
+import { checkGoModule, checkVersion, setVersion } from "./version.ts";
+import {
+  BUILT_FOLDERS,
+  CHANGELOG,
+  committedVersion,
+  requireCommitted,
+  requireUntagged,
+} from "./working-tree.ts";
 
-const CHANGELOG = "CHANGELOG.md";
 const OUTPUT = join(ROOT, "release");
 
 /** Each step is a new process, because modules read the version when they are loaded. */
@@ -23,22 +29,23 @@ function runScript(description: string, ...args: string[]): void {
 }
 
 function release(version: string): void {
-  checkVersion(version, MANIFEST.version);
+  checkVersion(version, committedVersion(ROOT));
+  requireUntagged(ROOT, version);
   checkGoModule(readFileSync(join(ROOT, "clients/go/go.mod"), "utf8"), version);
   const changelog = releasedChangelog(readFileSync(join(ROOT, CHANGELOG), "utf8"), version);
-  requireCommitted(ROOT, [CHANGELOG, ...VERSIONED_FILES]);
+  requireCommitted(ROOT, MANIFEST.files);
   requireReleaseMachine();
 
   setVersion(ROOT, version);
   writeFileSync(join(ROOT, CHANGELOG), changelog);
   // The compiler does not remove the output of deleted source files.
-  for (const directory of [join(ROOT, "dist"), OUTPUT]) rmSync(directory, { recursive: true, force: true });
+  for (const folder of BUILT_FOLDERS) rmSync(join(ROOT, folder), { recursive: true, force: true });
   runStep("Compiling", "npm", "run", "--silent", "build");
   runScript("Building the packages", "tools/release/build.ts", OUTPUT);
   runScript("Installing the npm packages, the wheel and the Go module", "test/system/package/release.ts");
   runScript("Installing the archive and the .deb in a minimal Debian", "test/system/package/debian.check.ts");
   console.log(`\nRelease ${version} is in ${OUTPUT}. Nothing was committed or published.`);
-  console.log(`Commit the new version, and tag it as v${version} and clients/go/v${version}.`);
+  console.log("docs/internals/releasing.md lists the remaining steps.");
 }
 
 await new Command("npm run release --")

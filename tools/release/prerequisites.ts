@@ -1,5 +1,5 @@
-/** What a release needs. It is checked first, so that the command does not fail after minutes of work. */
-import { execFileSync, spawnSync } from "node:child_process";
+/** What a release needs from the machine. It is checked first, so that the command does not fail after minutes of work. */
+import { spawnSync } from "node:child_process";
 import { bundledNodeWarning } from "../package/node-release.ts";
 import { requireSelfContainedNode } from "../package/tree.ts";
 
@@ -23,14 +23,4 @@ export function requireReleaseMachine(): void {
     .filter(([, [program, ...args]]) => spawnSync(program!, args).status !== 0)
     .map(([name]) => name);
   if (missing.length > 0) throw new Error(`install ${missing.join(", ")}`);
-}
-
-/**
- * The packages are made from the working tree, so they would include uncommitted changes and stray files.
- * @param excepted  the files that the release itself changes
- */
-export function requireCommitted(root: string, excepted: readonly string[]): void {
-  const args = ["status", "--porcelain", "--", ".", ...excepted.map((path) => `:!${path}`)];
-  const changes = execFileSync("git", args, { cwd: root, encoding: "utf8" }).trimEnd();
-  if (changes !== "") throw new Error(`commit or remove these changes first:\n${changes}`);
 }

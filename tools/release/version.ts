@@ -54,6 +54,11 @@ export function checkGoModule(goMod: string, version: string): void {
     );
 }
 
+/** Returns the text of one of the `VERSIONED_FILES` with another version. */
+export function withVersion(path: string, text: string, version: string): string {
+  return text.replace(patternFor(path), version);
+}
+
 /** @throws Error, before it changes anything, if a file no longer names the version in the expected place */
 export function setVersion(root: string, version: string): void {
   for (const path of VERSIONED_FILES)
@@ -61,6 +66,6 @@ export function setVersion(root: string, version: string): void {
       throw new Error(`${path} names no version; update tools/release/version.ts`);
   for (const path of VERSIONED_FILES) {
     const file = join(root, path);
-    writeFileSync(file, readFileSync(file, "utf8").replace(patternFor(path), version));
+    writeFileSync(file, withVersion(path, readFileSync(file, "utf8"), version));
   }
 }
