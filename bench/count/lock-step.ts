@@ -36,7 +36,7 @@ export class LockStep {
     this.gate = openPipe(join(directory, "gate"));
     this.done = openPipe(join(directory, "done"));
     useVirtualTime();
-    useSeededCrypto();
+    useSeededRandomness();
     this.blockPool();
     setImmediate(this.turn);
     // Node waits for the pool's thread when it exits.
@@ -80,14 +80,17 @@ function openPipe(path: string): number {
   return openSync(path, "r+");
 }
 
-function useSeededCrypto(): void {
+function useSeededRandomness(): void {
+  const { random } = Math;
+  // xids start at a random number. V8 allocates for each use of one above 2^31, so luck would change the count.
+  Math.random = () => random() / 4;
   const fill = <T extends Uint8Array>(bytes: T): T => {
-    for (let at = 0; at < bytes.length; at++) bytes[at] = Math.random() * 256;
+    for (let at = 0; at < bytes.length; at++) bytes[at] = random() * 256;
     return bytes;
   };
   Object.assign(crypto, {
     randomBytes: (count: number) => fill(Buffer.alloc(count)),
-    randomInt: (below: number) => Math.floor(Math.random() * below),
+    randomInt: (below: number) => Math.floor(random() * below),
   });
   Object.assign(globalThis.crypto, { getRandomValues: fill });
   syncBuiltinESMExports();

@@ -71,7 +71,16 @@ export function useVirtualTime(): void {
 export function advanceTime(stepMs: number): void {
   nowMs += stepMs;
   if (nowMs < earliestMs) return;
-  for (const timer of pending) if (timer.dueMs <= nowMs) timer.fire();
+  // Unoptimised `for…of` allocates for each element, which would be charged to a build with more timers.
+  pending.forEach(fireIfDue);
   earliestMs = Number.POSITIVE_INFINITY;
-  for (const timer of pending) earliestMs = Math.min(earliestMs, timer.dueMs);
+  pending.forEach(noteIfEarliest);
+}
+
+function fireIfDue(timer: VirtualTimer): void {
+  if (timer.dueMs <= nowMs) timer.fire();
+}
+
+function noteIfEarliest({ dueMs }: VirtualTimer): void {
+  if (dueMs < earliestMs) earliestMs = dueMs;
 }

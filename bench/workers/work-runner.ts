@@ -13,7 +13,9 @@ const RECORD_BYTES = 56;
 
 type Operation = (client: number) => Promise<void>;
 
-const random = (below: number): number => Math.floor(Math.random() * below);
+/** This is taken before the count narrows `Math.random` (`count/lock-step.ts`), so that reads cover all keys. */
+const uniform = Math.random;
+const random = (below: number): number => Math.floor(uniform() * below);
 
 /** Makes the calls of a `Work` with the `KvClient` of one build. */
 export class WorkRunner {
