@@ -1,27 +1,15 @@
 /** The documentation site. `../pages/main.ts` collects its pages first. */
 import { join } from "node:path";
 import { defineConfig, type Plugin, type UserConfig } from "vitepress";
-import { ROOT } from "../../tools/manifest.ts";
 import { BUILD, HTML, PAGES } from "../pages/paths.ts";
-import { writeRepositoryPages } from "../pages/repository.ts";
+import { followEdits } from "./follow-edits.ts";
 import { MARKDOWN } from "./markdown.ts";
 import { SIDEBAR, TOP_BAR } from "./navigation.ts";
 import { SEARCH } from "./search.ts";
 
-/** While `npm run docs` runs, copies each edited page, which VitePress then reloads. */
-const followEdits: Plugin = {
+const followEditsPlugin: Plugin = {
   name: "follow-edits",
-  configureServer({ watcher, config }) {
-    const sources = [join(ROOT, "docs"), join(ROOT, "README.md")];
-    watcher.add(sources).on("change", (file) => {
-      if (!sources.some((source) => file.startsWith(source))) return;
-      try {
-        writeRepositoryPages();
-      } catch (error) {
-        config.logger.error(String(error));
-      }
-    });
-  },
+  configureServer: ({ watcher, config }) => followEdits(watcher, (message) => config.logger.error(message)),
 };
 
 const config: UserConfig = defineConfig({
@@ -42,7 +30,7 @@ const config: UserConfig = defineConfig({
     search: { provider: "local", options: SEARCH },
   },
   // The search index is one large file, which loads at the first search.
-  vite: { plugins: [followEdits], build: { chunkSizeWarningLimit: 4000 } },
+  vite: { plugins: [followEditsPlugin], build: { chunkSizeWarningLimit: 4000 } },
 });
 
 export default config;

@@ -1,5 +1,6 @@
 /** Makes VitePress read plain Markdown as a code host does, so that the pages need no syntax of its own. */
 import type { MarkdownOptions, MarkdownRenderer } from "vitepress";
+import { SHELL_SESSIONS } from "./shell-sessions.ts";
 
 type Token = ReturnType<MarkdownRenderer["parse"]>[number];
 
@@ -56,6 +57,40 @@ function diagrams(md: MarkdownRenderer): void {
   };
 }
 
+/** Returns whether a cell has three words in a row, or ends a sentence. Code does not count. */
+function isProse(cell: Token): boolean {
+  const text = cell.children!.map(({ type, content }) => (type === "text" ? content : "")).join("");
+  return /\p{L}+ \p{L}+ \p{L}+|\.$/u.test(text);
+}
+
+/** @param table  the tokens of one table, in which a cell's content follows its opening token */
+function labelCellsIfProse(table: readonly Token[]): void {
+  const cellsOf = (type: string): { open: Token; content: Token }[] =>
+    table.flatMap((open, at) => (open.type === type ? { open, content: table[at + 1]! } : []));
+  const headings = cellsOf("th_open").map(({ content }) =>
+    content.children!.map((part) => part.content).join(""),
+  );
+  const cells = cellsOf("td_open");
+  // The first column names the rows, also in a table of numbers.
+  if (!cells.some(({ content }, at) => at % headings.length > 0 && isProse(content))) return;
+  table[0]!.attrJoin("class", "prose-table");
+  for (const [at, { open }] of cells.entries()) {
+    const heading = headings[at % headings.length];
+    if (heading) open.attrSet("data-label", heading);
+  }
+}
+
+/** Marks the tables with prose, whose cells `theme/style.css` stacks on a narrow screen. Other tables scroll. */
+function proseTables(md: MarkdownRenderer): void {
+  md.core.ruler.push("prose-tables", ({ tokens }) => {
+    let start = 0;
+    for (const [at, { type }] of tokens.entries()) {
+      if (type === "table_open") start = at;
+      if (type === "table_close") labelCellsIfProse(tokens.slice(start, at));
+    }
+  });
+}
+
 /** Accepts the empty anchors that TypeDoc writes. All other HTML is text. */
 function typedocAnchors(md: MarkdownRenderer): void {
   const anchor = /<a id="[\w-]+"><\/a>/y;
@@ -99,7 +134,13 @@ export const MARKDOWN: MarkdownOptions = {
   snippet: false,
   toc: false,
   anchor: { slugify },
+  codeTransformers: [SHELL_SESSIONS],
   config(md) {
-    md.use(languageTabs).use(indentedCode).use(diagrams).use(typedocAnchors).use(withoutTemplates);
+    md.use(languageTabs)
+      .use(indentedCode)
+      .use(diagrams)
+      .use(proseTables)
+      .use(typedocAnchors)
+      .use(withoutTemplates);
   },
 };

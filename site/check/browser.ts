@@ -22,6 +22,13 @@ const SEARCHES: Readonly<Record<string, string>> = {
   kubernetes: "operations/deployment",
   "migrate from etcd": "guides/from-etcd",
   prometheus: "operations/monitoring",
+  "--peers": "reference/kv_server",
+  "--join": "reference/kv_server",
+  "--data-dir": "reference/kv_server",
+  "--http-data": "reference/kv_server",
+  "--disk-reserve-mib": "reference/kv_server",
+  "--delete-others": "guides/bulk-changes",
+  "--keep": "operations/backup",
 };
 
 /** Loads a page, and waits until its controls work. */
@@ -32,6 +39,26 @@ async function visit(page: Page, path: string): Promise<void> {
 
 function scrollsSideways(page: Page): Promise<boolean> {
   return page.evaluate(() => document.documentElement.scrollWidth > document.documentElement.clientWidth);
+}
+
+/** Returns the headings of the tables that have prose and must be scrolled sideways. */
+function cutOffTables(page: Page): Promise<string[]> {
+  return page.evaluate(() =>
+    [...document.querySelectorAll("table")]
+      .filter((table) => table.scrollWidth > table.clientWidth)
+      .filter(
+        (table) => table.matches(".prose-table") || /Description|Meaning/.test(table.tHead!.textContent),
+      )
+      .map((table) => table.tHead!.textContent),
+  );
+}
+
+/** Clicks the copy button of the first code block that contains `text`, and returns the clipboard. */
+async function copyBlock(page: Page, text: string): Promise<string> {
+  const block = page.locator("div[class*=language-]", { hasText: text }).first();
+  await block.locator("button.copy").click();
+  await block.locator("button.copied").waitFor();
+  return page.evaluate(() => navigator.clipboard.readText());
 }
 
 /** Types a query into the open search box, and returns the pages of the first three results. */
@@ -79,6 +106,19 @@ testThatNeeds(BROWSER_LACK, "on a desktop, the sidebar, the tabs and the dark mo
   }),
 );
 
+testThatNeeds(BROWSER_LACK, "the copy button of a shell session copies only the commands", () =>
+  withPage(ORIGIN, { ...DESKTOP, permissions: ["clipboard-read", "clipboard-write"] }, async (page) => {
+    await visit(page, "/");
+    assert.is(
+      await copyBlock(page, "$ npx tsx hello.mts\nHello from TypeScript"),
+      "npx tsx hello.mts\ncurl -s localhost:9101/v1/keys/mykey",
+    );
+    // This block names no language.
+    await visit(page, "/docs/operations/backup.html");
+    assert.is(await copyBlock(page, "saved and verified"), "kv_client snapshot backup backups --keep=7");
+  }),
+);
+
 testThatNeeds(BROWSER_LACK, "on a phone, each search has the right page among its first three results", () =>
   withPage(ORIGIN, PHONE, async (page) => {
     await visit(page, "/docs/");
@@ -109,7 +149,7 @@ testThatNeeds(BROWSER_LACK, "on a phone, every diagram is drawn in both colour m
   }),
 );
 
-testThatNeeds(BROWSER_LACK, "on a phone, no page scrolls sideways", () =>
+testThatNeeds(BROWSER_LACK, "on a phone, no page and no table with prose scrolls sideways", () =>
   withPage(ORIGIN, PHONE, async (page) => {
     await visit(page, "/docs/");
     // All pages have the same frame. Replacing its content costs much less than loading each page.
@@ -120,6 +160,7 @@ testThatNeeds(BROWSER_LACK, "on a phone, no page scrolls sideways", () =>
         document.querySelector("main")!.outerHTML = content;
       }, main);
       if (await scrollsSideways(page)) tooWide.push(path);
+      for (const headings of await cutOffTables(page)) tooWide.push(`${path}: ${headings}`);
     }
     assert.equal(tooWide, []);
   }),

@@ -83,6 +83,16 @@ test("text that looks like HTML, a template or an extension of Markdown stays te
   }
 });
 
+test("the cells of a table with prose are labelled, and those of a table of numbers are not", async () => {
+  const labelsOf = async (row: string): Promise<string[]> => {
+    const html = await render(`| Name | The \`value\` |\n|---|---|\n${row}\n`);
+    return [...html.matchAll(/data-label="(.*?)"/g)].map(([, label]) => label!);
+  };
+  assert.equal(await labelsOf("| `key` | The key. |"), ["Name", "The value"]);
+  assert.equal(await labelsOf("| `key` | what is stored |"), ["Name", "The value"]);
+  assert.equal(await labelsOf("| puts of one client | 1.5 ms |"), []);
+});
+
 test("only adjacent examples in different languages become tabs", async () => {
   const tabsOf = async (...languages: string[]): Promise<string[]> => {
     const blocks = languages.map((language) =>

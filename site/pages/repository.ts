@@ -77,11 +77,13 @@ function contentOf(path: string, found: Set<string>): string | Buffer {
   return path === API_INDEX ? linkEntryPoints(text) : text;
 }
 
-export function writeRepositoryPages(): void {
+/** Returns the absolute paths of the files that the pages were made from. */
+export function writeRepositoryPages(): string[] {
   const manual = readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name.replaceAll("\\", "/")}`);
   const paths = new Set(["README.md", ...manual]);
   // The loop also visits the paths that it adds.
   for (const path of paths) writePage(pageOf(path), contentOf(path, paths));
+  return [...paths].filter((path) => !isFolder(path)).map((path) => join(ROOT, path));
 }
