@@ -110,12 +110,14 @@ function takeLongestTurn(pid: number): Promise<number> {
 
 /** Sets environment variables for the processes that `start` creates. */
 async function withEnvironment<T>(variables: Record<string, string>, start: () => Promise<T>): Promise<T> {
-  const original = process.env;
-  process.env = { ...original, ...variables };
+  // Change the variables themselves, because Node.js 24 does not pass a replaced `process.env` to child processes.
+  const original = { ...process.env };
+  Object.assign(process.env, variables);
   try {
     return await start();
   } finally {
-    process.env = original;
+    for (const name of Object.keys(variables)) delete process.env[name];
+    Object.assign(process.env, original);
   }
 }
 
