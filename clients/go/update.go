@@ -10,18 +10,20 @@ import (
 
 const (
 	// eagerAttempts follow each other without a pause. More conflicts indicate a crowd of contenders.
-	eagerAttempts = 16
+	eagerAttempts = 32
 	// The pause after a later conflict is at most this multiple of the attempt's duration.
 	maxBackoffFactor = 16
 	// maxUpdatePause limits every pause of an update.
 	maxUpdatePause = 2 * time.Second
-	// After a contended update, its client leaves the key to other clients for restShare of the time that the update
-	// has waited, and for at most maxRestFactor times the duration of a commit.
-	restShare     = 0.75
-	maxRestFactor = 32
+	// After a contended update, its client leaves the key to other clients for restFactor times as long as the update
+	// has spent losing, and for at most maxRestFactor times the duration of a commit.
+	restFactor    = 1.5
+	maxRestFactor = 8
 	// A streak's length starts at firstStreakCommits, and doubles with each pause that no other client uses.
 	firstStreakCommits = 4
 	maxStreakCommits   = 32
+	// The pause lasts this many commits, because a loser needs one to learn the values and one to win.
+	streakPauseFactor = 2
 	// An update logs a warning when it has had this many conflicts and has taken this long.
 	warningConflicts     = 10
 	conflictWarningDelay = 10 * time.Second
@@ -68,7 +70,7 @@ type updater struct {
 	turn      *updateTurn
 	attempts  int
 	conflicts conflictCounter
-	// contestBegan is when the update began to wait for other clients. Waiting for this client's updates does not count.
+	// contestBegan is when the update began to compete with other clients, after this client's earlier updates and rest.
 	contestBegan time.Time
 	attemptBegan time.Time
 }
@@ -115,7 +117,7 @@ func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied
 	}
 	duration := time.Since(began)
 	waited := u.attemptBegan.Sub(u.contestBegan)
-	rest := min(time.Duration(restShare*float64(waited)), maxRestFactor*duration)
+	rest := min(time.Duration(restFactor*float64(waited)), maxRestFactor*duration)
 	if u.turn != nil && rest > duration {
 		u.client.updates.startRest(u.turn.key, min(rest, maxUpdatePause))
 		return true, nil
@@ -126,7 +128,7 @@ func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied
 	}
 	u.known = &snapshot{u.known.revision, u.known.pairs, previous.next()}
 	if u.known.streak.commitsLeft == 0 {
-		sleep(ctx, min(duration, maxUpdatePause))
+		sleep(ctx, min(streakPauseFactor*duration, maxUpdatePause))
 	}
 	return true, nil
 }
@@ -147,6 +149,7 @@ func (u *updater) waitForTurn(ctx context.Context, key string, attempt *updateAt
 		rest = min(rest, time.Until(deadline)/2)
 	}
 	sleep(ctx, rest)
+	u.contestBegan = time.Now()
 	u.known = nil
 }
 

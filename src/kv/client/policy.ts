@@ -172,18 +172,18 @@ assertPolicy(LOCK_WAIT_PART < FRESH_PART, "a lock that is granted at the end of 
 // Updates
 
 /** How many attempts of an update follow each other without a pause. More conflicts indicate a crowd of contenders. */
-export const EAGER_ATTEMPTS = 16;
+export const EAGER_ATTEMPTS = 32;
 /** The longest pause after a later conflict, as a multiple of the attempt's duration. */
 export const CONFLICT_PAUSE_MAX_FACTOR = 16;
 /** The limit of every pause of an update. */
 export const CONFLICT_PAUSE_MAX_MS = 2_000;
 /**
- * After a contended update, its client leaves the key to other clients for this share of the time that the update has
- * waited. About this share of the clients that keep updating a key is therefore resting at any time.
+ * After a contended update, its client leaves the key to other clients for this multiple of the time that the update has
+ * spent losing. The client's own rests do not count, or each rest would cause another.
  */
-export const REST_SHARE: number = 3 / 4;
-/** The longest rest, as a multiple of a commit's duration. */
-export const REST_MAX_FACTOR = 32;
+export const REST_FACTOR = 1.5;
+/** The longest rest, as a multiple of a commit's duration. It limits how far the rests of two clients can differ. */
+export const REST_MAX_FACTOR = 8;
 /**
  * How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
  * it ends with a pause.
@@ -191,10 +191,11 @@ export const REST_MAX_FACTOR = 32;
 export const STREAK_COMMITS = 32;
 /** The length of the first streak. Each pause that no other client uses doubles the length, up to `STREAK_COMMITS`. */
 export const FIRST_STREAK_COMMITS = 4;
+/** A streak's pause, as a multiple of a commit's duration. A loser needs one commit to learn the values, and one to win. */
+export const STREAK_PAUSE_FACTOR = 2;
 
 assertPolicy(FIRST_STREAK_COMMITS <= STREAK_COMMITS, "streaks grow while nobody contends");
 assertPolicy(
   FIRST_STREAK_COMMITS < EAGER_ATTEMPTS,
   "a loser does not sleep through the first streak's pause",
 );
-assertPolicy(REST_SHARE < 1, "rests get shorter when the contention has ended");

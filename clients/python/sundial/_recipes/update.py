@@ -15,19 +15,21 @@ from .._errors import UnavailableError
 from .update_attempt import Snapshot, UpdateAttempt
 
 # How many attempts follow each other without a pause. More conflicts indicate a crowd of contenders.
-_EAGER_ATTEMPTS = 16
+_EAGER_ATTEMPTS = 32
 # The longest pause after a later conflict, as a multiple of the attempt's duration.
 _BACKOFF_FACTOR_MAX = 16
 # The limit of every pause, in seconds.
 _PAUSE_MAX = 2
-# After a contended update, its client leaves the key to other clients for this share of the time that the update has
-# waited, and for at most this multiple of a commit's duration.
-_REST_SHARE = 0.75
-_REST_FACTOR_MAX = 32
+# After a contended update, its client leaves the key to other clients for this multiple of the time that the update
+# has spent losing, and for at most this multiple of a commit's duration.
+_REST_FACTOR = 1.5
+_REST_FACTOR_MAX = 8
 # How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
 # it ends with a pause. Each pause that no other client uses doubles the length.
 _FIRST_STREAK_COMMITS = 4
 _STREAK_COMMITS_MAX = 32
+# The pause lasts this many commits, because a loser needs one to learn the values and one to win.
+_STREAK_PAUSE_FACTOR = 2
 # An update logs a warning when it has had this many conflicts and has taken this many seconds.
 _WARNING_CONFLICTS = 10
 _WARNING_DELAY = 10
@@ -107,13 +109,13 @@ class Updater:
             self._note_conflict()
             return False
         duration = time.monotonic() - began
-        rest = min(_REST_SHARE * (self._attempt_began - self._contest_began), _REST_FACTOR_MAX * duration)
+        rest = min(_REST_FACTOR * (self._attempt_began - self._contest_began), _REST_FACTOR_MAX * duration)
         if self._turn is not None and rest > duration:
             self._start_rest(self._turn[0], min(rest, _PAUSE_MAX))
         elif self._snapshot is not None:
             _extend_streak(base, self._snapshot)
             if self._snapshot.commits_left == 0:
-                self._handover_delay = min(duration, _PAUSE_MAX)
+                self._handover_delay = min(_STREAK_PAUSE_FACTOR * duration, _PAUSE_MAX)
         return True
 
     def _start_rest(self, key: bytes, duration: float) -> None:
@@ -155,6 +157,7 @@ class Updater:
             with self._new_operation(Operation) as operation:
                 # The rest must leave the update time to commit.
                 await operation.pause(min(rest, (self._deadline - time.monotonic()) / 2))
+            self._contest_began = time.monotonic()
 
     def _leave_queue(self, engine: Engine, key: bytes) -> None:
         queue = _queues[engine][key]

@@ -10,9 +10,10 @@ import {
   CONFLICT_PAUSE_MAX_MS,
   EAGER_ATTEMPTS,
   FIRST_STREAK_COMMITS,
+  REST_FACTOR,
   REST_MAX_FACTOR,
-  REST_SHARE,
   STREAK_COMMITS,
+  STREAK_PAUSE_FACTOR,
 } from "../policy.ts";
 import { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
@@ -63,7 +64,7 @@ class Updater {
   private readonly shared: SharedState;
   private readonly options: KvCallOptions;
   private readonly startMs: number;
-  /** When the update began to wait for other clients. Waiting for other updates of this client does not count. */
+  /** When the update began to compete with other clients. Waiting for this client's updates and rests does not count. */
   private contestStartMs: number;
   private attemptStartMs = 0;
   private attempts = 0;
@@ -135,7 +136,7 @@ class Updater {
     if (footprint.writes.size === 0) return true;
     const commitMs = this.core.world.nowMs() - commitStartMs;
     const restMs = Math.min(
-      REST_SHARE * (this.attemptStartMs - this.contestStartMs),
+      REST_FACTOR * (this.attemptStartMs - this.contestStartMs),
       REST_MAX_FACTOR * commitMs,
     );
     if (this.turn !== undefined && restMs > commitMs)
@@ -147,7 +148,7 @@ class Updater {
   /** Offers the result of a commit to the client's next update, after a pause if the commit ends a streak. */
   private async extendStreak(base: Snapshot | undefined, result: Snapshot, commitMs: number): Promise<void> {
     const streak = nextInStreak(base?.streak);
-    if (streak.commitsLeft === 0) await this.pause(commitMs);
+    if (streak.commitsLeft === 0) await this.pause(STREAK_PAUSE_FACTOR * commitMs);
     this.snapshot = { ...result, streak };
     this.shared.commits.add(this.snapshot);
   }
@@ -169,6 +170,7 @@ class Updater {
     if (restMs === 0) return;
     // The rest must leave the update time to commit.
     await this.pause(Math.min(restMs, this.leftMs / 2));
+    this.contestStartMs = core.world.nowMs();
     this.snapshot = undefined;
   }
 

@@ -39,6 +39,16 @@ for (const count of [2, 8])
     assert.ok(longest <= 40, `${longest} commits overtook one update`);
   });
 
+simulated("two clients that keep updating one key get similar shares", async ({ kv, other }) => {
+  const commitsOf = async (client: KvClient): Promise<number> => {
+    let commits = 1;
+    while ((await client.update(increment)) < 200) commits += 1;
+    return commits;
+  };
+  const commits = await Promise.all([kv, other].map(commitsOf));
+  assert.ok(Math.max(...commits) < 3 * Math.min(...commits), `${commits.join(" against ")} commits`);
+});
+
 simulated("a rest delays only the next update of the contended key", async ({ kv, other, sleep }) => {
   const durationMs = async (work: (tx: KvUpdate) => unknown): Promise<number> => {
     const startMs = kv.core.world.nowMs();
@@ -48,12 +58,12 @@ simulated("a rest delays only the next update of the contended key", async ({ kv
   await loseOnce(kv, other, () => sleep(1_000));
   const otherKeyMs = await durationMs(async (tx) => tx.put("m", String(await tx.get("m"))));
   const sameKeyMs = await durationMs(increment);
-  assert.ok(sameKeyMs > 5 * otherKeyMs, `${sameKeyMs} ms against ${otherKeyMs} ms`);
+  assert.ok(sameKeyMs > 3 * otherKeyMs, `${sameKeyMs} ms against ${otherKeyMs} ms`);
 });
 
-simulated("rests end when the contention has ended", async ({ kv, other, sleep }) => {
+simulated("a client rests only once after the contention has ended", async ({ kv, other, sleep }) => {
   await loseOnce(kv, other, () => sleep(1_000));
-  for (let updates = 0; updates < 30; updates++) await kv.update(increment);
+  await kv.update(increment);
   let runs = 0;
   await kv.update((tx) => {
     runs += 1;
