@@ -25,6 +25,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/system/behaviour/commands/edit.ts": [KV_CLIENT],
   "test/cli/kv-client/exit-codes.test.ts": [KV_CLIENT],
   "test/system/e2e/bulk-changes.test.ts": [KV_CLIENT],
+  "test/faults/soak/certificates.ts": [KV_CLIENT],
   "test/rpcbind/system-address.test.ts": [RPCINFO, "src/rpcbind/index.ts"],
   "test/system/e2e/terminal.test.ts": [KV_CLIENT],
   "test/system/behaviour/jobs.test.ts": [KV_CLIENT],
