@@ -93,13 +93,13 @@ assertPolicy(
 // The server's heap
 
 /** A server is busy if garbage collections take this share of the time. */
-export const BUSY_COLLECTION_SHARE = 0.025;
+export const BUSY_COLLECTION_SHARE = 0.03;
 /** The interval at which that share is sampled. */
-export const COLLECTION_SAMPLE_MS = 2_000;
+export const COLLECTION_SAMPLE_MS = 500;
 /** The number of consecutive samples after which a quiet server counts as busy. */
-export const SAMPLES_UNTIL_BUSY = 2;
+export const SAMPLES_UNTIL_BUSY = 3;
 /** The same for the way back. It is large, because a grown heap makes a busy server look quiet. */
-export const SAMPLES_UNTIL_QUIET = 30;
+export const SAMPLES_UNTIL_QUIET = 120;
 /** How much a quiet server's heap may grow between full collections. */
 export const QUIET_HEAP_GROWTH_PERCENT = 30;
 /** The same for a busy server. With V8's default, it would collect every second, which costs a twentieth of its CPU time. */
