@@ -39,7 +39,8 @@ const GROUPS: readonly Group<Source>[] = [
       ["Median at 1,000 calls/s", "latency", comparison("1,000 calls a second: p50")],
       ["p99 at 1,000 calls/s", "latency", comparison("1,000 calls a second: p99")],
       ["The same, in the first 3 s", "latency", comparison("first seconds: 1,000 calls a second: p99")],
-      ["p99 beside 64,000 watches", "fairness", quietLatency("watches")],
+      ["The same, after a failover", "failover", comparison("after a failover: 1,000 calls a second: p99")],
+      ["p99 beside 64,000 watches", "watches", quietLatency("watches")],
       ["A write reaches 100 caches", "jobs", comparison("write until 100 caches show it")],
       ["Slowest update of 8 clients", "jobs", comparison("slowest update, 8 contenders, a client each")],
     ],
@@ -65,6 +66,16 @@ const GROUPS: readonly Group<Source>[] = [
     rows: [
       ["After 1,000 calls/s", "latency", comparison("memory of a server, without files")],
       ["Peak under full load", "work", comparison("peak memory of a server")],
+      ["With 2 million keys", "scale", comparison("2,000,000 keys: memory after a restart")],
+    ],
+  },
+  {
+    title: "Time with 2 million keys",
+    unit: "in s",
+    isHigherBetter: false,
+    rows: [
+      ["A server restarts", "scale", comparison("2,000,000 keys: restart time")],
+      ["A backup", "scale", comparison("2,000,000 keys: backup time")],
     ],
   },
 ];
