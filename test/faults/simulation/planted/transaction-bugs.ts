@@ -35,8 +35,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: a condition compares the number of a change, not the revision that clients see",
     file: "src/kv/native/store/mvcc-store.ts",
-    find: "index.entries.modRevision(ref) : 0 }",
-    replace: "index.entries.recordRevision(ref) : 0 }",
+    find: "index.entries.modRevision(ref) : 0, hash }",
+    replace: "index.entries.recordRevision(ref) : 0, hash }",
   },
   {
     name: "transactions: each change has a revision of its own",
