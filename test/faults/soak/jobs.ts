@@ -10,8 +10,8 @@ import { pythonDriver } from "../../system/clients/python-driver.ts";
 import { MEASURED_NODE_FLAGS } from "./resources.ts";
 
 const DRIVERS = join(ROOT, "test/system/clients/drivers");
-/** Far above the default, because other tests on the same machine can stall all servers for many seconds. */
-const TTL_MS = 60_000;
+/** Above the default, because other programs on the same machine can stall all servers for several seconds. */
+const TTL_MS = 20_000;
 const PAUSE_MS = 500;
 /** Longer than the timeout of a call, so that a failed call is reported with its own error. */
 const ROUND_PATIENCE_MS = 180_000;
