@@ -47,9 +47,10 @@ test("a bug is found, cut down to a small run, and found again by the command th
 
 test("what a run does can be read", async () => {
   const lines: string[] = [];
-  const { traceHash } = await runSeed(5, {}, (line) => lines.push(line));
+  const { traceHash } = await runSeed(91244, {}, (line) => lines.push(line));
   assert.ok(lines.some((line) => /^\d+\.\d s\d:9000 → s\d:9000: RAFT_APPEND \{/.test(line)));
-  assert.is((await runSeed(5)).traceHash, traceHash, "to read it does not change it");
+  assert.ok(lines.some((line) => /^\d+\.\d program\d+ → s\d:9000: KV_WATCH \{/.test(line)));
+  assert.is((await runSeed(91244)).traceHash, traceHash, "to read it does not change it");
 });
 
 test("a mistake on the command line is named", () => {

@@ -67,9 +67,7 @@ export class WireWitness implements NetworkObserver {
   called(from: string, to: string, call: SeenCall): void {
     const { procedure, args, argBytes } = call;
     this.trace.note("c", procedure.prog, procedure.proc, crc32(argBytes));
-    this.trace.say(
-      () => `${from} → ${to}: ${procedure.name} ${textOf(procedure === APPEND ? appendArgsOf(call) : args)}`,
-    );
+    this.trace.say(() => `${from} → ${to}: ${procedure.name} ${textOf(sentArgsOf(call))}`);
     if (isLinearizableRead(call)) this.floors.set(call, this.consensus.commitIndex);
     if (procedure.prog !== RAFT_PROGRAM) return;
     if (procedure.proc === RAFT_READ_INDEX_IN_TERM.proc) this.floors.set(call, this.consensus.commitIndex);
@@ -173,6 +171,11 @@ function isLinearizableRead({ procedure: { prog, proc }, args }: SeenCall): bool
 /** As the generated codec reads them, which is what release 0.1.0 does. */
 function appendArgsOf({ argBytes }: SeenCall): RaftAppendArgs {
   return decodeXdr(RAFT_APPEND.args, argBytes);
+}
+
+/** Only what was sent: the caller's own object can also refer to its client. */
+function sentArgsOf(call: SeenCall): unknown {
+  return call.procedure === APPEND ? appendArgsOf(call) : decodeXdr(call.procedure.args, call.argBytes);
 }
 
 function textOf(value: unknown): string {
