@@ -17,7 +17,7 @@ const FIRST: number = firstSeedOfTheDay(SEEDS);
 
 /** Seeds that have found a bug. Whoever finds another one adds it. */
 const KNOWN: readonly number[] = [
-  52, 153, 551, 599, 2295, 3537, 5192, 6970, 15516, 49779, 82211, 84873, 200072, 1664575,
+  52, 153, 551, 599, 2295, 3537, 5192, 6970, 15516, 49779, 82211, 84873, 91244, 200072, 1664575,
 ];
 
 const CHANGES: readonly FaultName[] = [

@@ -319,11 +319,12 @@ class Recovery {
 
   /**
    * Marks the second-to-last segment as having a successor. The server may have been killed after writing the last
-   * segment's first frame, but before marking the previous segment as continued.
+   * segment's first frame, but before the mark was durable. A mark that was read is therefore written again: like the
+   * last frame, it may exist only in the kernel's memory.
    */
   private async markSecondLast(): Promise<void> {
     const before = this.segments[this.segments.length - 2];
-    if (before === undefined || before.header.isFollowed) return;
+    if (before === undefined) return;
     await this.disk.syncDirectory();
     await markFollowed(before);
   }

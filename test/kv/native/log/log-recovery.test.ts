@@ -330,6 +330,28 @@ test("a last frame that was not synced is written again and synced before it is 
   }
 });
 
+test("the loss of the newest segment is noticed, even if a crash interrupted the marking of the one before it", async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const disk = simulatedDisk(seed);
+    const driver = await openDriver(disk);
+    // The first sync after the second segment has its name is that of the mark in the first segment.
+    disk.onOperation = (operation) => {
+      if (operation === "sync" && disk.names.includes(SECOND)) disk.failNext("EIO", "sync");
+    };
+    for (let index = 1; driver.failure === undefined; index++)
+      await driver.append([entry(index, 1, "x".repeat(700))]).catch(() => {});
+    disk.onOperation = () => {};
+    disk.endProcess();
+    assert.ok(decodeHeader(disk.contentOf(FIRST), FIRST, 1).isFollowed, "the mark is in the kernel's memory");
+
+    const restarted = await openDriver(disk);
+    await restarted.append([entry(restarted.log.lastIndex + 1)]);
+    disk.losePower();
+    disk.lose(SECOND);
+    assert.is((await damageOf(disk)).file, `/simulated/${SECOND}`);
+  }
+});
+
 test("a spare segment that was left behind is not taken for one of the log", async () => {
   const disk = await diskWithFiveFrames();
   disk.overwrite(SPARE_NAME, disk.contentOf(FIRST));
