@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|http|log|moving|clients|asyncio|startup|embedded|failover|scale|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|overload|http|log|moving|clients|asyncio|startup|embedded|failover|scale|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -25,6 +25,7 @@ import { json } from "./json.ts";
 import { log } from "./log.ts";
 import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
+import { overload } from "./overload.ts";
 import { pythonAsyncio } from "./python-asyncio.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
@@ -38,6 +39,7 @@ const PARTS: readonly Part[] = [
   cluster,
   work,
   jobs,
+  overload,
   http,
   log,
   moving,
