@@ -17,13 +17,13 @@ const FUNCTION_LINES_LIMIT = 70;
 /** Which module may import which, at run time or for types. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
-  xdr: [],
+  xdr: ["base"],
   oncrpc: ["base", "xdr"],
-  rpcgen: [],
+  rpcgen: ["base"],
   rpcbind: ["base", "xdr", "oncrpc"],
   nfs: ["base", "xdr", "oncrpc", "rpcbind"],
   gssapi: ["oncrpc"],
-  json: ["xdr", "oncrpc", "rpcgen"],
+  json: ["base", "xdr", "oncrpc", "rpcgen"],
   raft: [],
   kv: ["base", "xdr", "oncrpc", "raft"],
   cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "nfs", "gssapi", "json", "raft", "kv"],

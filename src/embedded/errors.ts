@@ -1,3 +1,4 @@
+import { brandErrors } from "../base/brand-errors.ts";
 import type { KvServerErrorCode } from "../kv/platform/server-error.ts";
 
 export type EmbeddedServerErrorCode =
@@ -19,3 +20,5 @@ export class EmbeddedServerError extends Error {
     this.code = code;
   }
 }
+
+brandErrors({ EmbeddedServerError });

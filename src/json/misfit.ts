@@ -1,3 +1,4 @@
+import { brandErrors } from "../base/brand-errors.ts";
 import { XdrError, type XdrErrorCode } from "../xdr/index.ts";
 
 const SHOWN_MAX = 40;
@@ -19,6 +20,8 @@ export class JsonPathError extends XdrError {
     this.problem = problem;
   }
 }
+
+brandErrors({ JsonPathError });
 
 /**
  * Returns an XDR error with one more component at the start of its path. Other errors are returned unchanged.

@@ -1,3 +1,4 @@
+import { brandErrors } from "../base/brand-errors.ts";
 import type { Procedure } from "../oncrpc/procedure.ts";
 import { type CompileOptions, Source } from "../rpcgen/index.ts";
 import { resolveModules } from "../rpcgen/project/compile.ts";
@@ -20,6 +21,8 @@ export class SchemaError extends Error {
   override readonly name: string = "SchemaError";
   readonly code = "UNKNOWN_NAME";
 }
+
+brandErrors({ SchemaError });
 
 /** A codec for JSON values, usable with `decodeXdr`, `encodeXdr` and calls. It throws `JsonPathError`. */
 export class JsonCodec implements Codec<Json> {

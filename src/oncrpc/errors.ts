@@ -1,3 +1,4 @@
+import { brandErrors } from "../base/brand-errors.ts";
 import { AcceptStat, type AuthStat, RejectStat } from "./gen/rpc.ts";
 
 /**
@@ -208,3 +209,16 @@ export class RpcBindingError extends RpcError {
     this.code = code;
   }
 }
+
+brandErrors({
+  RpcError,
+  RpcTransportError,
+  RpcTimeoutError,
+  RpcCancelledError,
+  RpcProtocolError,
+  RpcDeniedError,
+  RpcAcceptedError,
+  RpcAddressError,
+  RpcTlsOptionsError,
+  RpcBindingError,
+});

@@ -1,3 +1,5 @@
+import { brandErrors } from "../base/brand-errors.ts";
+
 /** The result of one step in establishing a security context. */
 export interface GssStep {
   /** The token to send to the peer, or undefined if the peer needs no further token. */
@@ -63,6 +65,8 @@ export class GssError extends Error {
     this.minor = minor;
   }
 }
+
+brandErrors({ GssError });
 
 /**
  * The level of protection for calls (RFC 2203 §5.3.2). `none` signs only the header, which authenticates the

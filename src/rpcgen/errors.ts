@@ -1,3 +1,4 @@
+import { brandErrors } from "../base/brand-errors.ts";
 import type { Source, Span } from "./source.ts";
 
 /** How many errors a report shows. The others can wait until these are repaired. */
@@ -44,6 +45,8 @@ export class RpcgenError extends Error {
     this.flags = flags;
   }
 }
+
+brandErrors({ RpcgenError });
 
 /**
  * Formats an error as `file:line:column: message`, followed by the source line and a caret. It also shows any

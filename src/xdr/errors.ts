@@ -1,3 +1,5 @@
+import { brandErrors } from "../base/brand-errors.ts";
+
 /** The reason why encoding or decoding failed. These codes are stable, so programs can test for them. */
 export type XdrErrorCode =
   /** The bytes end before the value does. */
@@ -40,6 +42,8 @@ export class XdrError extends Error {
     this.field = field;
   }
 }
+
+brandErrors({ XdrError });
 
 export function outOfRange(value: unknown, type: string, field: string | undefined): XdrError {
   return new XdrError("XDR_OUT_OF_RANGE", `${describe(value)} is not of type ${type}`, field);

@@ -1,3 +1,4 @@
+import { brandErrors } from "../../base/brand-errors.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Touched } from "../protocol/procedure-row.ts";
 
@@ -204,3 +205,19 @@ export class KvDecodeError extends KvError {
     );
   }
 }
+
+brandErrors({
+  KvError,
+  KvConflictError,
+  KvConditionsError,
+  KvUnavailableError,
+  KvUncertainError,
+  KvRefusedError,
+  KvCancelledError,
+  KvDeniedError,
+  KvLimitError,
+  KvSnapshotError,
+  KvTakenError,
+  KvLostError,
+  KvDecodeError,
+});

@@ -1,3 +1,4 @@
+import { brandErrors } from "../../base/brand-errors.ts";
 import type { FailedAcceptStat, VersionRange } from "../errors.ts";
 import type { AcceptStat, AuthStat } from "../gen/rpc.ts";
 
@@ -23,3 +24,5 @@ export class CallRefusal extends Error {
     this.refusedWith = refusedWith;
   }
 }
+
+brandErrors({ CallRefusal });

@@ -1,7 +1,11 @@
+import { brandErrors } from "../../../base/brand-errors.ts";
+
 /** A certificate or key cannot be used. The message names the file and the fix. */
 export class CertificateError extends Error {
   override readonly name: string = "CertificateError";
 }
+
+brandErrors({ CertificateError });
 
 /** A certificate is not valid yet. This can pass without a change to the files, for example when the clock is set. */
 export class EarlyCertificateError extends CertificateError {}
