@@ -67,6 +67,10 @@ export class TcpProxy {
     return (this.server.address() as AddressInfo).port;
   }
 
+  get hasOpenConnections(): boolean {
+    return this.sockets.size > 0;
+  }
+
   /** The next bytes of the server do not arrive; instead, all connections end. New ones can be made. */
   loseNextReply(): void {
     this.losesReply = true;

@@ -11,6 +11,8 @@ export interface DriverOptions {
   /** Default: 0, which selects the client's own default. */
   readonly tryTimeoutMs?: number;
   readonly certs?: string;
+  /** The value of the environment variable `DEBUG`. */
+  readonly debug?: string;
 }
 
 /**
@@ -23,9 +25,9 @@ export class Driver {
   private errors = "";
 
   constructor(command: readonly string[], servers: readonly string[], options: DriverOptions) {
-    const { timeoutMs = 60_000, tryTimeoutMs = 0, certs = "" } = options;
+    const { timeoutMs = 60_000, tryTimeoutMs = 0, certs = "", debug = process.env["DEBUG"] } = options;
     const args = [...command.slice(1), servers.join(), String(timeoutMs), String(tryTimeoutMs), certs];
-    this.child = spawn(command[0]!, args);
+    this.child = spawn(command[0]!, args, { env: { ...process.env, DEBUG: debug } });
     this.child.stdin.on("error", () => {});
     this.child.stderr.on("data", (chunk) => {
       this.errors += chunk;

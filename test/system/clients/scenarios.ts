@@ -7,6 +7,7 @@ import { RealCluster } from "../../support/real-cluster.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { Driver } from "./driver.ts";
 import { CACHE_SCENARIOS } from "./scenarios/caches.ts";
+import { CALL_HOOK_SCENARIOS } from "./scenarios/call-hook.ts";
 import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
 import { CLUSTER_BINDING_SCENARIOS } from "./scenarios/cluster-binding.ts";
@@ -45,6 +46,7 @@ export const SCENARIOS: Scenarios = {
   ...LOG_SCENARIOS,
   ...JOB_SCENARIOS,
   ...SECURE_JOB_SCENARIOS,
+  ...CALL_HOOK_SCENARIOS,
 };
 
 /** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */

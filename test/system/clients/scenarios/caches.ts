@@ -1,6 +1,7 @@
 import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
 import { withLocalServer } from "../../../support/local-server.ts";
-import { repeatUntil, type Scenarios } from "./stage.ts";
+import { outliveLease, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
 
 export const CACHE_SCENARIOS: Scenarios = {
   async "13.1, 13.2: a cache applies whole revisions, and reaches a revision that changed other keys"({
@@ -137,5 +138,34 @@ export const CACHE_SCENARIOS: Scenarios = {
       proxy.redirect(Number(addresses[0]!.split(":")[1]));
       await hasEnded("OTHER_CLUSTER");
     });
+  },
+
+  async "13.6: a cache is not current after a pause of its process, until a new poll is answered"({
+    drive,
+    proxy,
+    kv,
+  }) {
+    const client = drive();
+    await kv.put("thawed/flag", "old");
+    await client.says("cache thawed/ → -");
+    await kv.put("thawed/other", "1");
+    await client.says("cache-next → put,thawed/other");
+    await repeatUntil(client, "cache-state thawed/flag", /^true old$/);
+    client.signal("SIGSTOP");
+    // Meanwhile, the response to the pending poll arrives, without the next change.
+    await outliveLease(kv, 8_500);
+    await kv.put("thawed/flag", "new");
+    await proxy.holdReplies(async () => {
+      const sent = timesSent(proxy, "thawed/");
+      client.signal("SIGCONT");
+      await client.says("cache-state thawed/flag → false old");
+      const connections = proxy.connections;
+      await eventually(
+        "it polls or reconnects",
+        () => timesSent(proxy, "thawed/") > sent || proxy.connections > connections || undefined,
+      );
+      await client.says("cache-state thawed/flag → false old");
+    });
+    await repeatUntil(client, "cache-state thawed/flag", /^true new$/);
   },
 };

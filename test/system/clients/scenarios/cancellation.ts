@@ -116,4 +116,27 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     });
     await Promise.all(lives);
   },
+
+  async "8.6: a lock is stopping after its release, and while it is still held in a shutdown"({ drive }) {
+    const client = drive();
+    await client.says(`lock stopping/a ${LONG} me → #`, "stopping → false", "release → -", "stopping → true");
+    await client.says(`lock stopping/b ${LONG} me → #`, `start lead stopping/c ${LONG} → -`);
+    await repeatUntil(client, "runs", /^1$/);
+    await client.says("stopping → false", "shutdown-soon → -");
+    await repeatUntil(client, "paused", /true/);
+    await client.says("stopping → true", "held → true", "resume → -", "result → -");
+  },
+
+  async "8.7: a shutdown finishes the calls that it accepted while a callback ran"({ drive, proxy, kv }) {
+    const client = drive();
+    await client.says(`start lead admitting ${LONG} → -`);
+    await repeatUntil(client, "runs", /^1$/);
+    await client.says("shutdown-soon → -");
+    await repeatUntil(client, "paused", /true/);
+    proxy.delayMs = 20;
+    await client.says("start writers admitted 8 → -");
+    await eventually("they write", () => kv.get("admitted"));
+    await client.says("resume → -");
+    assert.is(await client.ask("result"), `${(await kv.get("admitted"))?.value} CLOSED`);
+  },
 };

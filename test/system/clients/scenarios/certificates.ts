@@ -3,8 +3,11 @@ import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { RpcServer } from "../../../../src/oncrpc/index.ts";
 import { Authority, certificateFolder } from "../../../support/certificates.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { TcpProxy } from "../../../support/tcp-proxy.ts";
 import type { Driver } from "../driver.ts";
-import { LONG, next, repeatUntil, type Scenarios } from "./stage.ts";
+import { HANDSHAKE_STEPS, withBrokenHandshake } from "./broken-handshake.ts";
+import { addressesOf, LONG, next, outliveLease, repeatUntil, type Scenarios } from "./stage.ts";
 
 export const CERTIFICATE_SCENARIOS: Scenarios = {
   async "9.1, 12.1: a missing permission is denied, and an untrusted server is not called"({
@@ -124,5 +127,58 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
     const own = issuer.issue({ commonName: "admin", keyUsages: "clientAuth" });
     const reversed = certificateFolder("client", { ...own, cert: issuer.cert + own.cert }, authority.cert);
     for (const certs of [der, reversed]) await drive({ certs }, cluster.addresses).says("put forms v → #");
+  },
+
+  async "9.5: all connections move to a renewed certificate, but only once it works"({
+    drive,
+    proxy,
+    kv,
+    secureServer,
+  }) {
+    const { port, folder, authority } = await secureServer();
+    const certs = folder("admin");
+    const oldPath = await TcpProxy.listen(port);
+    try {
+      proxy.redirect(oldPath.port);
+      const client = drive({ certs });
+      await client.says("cache moving/ → -", "lock moving-lock 9000 me → #", "add moving/n → 1");
+      // After the first renewal, the client has all its connections.
+      await outliveLease(kv, 4_000);
+      proxy.targetPort = undefined;
+      const before = proxy.connections;
+      certificateFolder("client", authority.issue({ commonName: "admin" }), authority.cert, certs);
+      await eventually("it tries to connect", () => proxy.connections > before || undefined);
+      await client.says("add moving/n → 2");
+      proxy.targetPort = port;
+      await eventually("the old connections are closed", () => !oldPath.hasOpenConnections || undefined);
+      await client.says("add moving/n → 3", "held → true", "release → -");
+      await repeatUntil(client, "cache-state moving/n", /^true 3$/);
+    } finally {
+      await oldPath.close();
+    }
+  },
+
+  async "9.6: a connection that closes at any step of its handshake is retried"({ drive, secureServer }) {
+    const { port, folder } = await secureServer();
+    const certs = folder("admin");
+    for (const step of HANDSHAKE_STEPS)
+      await withBrokenHandshake(port, step, (address) =>
+        drive({ certs }, [address]).says("put retried v → #"),
+      );
+  },
+
+  async "2.6: a client with a busy event loop keeps its lock through a failover"({
+    drive,
+    proxy,
+    kv,
+    secureServer,
+  }) {
+    const { port, folder } = await secureServer();
+    proxy.redirect(port);
+    const client = drive({ certs: folder("admin") }, addressesOf(proxy.port, port));
+    await client.says("lock busy-loop 10000 me → #", "busy 400 → -");
+    proxy.redirect(undefined);
+    await Promise.all([client.says("add busy-sum → 1"), outliveLease(kv, 10_000)]);
+    await client.says("held → true");
   },
 };

@@ -1,4 +1,5 @@
 import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
 import { FakeKvServer } from "../../../support/fake-kv-server.ts";
 import { LONG, repeatUntil, type Scenarios } from "./stage.ts";
 
@@ -101,5 +102,44 @@ export const UPDATE_SCENARIOS: Scenarios = {
     } finally {
       await server.close();
     }
+  },
+
+  async "16.5: a backlog that outlasts the timeout runs each callback at most twice"({ drive }) {
+    const client = drive({ timeoutMs: 4_000 });
+    await repeatUntil(client, "get backlog", /^-$/);
+    await client.says("backlog backlog 60 100 → 60 2", "get backlog → 60");
+    assert.not.match(client.log, /an update/);
+  },
+
+  async "16.4, 16.5: updates keep taking turns during a shutdown"({ drive }) {
+    const client = drive();
+    await client.says("start backlog last-backlog 20 50 → -");
+    await eventually(
+      "all updates have started",
+      async () => Number(await client.ask("runs")) >= 30 || undefined,
+    );
+    await client.says("shutdown → -", "result → 20 2");
+  },
+
+  async "16.6: a callback that waits for a nested update loses its turn, with one warning"({ drive }) {
+    const client = drive({ timeoutMs: 3_000 });
+    await repeatUntil(client, "get nested/a", /^-$/);
+    await client.says("start nested nested/a → -", "nested nested/b → -", "result → -");
+    await client.says("get nested/a → 3", "get nested/b → 3");
+    const warnings = await eventually("it warns", () => client.log.match(/kept other updates/g) ?? undefined);
+    assert.is(warnings.length, 1);
+  },
+
+  async "16.6: the updates of a backlog time out together in an outage"({ drive, proxy, kv }) {
+    const client = drive({ timeoutMs: 1_500 });
+    await repeatUntil(client, "get stranded", /^-$/);
+    // If they timed out one after another, the driver would be killed as stuck.
+    await client.says("start backlog stranded 100 200 → -");
+    await eventually(
+      "they take turns",
+      async () => Number((await kv.get("stranded"))?.value) > 1 || undefined,
+    );
+    proxy.redirect(undefined);
+    assert.match(await client.ask("result"), /^\d\d? /);
   },
 };

@@ -1,0 +1,83 @@
+import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
+import type { Driver } from "../driver.ts";
+import { addressesOf, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
+
+/** Returns the calls that have ended since the last request, without their times. */
+async function callsOf(client: Driver): Promise<string[]> {
+  return (await client.ask("calls")).split(" ").map((call) => call.replace(/,\d+,\d+$/, ""));
+}
+
+export const CALL_HOOK_SCENARIOS: Scenarios = {
+  async "20.1, 20.2: the hook reports each call once, in its caller's context"({ drive, proxy, port }) {
+    proxy.redirect(undefined);
+    const servers = addressesOf(proxy.port, port);
+    const client = drive({}, servers);
+    await client.says("report-calls → -", "traced first put hooked v → #");
+    await client.says("traced second put hooked v 0 → error CONFLICT", "get unhooked → -");
+    const calls = (await callsOf(client)).map((call) => call.split(","));
+    // A slow machine can cause further attempts.
+    assert.ok(Number(calls[0]![3]) >= 2, "the first put has failed over");
+    assert.equal(
+      calls.map(([operation, outcome, server, , kind, label]) => [operation, outcome, server, kind, label]),
+      [
+        ["put", "OK", servers[1], "foreground", "first"],
+        ["put", "CONFLICT", servers[1], "foreground", "second"],
+        ["get", "NOT_FOUND", servers[1], "foreground", "-"],
+      ],
+    );
+  },
+
+  async "20.1: the hook reports slow, cancelled and failed calls"({ drive, proxy }) {
+    const client = drive();
+    proxy.delayMs = 60;
+    await client.says("report-calls → -", "put slow-call v → #");
+    const [queuedMs, totalMs] = (await client.ask("calls")).split(",").slice(-2).map(Number);
+    assert.ok(totalMs! - queuedMs! >= 100, `queued for ${queuedMs} of ${totalMs} ms`);
+    await proxy.holdReplies(async () => {
+      await client.says("start get cancelled-call → -");
+      await eventually("it is sent", () => timesSent(proxy, "cancelled-call") || undefined);
+      await client.says("cancel → -", "result → error ABORTED");
+      await repeatUntil(client, "calls", /^get,ABORTED,\S+$/);
+    });
+    proxy.redirect(undefined);
+    const impatient = drive({ timeoutMs: 300 });
+    await impatient.says("report-calls → -", "get k → error UNAVAILABLE");
+    assert.match(await impatient.ask("calls"), /^get,UNAVAILABLE,\S+$/);
+  },
+
+  async "20.1: renewals and polls are marked as background calls"({ drive, kv }) {
+    const client = drive();
+    await client.says("report-calls → -", "cache polled/ → -", "lease 6000 → -");
+    await kv.put("polled/k", "v");
+    const missing = new Set(["lease_grant foreground", "lease_renew background", "watch background"]);
+    await eventually("all calls are reported", async () => {
+      for (const call of await callsOf(client)) {
+        const [operation, , , , kind] = call.split(",");
+        missing.delete(`${operation} ${kind}`);
+      }
+      return missing.size === 0 || undefined;
+    });
+  },
+
+  async "20.2: a hook that fails does not affect the call"({ drive }) {
+    await drive().says(
+      "report-calls-and-fail → -",
+      "add unaffected → 1",
+      "get unaffected → 1",
+      "add unaffected → 2",
+    );
+  },
+
+  async "20.3: DEBUG prints one line for each call, without keys or values"({ drive }) {
+    const client = drive({ debug: "other,sundial:client:call*" });
+    await client.says("put private-key private-value → #", "get private-other → -");
+    await eventually("the get is logged", () => /calls get NOT_FOUND/.test(client.log) || undefined);
+    assert.is(client.log.match(/sundial:client:calls/g)?.length, 2);
+    assert.match(
+      client.log,
+      /calls put OK server=127\.0\.0\.1:\d+ attempts=\d+ queued=[\d.]+ms total=[\d.]+ms/,
+    );
+    assert.not.match(client.log, "private");
+  },
+};
