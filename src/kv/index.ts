@@ -37,6 +37,7 @@ export type {
   KvWriteOptions,
 } from "./client/arguments/call-options.ts";
 export type { KvBytes } from "./client/arguments/key-value-bytes.ts";
+export { type KvCallEnd, type KvCallHook, type KvCallStart, observeCalls } from "./client/calls/call-hook.ts";
 export type { OnOutage } from "./client/calls/outages.ts";
 export type { TransportFactory } from "./client/client-world.ts";
 export * from "./client/errors.ts";

@@ -18,7 +18,7 @@ function bundleLibraries(): string {
     minify: true,
     platform: "node",
     packages: "external",
-    define: { "import.meta.url": JSON.stringify(import.meta.url) },
+    define: { "import.meta": JSON.stringify({ url: import.meta.url }) },
     write: false,
   });
   return outputFiles[0]!.text;

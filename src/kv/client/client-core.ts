@@ -9,7 +9,7 @@ import { checkedTimeout, signalOf } from "./arguments/read-arguments.ts";
 import { bypassesQueue, CallQueue } from "./calls/call-queue.ts";
 import { Connections } from "./calls/connections.ts";
 import { Delivery, type StatusResult } from "./calls/delivery.ts";
-import type { DeliveryLimits } from "./calls/delivery-limits.ts";
+import type { DeliveryLimits, InternalCallOptions } from "./calls/delivery-limits.ts";
 import { endpointsOf } from "./calls/endpoint.ts";
 import { Lifecycle } from "./calls/lifecycle.ts";
 import { discoverMembers } from "./calls/member-discovery.ts";
@@ -101,7 +101,7 @@ export class ClientCore {
   }
 
   /** Prepares a call on the control connection. This also works during a shutdown. */
-  controlDelivery(call: KvCall, options: KvCallOptions, overrides?: Partial<DeliveryLimits>): Delivery {
+  controlDelivery(call: KvCall, options: InternalCallOptions, overrides?: Partial<DeliveryLimits>): Delivery {
     return new Delivery(this.connections.control, this.limitsOf(call, options, overrides));
   }
 
@@ -150,6 +150,7 @@ export class ClientCore {
       isWrite: PROCEDURES[nameOf(proc)!].again !== "nothing",
       writes,
       usesQueue: !bypassesQueue(proc),
+      options,
     };
     return overrides === undefined ? limits : { ...limits, ...overrides };
   }

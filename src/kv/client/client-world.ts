@@ -4,6 +4,7 @@ import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
+import type { CertifiedTransport } from "../platform/certs/transport.ts";
 import { RpcLinks } from "../platform/liveness/rpc-links.ts";
 import type { LivenessClock, Silence } from "../platform/liveness/watched-link.ts";
 import type { Clock, Link } from "../platform/ports.ts";
@@ -29,6 +30,8 @@ export interface ServerLink extends Link {
   readonly lastDataMs: number;
   /** The IP address and port of the latest connection. */
   readonly peer?: string | undefined;
+  /** Whether the client's certificate was replaced after the latest connection had presented it. */
+  readonly hasOldCertificate?: (() => boolean) | undefined;
 }
 
 /** What the process knows about host names and their addresses. */
@@ -65,6 +68,10 @@ export interface ClientWorld extends Clock {
   link(server: HostPort, onConnect: () => void, onSilence?: (silence: Silence) => void): ServerLink;
 }
 
+export function emitWarning(message: string, code: string): void {
+  process.emitWarning(message, { code });
+}
+
 export function realWorld(transport: TransportFactory, clock: LivenessClock = processClock): ClientWorld {
   const links = new RpcLinks({ backoff: RECONNECT_BACKOFF });
   // Host names are resolved in advance only after a connection has reached a network port, because a custom transport
@@ -81,23 +88,28 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
     endOfTurn: (callback) => void setImmediate(callback),
     lull: PROCESS_LULL,
     bootMs: bootClock(),
-    warn: (message, code) => process.emitWarning(message, { code }),
+    warn: emitWarning,
     random: () => Math.random(),
     bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
     link(server, onConnect, onSilence) {
       const address = formatAddress(server.host, server.port);
+      const serverTransport: CertifiedTransport = transport(server);
+      const { ownCertificate } = serverTransport;
+      let presented: string | undefined;
       const events = {
         onSilence,
         onConnect(): void {
           hasReachedPort ||= /[\d\]]:\d+$/.test(link.peer ?? "");
+          presented = ownCertificate?.presented();
           onConnect();
         },
         onDisconnect(): void {
           if (link.peer !== undefined) avoidAddress(link.peer);
         },
       };
-      const link = links.link(address, transport(server), events, clock);
-      return link;
+      const link = links.link(address, serverTransport, events, clock);
+      if (ownCertificate === undefined) return link;
+      return Object.assign(link, { hasOldCertificate: () => ownCertificate.isReplaced(presented) });
     },
   };
 }
@@ -108,7 +120,7 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
  */
 function bootClock(): () => number {
   const lead = (): number => {
-    // Loaded on demand, because only holders of leases and locks use this clock.
+    // Loaded on demand, because only leases, locks and caches use this clock.
     const { uptime } = loadBuiltin("node:os");
     return uptime() * 1_000 - performance.now();
   };

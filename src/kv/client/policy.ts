@@ -54,6 +54,8 @@ export const CALLS_IN_FLIGHT_MAX = 1_000;
 export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
 /** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
 export const QUEUE_SHARE = 0.9;
+/** Under overload, a call that has used this share of its time in the queue yields to younger calls. */
+export const LATE_SHARE = 0.5;
 /** The most watches on one connection. Each is a call that counts towards the server's limit. */
 export const WATCHES_MAX = 500;
 /** The most cancelled calls on one connection. They count towards the server's limit until their long polls end. */
@@ -93,6 +95,13 @@ export const NEARER_MARGIN_MS = 2;
 /** How often a client with `discoverMembers` reads the member list. */
 export const DISCOVERY_INTERVAL_MS = 2_000;
 
+// Renewed certificates
+
+/** How often a connection's certificate is compared with the files. */
+export const RENEWED_CHECK_MS = 5_000;
+/** The longest pause between attempts to connect with a renewed certificate. */
+export const RENEWED_RETRY_MAX_MS = 60_000;
+
 // Outages
 
 /** The pause before a failed call is repeated. It can be short, because each call also pauses between its rounds. */
@@ -103,6 +112,8 @@ export const REJECTED_PAUSE_MAX_MS = 2_000;
 export const FULL_STORE_PAUSE_MS = 1_000;
 /** How long an operation may be cut off before a client without `onOutage` logs a warning. */
 export const OUTAGE_WARNING_MS = 10_000;
+/** The shortest interval between two warnings of a kind that every call could cause. */
+export const WARNING_INTERVAL_MS = 60_000;
 
 assertPolicy(OUTAGE_PAUSE_MS <= REJECTED_PAUSE_MAX_MS, "the pause after a rejection grows");
 
@@ -112,6 +123,10 @@ assertPolicy(OUTAGE_PAUSE_MS <= REJECTED_PAUSE_MAX_MS, "the pause after a reject
 export const WATCH_WAIT_MS = 20_000;
 /** How long a response may take beyond the long poll's wait, before the watch fails over to another server. */
 export const WATCH_ANSWER_MS = 5_000;
+/** How long a cache's poll waits. It is short, because only a missing response shows that the process was paused. */
+export const CACHE_WAIT_MS = 5_000;
+/** A cache is not current if it has processed no response for this long (rule 13.6). */
+export const CACHE_OVERDUE_MS: number = CACHE_WAIT_MS + 3_000;
 /** A cache sends its next poll when no cache of the process has received a response for this long. */
 export const LULL_MS = 1;
 /** The longest wait for such a lull. It is enough to apply about a hundred responses. */
@@ -171,6 +186,10 @@ assertPolicy(LOCK_WAIT_PART < FRESH_PART, "a lock that is granted at the end of 
 
 // Updates
 
+/** An update gives up its turn if its deadline leaves less than this multiple of the previous turn's duration. */
+export const TURN_RESERVE_FACTOR = 2;
+/** The limit of that reserve, as a share of the update's timeout. */
+export const TURN_RESERVE_MAX_SHARE = 0.1;
 /** How many attempts of an update follow each other without a pause. More conflicts indicate a crowd of contenders. */
 export const EAGER_ATTEMPTS = 32;
 /** The longest pause after a later conflict, as a multiple of the attempt's duration. */

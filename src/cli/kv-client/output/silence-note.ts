@@ -60,6 +60,7 @@ export class SilenceNote {
         get unconfirmedBytes() {
           return real.unconfirmedBytes;
         },
+        hasOldCertificate: real.hasOldCertificate,
         close: () => real.close(),
         call: (procedure, args, options) => {
           const answer = real.call(procedure, args, options);

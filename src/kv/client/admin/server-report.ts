@@ -7,6 +7,7 @@ import {
   KV_STORAGE,
   KvConsistency,
   type KvRoundTrip,
+  KvStatus,
   type KvStorage,
 } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
@@ -14,6 +15,7 @@ import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { StoreSizes } from "../../protocol/disk-advice.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTimeout, signalOf } from "../arguments/read-arguments.ts";
+import { areCallsObserved, CallReport } from "../calls/call-report.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
@@ -61,9 +63,13 @@ export async function reportsOf(core: ClientCore, options: KvCallOptions): Promi
   const limitMs = checkedTimeout(options.timeoutMs ?? Math.min(core.tryTimeoutMs, core.timeoutMs));
   const servers = core.connections.data;
   return Promise.all(
-    servers.endpoints.map((endpoint) =>
-      reportOf(servers, endpoint, limitMs, signal, core.timeoutOf(options)),
-    ),
+    servers.endpoints.map((endpoint) => {
+      const totalMs = core.timeoutOf(options);
+      const call = areCallsObserved() ? new CallReport(core.world, KV_STATUS.name, false) : undefined;
+      call?.noteAttempt(endpoint.address);
+      const report = reportOf(servers, endpoint, limitMs, signal, totalMs);
+      return call?.follow(report, ({ up }) => (up ? KvStatus.KV_OK : KvStatus.KV_UNAVAILABLE)) ?? report;
+    }),
   );
 }
 

@@ -1,5 +1,6 @@
 import type { ExtendableCallOptions, TimeoutExtender } from "../../../oncrpc/client/pending-calls.ts";
 import { networkMs, wholeSeconds } from "../../platform/liveness/timeouts.ts";
+import type { ServerLink } from "../client-world.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { ServerList } from "./server-list.ts";
@@ -26,25 +27,28 @@ export class Attempt implements ExtendableCallOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   readonly extender: AttemptedCall;
+  /** The link that carries the request. The endpoint may have moved to another link since. */
+  private readonly link: ServerLink;
   private readonly idleLimitMs: number;
   private readonly requestBytes: number;
   /** The size of this request and of the requests ahead of it. */
   private readonly bytesInFlight: number;
   private readonly receivedBytesAtStart: number;
 
-  constructor(call: AttemptedCall, idleLimitMs: number, requestBytes: number) {
+  constructor(call: AttemptedCall, link: ServerLink, idleLimitMs: number, requestBytes: number) {
     this.timeoutMs = call.waitMs + idleLimitMs;
     if (call.limits.signal !== undefined) this.signal = call.limits.signal;
     this.extender = call;
+    this.link = link;
     this.idleLimitMs = idleLimitMs;
     this.requestBytes = requestBytes;
     this.bytesInFlight = call.servers.queue.bytesInFlight;
-    this.receivedBytesAtStart = call.endpoint.rpc.receivedBytes;
+    this.receivedBytesAtStart = link.receivedBytes;
   }
 
   /** The bytes that have arrived and may belong to this attempt's response, or to the responses ahead of it. */
   get receivedBytes(): number {
-    return this.isOvertaken ? 0 : this.extender.endpoint.rpc.receivedBytes - this.receivedBytesAtStart;
+    return this.isOvertaken ? 0 : this.link.receivedBytes - this.receivedBytesAtStart;
   }
 
   /** When the attempt ends, unless it makes further progress. */
@@ -63,14 +67,13 @@ export class Attempt implements ExtendableCallOptions {
     const uploadMs = isDataCall
       ? this.arrivalMs(isOvertaken ? this.requestBytes : this.bytesInFlight)
       : NEVER;
-    const downloadMs = isOvertaken ? NEVER : endpoint.rpc.lastDataMs;
+    const downloadMs = isOvertaken ? NEVER : this.link.lastDataMs;
     return Math.max(uploadMs, backlogMs, downloadMs);
   }
 
   /** Estimates when an upload has arrived, because the operating system does not report its progress. */
   private arrivalMs(bytes: number): number {
-    const { endpoint, attemptStartedMs } = this.extender;
-    return attemptStartedMs + wholeSeconds(networkMs(endpoint.rpc, bytes));
+    return this.extender.attemptStartedMs + wholeSeconds(networkMs(this.link, bytes));
   }
 
   /**

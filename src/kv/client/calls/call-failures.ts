@@ -1,4 +1,5 @@
 import { KvStatus } from "../../gen/kv.ts";
+import { CertificateError } from "../../platform/certs/errors.ts";
 import { isDenial, isRevokedError, REVOKED } from "../../platform/liveness/failure-reason.ts";
 import {
   KvCancelledError,
@@ -53,6 +54,7 @@ export class CallFailures {
       withError.find(wasRevoked) ??
       withError.find((failure) => this.missing !== undefined && wasDenied(failure)) ??
       withError.find((failure) => failure.isLasting) ??
+      withError.find(({ error }) => error?.cause instanceof CertificateError) ??
       withError[0]
     )?.error;
     if (this.missing !== undefined && !mayBeApplied && isDenial(cause))

@@ -1,8 +1,9 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
-import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX } from "../policy.ts";
+import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX, LATE_SHARE } from "../policy.ts";
 import { Tasks } from "./tasks.ts";
+import { WaitingList } from "./waiting-list.ts";
 
 /**
  * Whether a procedure's calls skip the client's call queue. Renewals must not be late, and long polls would occupy
@@ -14,23 +15,28 @@ export function bypassesQueue(proc: number): boolean {
 
 interface QueuedCall {
   readonly bytes: number;
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
+  readonly queuedMs: number;
+  readonly lastProgressMs: (() => number) | undefined;
   readonly finish: (isAdmitted: boolean) => void;
 }
 
-/** Limits a client's calls in flight. Further calls wait here, and are admitted in order. */
+/**
+ * Limits a client's calls in flight. Further calls wait here, and are admitted in order.
+ *
+ * Under overload, the oldest call is always about to time out, so that order would let no call finish. From a timeout
+ * until the queue is empty, late calls therefore yield to calls that still have enough time.
+ */
 export class CallQueue {
   /** The calls in flight. While calls are queued, there is at least one. */
   readonly admitted: Tasks = new Tasks();
   private readonly clock: Pick<ClientWorld, "nowMs" | "after">;
-  private readonly queued = new Set<QueuedCall>();
-  /**
-   * An iterator that yields the oldest queued call. It is reused, because each new iterator would have to skip all
-   * deleted entries, which takes quadratic time.
-   */
-  private readonly oldest = this.queued.values();
+  private readonly queued = new WaitingList<QueuedCall>();
+  /** The calls that have yielded. They are admitted when no other call waits. */
+  private readonly late = new WaitingList<QueuedCall>();
   private readonly callsLimit: number;
   private bytes = 0;
+  private isOverloaded = false;
 
   constructor(clock: Pick<ClientWorld, "nowMs" | "after">, callsLimit: number = CALLS_IN_FLIGHT_MAX) {
     this.callsLimit = callsLimit;
@@ -45,18 +51,32 @@ export class CallQueue {
     return true;
   }
 
-  /** Queues a call that `tryAdmit` rejected. Resolves to false after a timeout, an abort or `rejectAll`. */
-  wait(bytes: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+  /**
+   * Queues a call that `tryAdmit` rejected. Resolves to false after a timeout, an abort or `rejectAll`.
+   * @param lastProgressMs  if given, the timeout starts again at each time that it returns
+   */
+  wait(
+    bytes: number,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    lastProgressMs?: () => number,
+  ): Promise<boolean> {
     if (signal?.aborted) return Promise.resolve(false);
+    if (!this.hasWaiters) this.isOverloaded = false;
     return new Promise((resolve) => {
       const finish = (isAdmitted: boolean): void => {
-        this.queued.delete(call);
+        if (!this.queued.delete(call)) this.late.delete(call);
         cancelTimer();
         stopListening?.();
         resolve(isAdmitted);
       };
-      const call = { bytes, deadlineMs: this.clock.nowMs() + timeoutMs, finish };
-      const cancelTimer = this.clock.after(timeoutMs, () => finish(false));
+      const checkTime = (): void => {
+        const leftMs = lastProgressMs === undefined ? 0 : timeoutMs - this.waitedMs(call);
+        if (leftMs >= 1) cancelTimer = this.clock.after(leftMs, checkTime);
+        else this.timeOut(call);
+      };
+      const call = { bytes, timeoutMs, queuedMs: this.clock.nowMs(), lastProgressMs, finish };
+      let cancelTimer = this.clock.after(timeoutMs, checkTime);
       const stopListening = signal && onAbort(signal, () => finish(false));
       this.queued.add(call);
     });
@@ -65,15 +85,24 @@ export class CallQueue {
   release(bytes: number): void {
     this.admitted.end();
     this.bytes -= bytes;
-    while (this.queued.size > 0 && !this.isFull) {
-      const call = this.oldest.next().value!;
+    while (this.hasWaiters && !this.isFull) {
+      const mayYield = this.isOverloaded && this.queued.size > 0;
+      const call = this.queued.takeOldest() ?? this.late.takeOldest()!;
+      const waitedMs = this.waitedMs(call);
       // Check the deadline before admitting the call, because in a busy process its timeout timer can fire late.
-      call.finish(this.clock.nowMs() < call.deadlineMs && this.tryAdmit(call.bytes));
+      if (waitedMs >= call.timeoutMs) this.timeOut(call);
+      else if (mayYield && waitedMs > call.timeoutMs * LATE_SHARE) this.late.add(call);
+      else call.finish(this.tryAdmit(call.bytes));
     }
   }
 
+  /** Records that a call has run out of time, in the queue or after its admission. */
+  noteTimeout(): void {
+    this.isOverloaded = true;
+  }
+
   rejectAll(): void {
-    for (const call of this.queued) call.finish(false);
+    for (const call of [...this.late.takeAll(), ...this.queued.takeAll()]) call.finish(false);
   }
 
   get bytesInFlight(): number {
@@ -82,5 +111,19 @@ export class CallQueue {
 
   get isFull(): boolean {
     return this.admitted.count >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
+  }
+
+  private get hasWaiters(): boolean {
+    return this.queued.size + this.late.size > 0;
+  }
+
+  /** Returns how much of its timeout a call has used. */
+  private waitedMs({ queuedMs, lastProgressMs }: QueuedCall): number {
+    return this.clock.nowMs() - Math.max(queuedMs, lastProgressMs?.() ?? queuedMs);
+  }
+
+  private timeOut(call: QueuedCall): void {
+    this.noteTimeout();
+    call.finish(false);
   }
 }

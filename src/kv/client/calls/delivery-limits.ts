@@ -2,6 +2,19 @@ import type { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { PendingWrites } from "./pending-writes.ts";
 
+/** The options that the client's own features can add to a call. */
+export interface InternalCallOptions extends KvCallOptions {
+  /** The call hook marks the call as one that the client makes by itself. */
+  readonly inBackground?: boolean | undefined;
+  /**
+   * The call belongs to an operation without a deadline. While it is queued, its timeout starts again whenever the
+   * server completes a call.
+   */
+  readonly outlastsQueue?: boolean | undefined;
+  /** Cancels the call only while it is queued. Default: `signal`. */
+  readonly queueSignal?: AbortSignal | undefined;
+}
+
 /** The time limits and the kind of one call. */
 export interface DeliveryLimits {
   /** The timeout for the whole call, including all attempts. */
@@ -28,10 +41,14 @@ export interface DeliveryLimits {
   readonly writes?: PendingWrites | undefined;
   /** The call counts towards the limits of the `CallQueue`, and may have to wait there. Default: false. */
   readonly usesQueue?: boolean;
+  /** The caller's options, for the fields that only a queued or observed call reads. */
+  readonly options?: InternalCallOptions;
 }
 
+export const IN_BACKGROUND: InternalCallOptions = { inBackground: true };
+
 /** The options with which the client itself reads a range in the background. */
-export type BackgroundReadOptions = KvCallOptions & Pick<DeliveryLimits, "finishesDownload">;
+export type BackgroundReadOptions = InternalCallOptions & Pick<DeliveryLimits, "finishesDownload">;
 
 export function downloadLimits({
   finishesDownload,

@@ -27,6 +27,7 @@ import { CLUSTER_ID_TIMEOUT_MS, FIRST_TRY_SHARE, QUEUE_SHARE, ROUND_BACKOFF } fr
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
+import { areCallsObserved, CallReport } from "./call-report.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { missingRight } from "./missing-right.ts";
@@ -63,9 +64,10 @@ export interface StatusResult {
 export class Delivery implements TimeoutExtender {
   readonly servers: ServerList;
   readonly limits: DeliveryLimits;
-  readonly startedMs: number;
+  /** The time from which the timeout counts. */
+  startedMs: number;
   /** The start of the call on the wall clock, which also runs while the machine sleeps. */
-  private readonly startedAtMs: number;
+  private startedAtMs: number;
   /** The server of the current attempt. */
   endpoint: Endpoint;
   attemptStartedMs: number;
@@ -119,16 +121,31 @@ export class Delivery implements TimeoutExtender {
    * Sends the call until a server returns a final status, and lets `recipient` convert the response into the result.
    * That needs one promise fewer than awaiting `carryOut` and converting afterwards.
    */
-  async send<Args, Res extends StatusResult, Outcome>(
+  send<Args, Res extends StatusResult, Outcome>(
     recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
     args: Args,
+  ): Promise<Outcome> {
+    if (!areCallsObserved()) return this.deliver(recipient, procedure, args);
+    const report = new CallReport(
+      this.servers.world,
+      procedure.name,
+      this.limits.options?.inBackground === true,
+    );
+    return report.follow(this.deliver(recipient, procedure, args, report));
+  }
+
+  private async deliver<Args, Res extends StatusResult, Outcome>(
+    recipient: Recipient<Args, Res, Outcome>,
+    procedure: Procedure<Args, Res>,
+    args: Args,
+    report?: CallReport,
   ): Promise<Outcome> {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     const bytes = queue === undefined ? 0 : payloadBytes(args);
     const endWrite = this.limits.isWrite ? this.limits.writes?.begin() : undefined;
     try {
-      if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes);
+      if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes, report);
     } catch (error) {
       endWrite?.();
       throw error;
@@ -141,6 +158,7 @@ export class Delivery implements TimeoutExtender {
         if (this.servers.isClosed) throw new KvCancelledError("CLOSED", this.mayBeApplied);
         const { endpoint } = this;
         const { rpc } = endpoint;
+        report?.noteAttempt(endpoint.address);
         let res: Res;
         let isCalled = false;
         try {
@@ -151,7 +169,7 @@ export class Delivery implements TimeoutExtender {
           }
           this.requireLiveSession();
           isCalled = true;
-          this.attempt = new Attempt(this, this.idleLimitMs(), bytes);
+          this.attempt = new Attempt(this, rpc, this.idleLimitMs(), bytes);
           res = await rpc.call(procedure, args, this.attempt);
           this.recordCluster(endpoint, rpc, res.header.cluster);
           if (this.servers.isOtherCluster(this.attemptCluster))
@@ -172,6 +190,7 @@ export class Delivery implements TimeoutExtender {
           endpoint.lastCompleted.sentMs = this.attemptStartedMs;
           endpoint.lastCompleted.answeredMs = this.servers.world.nowMs();
         }
+        if (report !== undefined) report.status = res.result.status;
         const outcome = recipient.take(res);
         if (outcome !== AGAIN) return outcome;
       }
@@ -210,13 +229,20 @@ export class Delivery implements TimeoutExtender {
   }
 
   /** @throws KvCancelledError or KvUnavailableError if the call leaves the queue without being admitted */
-  private async waitInQueue(bytes: number): Promise<void> {
+  private async waitInQueue(bytes: number, report: CallReport | undefined): Promise<void> {
     const { servers } = this;
-    const { timeoutMs, signal } = this.limits;
+    const { timeoutMs, options } = this.limits;
+    const signal = options?.queueSignal ?? this.limits.signal;
+    const lastProgressMs = options?.outlastsQueue === true ? servers.lastCompletedMs : undefined;
     const queuedAtMs = servers.world.nowMs();
-    const isAdmitted = await servers.queue.wait(bytes, timeoutMs * QUEUE_SHARE, signal);
+    const isAdmitted = await servers.queue.wait(bytes, timeoutMs * QUEUE_SHARE, signal, lastProgressMs);
     this.endpoint = servers.preferred;
     this.attemptStartedMs = servers.world.nowMs();
+    if (report !== undefined) report.queuedMs = this.attemptStartedMs - queuedAtMs;
+    if (lastProgressMs !== undefined && !this.mayBeApplied) {
+      this.startedMs = Math.max(this.startedMs, lastProgressMs());
+      this.startedAtMs = servers.world.timeOfDayMs();
+    }
     if (isAdmitted) return;
     if (signal?.aborted) throw new KvCancelledError("ABORTED", false, signal.reason);
     if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
@@ -362,6 +388,7 @@ export class Delivery implements TimeoutExtender {
     if (this.limits.isWrite && failure.mayBeApplied && servers.isOtherCluster(this.attemptCluster))
       throw this.noAnswer();
     const remainingMs = this.remainingMs();
+    if (remainingMs <= ROUND_BACKOFF.minMs && this.limits.usesQueue === true) servers.queue.noteTimeout();
     // Later calls start at another server. Otherwise, calls with a short timeout would never get past hung servers.
     if (remainingMs <= 0 && servers.preferred.lastCompleted.answeredMs <= this.startedMs)
       servers.prefer(this.tries === 1 ? servers.after(this.endpoint) : this.endpoint);

@@ -1,6 +1,6 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { CallOptions } from "../../../oncrpc/procedure.ts";
-import { KV_STATUS } from "../../gen/kv.ts";
+import { KV_STATUS, type KvHeader } from "../../gen/kv.ts";
 import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/policy.ts";
 import type { Silence } from "../../platform/liveness/watched-link.ts";
 import { isForwarded } from "../../protocol/procedures.ts";
@@ -8,6 +8,7 @@ import { ArgumentError } from "../arguments/argument-error.ts";
 import { kindOf } from "../arguments/key-value-bytes.ts";
 import type { ClientWorld, ServerLink } from "../client-world.ts";
 import { CLUSTER_ID_TIMEOUT_MS, SERVER_STALLED_MS } from "../policy.ts";
+import { LinkRenewal } from "./link-renewal.ts";
 
 const DRAIN_CHECK_MS = 250;
 
@@ -36,12 +37,18 @@ export class Endpoint {
   private deniedLink: ServerLink | undefined;
   /** Links that new calls avoid. Each link is closed when its calls have finished. */
   private readonly draining = new Set<ServerLink>();
+  private readonly renewal: LinkRenewal;
   private isClosed = false;
 
   constructor(server: HostPort, world: ClientWorld) {
     this.address = formatAddress(server.host, server.port);
     this.server = server;
     this.world = world;
+    this.renewal = new LinkRenewal(world, {
+      current: () => this.client,
+      open: () => this.openLink(),
+      switchTo: (link, header) => this.switchTo(link, header),
+    });
   }
 
   /** Returns an endpoint for the same server, with its own connection. */
@@ -130,6 +137,13 @@ export class Endpoint {
       this.retire(this.client);
   }
 
+  private switchTo(link: ServerLink, { cluster, server }: KvHeader): void {
+    if (this.client !== undefined) this.retire(this.client);
+    this.client = link;
+    this.verifiedCluster = cluster;
+    this.serverId = server;
+  }
+
   private retire(link: ServerLink): void {
     this.client = undefined;
     this.clusterIdRequest = undefined;
@@ -144,14 +158,17 @@ export class Endpoint {
 
   close(): void {
     this.isClosed = true;
+    this.renewal.stop();
     for (const link of this.draining) link.close();
     this.client?.close();
   }
 
   private openLink(): ServerLink {
     const onConnect = (): void => {
+      if (link !== this.client) return;
       this.verifiedCluster = 0;
       this.serverId = undefined;
+      if (link.hasOldCertificate !== undefined) this.renewal.start();
     };
     const link = this.world.link(this.server, onConnect, (silence) => {
       if (link === this.client) this.onSilence(silence);

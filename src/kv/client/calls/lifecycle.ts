@@ -17,6 +17,7 @@ export class Lifecycle {
   readonly cleanups: Tasks = new Tasks();
   private readonly operations = new Tasks();
   private readonly stopping = new AbortController();
+  private readonly closing = new AbortController();
   private readonly world: ClientWorld;
   private readonly connections: Connections;
   private acceptsOperations = true;
@@ -31,6 +32,11 @@ export class Lifecycle {
   /** Aborted when the client starts to close or shut down. */
   get signal(): AbortSignal {
     return this.stopping.signal;
+  }
+
+  /** Aborted when the client is closed, which a shutdown does last. */
+  get closed(): AbortSignal {
+    return this.closing.signal;
   }
 
   /**
@@ -82,6 +88,7 @@ export class Lifecycle {
     this.stopWaits();
     for (const alive of this.kept) alive.close();
     connections.data.close();
+    this.closing.abort();
     if (cleanups.isIdle) connections.closeControl();
     else
       void new Deadline(this.world, CLEANUP_WAIT_MS)

@@ -3,10 +3,16 @@ import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { KV_MEMBERS, KvConsistency, KvStatus } from "../../gen/kv.ts";
 import { DEFAULT_TIMEOUT_MS, DEFAULT_TRY_TIMEOUT_MS, DISCOVERY_INTERVAL_MS } from "../policy.ts";
 import { Delivery } from "./delivery.ts";
+import { IN_BACKGROUND } from "./delivery-limits.ts";
 import { Endpoint } from "./endpoint.ts";
 import type { ServerList } from "./server-list.ts";
 
-const LIMITS = { timeoutMs: DEFAULT_TIMEOUT_MS, tryTimeoutMs: DEFAULT_TRY_TIMEOUT_MS, isWrite: false };
+const LIMITS = {
+  timeoutMs: DEFAULT_TIMEOUT_MS,
+  tryTimeoutMs: DEFAULT_TRY_TIMEOUT_MS,
+  isWrite: false,
+  options: IN_BACKGROUND,
+};
 
 /** Keeps a client's servers equal to the configured addresses plus the cluster's members, until `signal` is aborted. */
 export function discoverMembers(servers: ServerList, signal: AbortSignal): void {

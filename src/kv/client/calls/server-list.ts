@@ -102,6 +102,9 @@ export class ServerList {
     return this.preferredEndpoint;
   }
 
+  /** Returns when the preferred server last completed a read or write. */
+  readonly lastCompletedMs = (): number => this.preferred.lastCompleted.answeredMs;
+
   /** Calls go to `endpoint` first from now on. */
   prefer(endpoint: Endpoint): void {
     if (endpoint === this.preferred || !this.endpoints.includes(endpoint)) return;

@@ -70,18 +70,22 @@ export type SessionSource = Pick<SessionPool, "take" | "draw" | "giveBack">;
 /** Gives all calls that retry one write the same session and sequence, so that servers recognize the retries. */
 export class ReservedSession implements SessionSource {
   private readonly pool: SessionPool;
+  private readonly onFirstUse: () => void;
   private session: WriteSession | undefined;
   private takenMs = 0;
   private isReusable = false;
 
-  constructor(pool: SessionPool) {
+  /** @param onFirstUse  called when the write has left the call queue, before its first attempt */
+  constructor(pool: SessionPool, onFirstUse: () => void) {
     this.pool = pool;
+    this.onFirstUse = onFirstUse;
   }
 
   take(nowMs: number): WriteSession {
     if (this.session === undefined) {
       this.session = this.pool.take(nowMs);
       this.takenMs = nowMs;
+      this.onFirstUse();
     } else {
       this.session.rewind();
     }

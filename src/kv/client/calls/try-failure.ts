@@ -7,7 +7,7 @@ import {
   RpcTransportError,
 } from "../../../oncrpc/errors.ts";
 import { KvStatus } from "../../gen/kv.ts";
-import { CertificateError } from "../../platform/certs/errors.ts";
+import { CertificateError, SuspectedCertificateError } from "../../platform/certs/errors.ts";
 import {
   FAIR_TRY_MS,
   failureReason,
@@ -120,6 +120,7 @@ function mayBeApplied(error: RpcError): boolean {
 }
 
 function isLasting(error: RpcError): boolean {
+  if (error.cause instanceof SuspectedCertificateError) return false;
   if (error instanceof RpcTransportError)
     return error.cause instanceof RpcProtocolError || error.cause instanceof CertificateError;
   if (error instanceof RpcTimeoutError || error instanceof RpcCancelledError) return false;

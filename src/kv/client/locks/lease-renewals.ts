@@ -8,6 +8,7 @@ interface Renewal {
   readonly lease: Uint8Array;
   readonly timeoutMs: number;
   readonly tryTimeoutMs: number;
+  readonly inBackground?: boolean;
 }
 
 /** Batches many renewals into one call. */
@@ -42,7 +43,12 @@ export class LeaseRenewals {
   async send(renewals: readonly Renewal[], signal?: AbortSignal): Promise<(number | undefined)[]> {
     const timeoutMs = Math.max(...renewals.map((renewal) => renewal.timeoutMs));
     const tryTimeoutMs = Math.min(...renewals.map((renewal) => renewal.tryTimeoutMs));
-    const delivery = this.core.controlDelivery(KV_LEASE_RENEW, { timeoutMs, signal }, { tryTimeoutMs });
+    const inBackground = renewals.every((renewal) => renewal.inBackground);
+    const delivery = this.core.controlDelivery(
+      KV_LEASE_RENEW,
+      { timeoutMs, signal, inBackground },
+      { tryTimeoutMs },
+    );
     const { result } = await delivery.carryOut(KV_LEASE_RENEW, {
       leases: renewals.map(({ lease }) => lease),
     });

@@ -7,7 +7,7 @@ import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes
 import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { mayBeApplied } from "../calls/call-failures.ts";
-import { limitsWithin } from "../calls/delivery-limits.ts";
+import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import {
@@ -159,6 +159,7 @@ async function expiringWrite<Result>(
       requireTime(deadline, ttlMs);
     }
   } finally {
+    if (!allowsAnotherCall(deadline)) queue.noteTimeout();
     queue.release(bytes);
   }
 }

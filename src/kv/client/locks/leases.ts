@@ -196,7 +196,7 @@ export class KvLeases {
   /** @internal Like `renew`, but asks the next server early enough for a lease with this TTL. */
   renewInTime(id: string, ttlMs: number, timeoutMs: number): Promise<number | undefined> {
     return renewWithBackup(this.core, { ttlMs, timeoutMs }, ({ isBackup, ...limits }) =>
-      (isBackup ? this.backups : this.renewals).add({ lease: leaseBytes(id), ...limits }),
+      (isBackup ? this.backups : this.renewals).add({ lease: leaseBytes(id), inBackground: true, ...limits }),
     );
   }
 

@@ -12,6 +12,7 @@ import { Deadline } from "../../platform/deadline.ts";
 import { LOCK_HELD, lockOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
+import { IN_BACKGROUND, type InternalCallOptions } from "../calls/delivery-limits.ts";
 import type { RetryOptions } from "../calls/outages.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import type { SessionSource } from "../calls/session-pool.ts";
@@ -61,7 +62,7 @@ const CONTROL_VALUE_MAX_BYTES = 16 << 10;
 export async function joinQueue(
   core: ClientCore,
   request: LockRequest,
-  options: KvCallOptions,
+  options: InternalCallOptions,
   sessions: SessionSource = core.sessions,
 ): Promise<Placing> {
   const isLarge = request.value.length > CONTROL_VALUE_MAX_BYTES;
@@ -85,9 +86,13 @@ function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
  * Deletes an entry from a lock's queue. The call bypasses the `CallQueue`, because other clients are waiting for the
  * lock.
  */
-export function leaveQueue(core: ClientCore, place: Uint8Array, signal?: AbortSignal): Promise<unknown> {
+export function leaveQueue(
+  core: ClientCore,
+  place: Uint8Array,
+  options: InternalCallOptions = {},
+): Promise<unknown> {
   const args = { session: NO_SESSION, sequence: 0, key: place, condition: conditionOf({}) };
-  const delivery = core.controlDelivery(KV_DELETE, { signal }, { usesQueue: false });
+  const delivery = core.controlDelivery(KV_DELETE, options, { usesQueue: false });
   return writeInSession(core.sessions, delivery, KV_DELETE, args, deleteOutcome);
 }
 
@@ -107,7 +112,7 @@ export async function leaveQueueEventually(
     // Unlike `after`, `every` lets a program exit that has nothing else to do.
     const stop = world.every(LEAVE_PAUSE_MS, () => {
       stop();
-      if (!lifecycle.signal.aborted) leaveQueue(core, place).catch(retryAfter);
+      if (!lifecycle.signal.aborted) leaveQueue(core, place, IN_BACKGROUND).catch(retryAfter);
     });
   };
   try {
@@ -207,6 +212,7 @@ export async function renewPlace(
     waitedLimitMs: waitMs,
     signal: options.signal,
     isWrite: false,
+    options: IN_BACKGROUND,
   });
   const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
   if (result.status === KvStatus.KV_OK) return result.ok;

@@ -95,15 +95,19 @@ export class LockWaiter {
   /** Joins the queue and waits for the lock. If the entry expires, as in an outage, the client rejoins at the end. */
   private async queueUntilHeld(): Promise<KvLock> {
     const { core, request, wait } = this;
+    const { timeoutMs, signal: queueSignal } = wait;
+    // Once it is sent, KV_LOCK is not cancelled, because only its response names the entry that must then be deleted.
+    const options = { timeoutMs, queueSignal, outlastsQueue: timeoutMs === undefined && !request.onlyIfFree };
     for (;;) {
       // Count the lock's TTL from before the first attempt, because a retry may return that attempt's result.
-      const since = now(core.world);
+      let since = now(core.world);
       // Retries reuse one session. As a new write, a retry would queue behind its own entry if a response was lost.
-      const session = new ReservedSession(core.sessions);
+      const session = new ReservedSession(core.sessions, () => {
+        since = now(core.world);
+      });
       const entry = await outlast(core, wait, () => {
         this.stop.signal.throwIfAborted();
-        // This call is not cancelled, because only its response names the entry that would have to be deleted.
-        return joinQueue(core, request, { timeoutMs: wait.timeoutMs }, session);
+        return joinQueue(core, request, options, session);
       }).finally(() => session.release());
       if (wait.job !== undefined) wait.job.hasSucceeded = true;
       if (isTaken(entry)) throw taken(request.name, entry.reason);

@@ -150,7 +150,9 @@ export class KvLock {
 
   /** @internal Deletes the entry of a released lock again, and waits for that through an outage. */
   async removeEntry(signal: AbortSignal, job?: Job): Promise<void> {
-    await this.core.outages.outlast({ signal, job }, () => leaveQueue(this.core, this.entry.place, signal));
+    await this.core.outages.outlast({ signal, job }, () =>
+      leaveQueue(this.core, this.entry.place, { signal, inBackground: true }),
+    );
   }
 
   /** @internal See `KeepAlive.interrupt`. */

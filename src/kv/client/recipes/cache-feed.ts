@@ -3,7 +3,7 @@ import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
 import type { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
-import { WATCH_WAIT_MS } from "../policy.ts";
+import { CACHE_OVERDUE_MS, CACHE_WAIT_MS } from "../policy.ts";
 import type { Watch } from "../watches/watch.ts";
 import { noteCancelled, type WatchLine } from "../watches/watch-lines.ts";
 import { CacheLag } from "./cache-lag.ts";
@@ -32,6 +32,10 @@ export class CacheFeed {
   private line: WatchLine | undefined;
   /** The revision at which the feed has caught up. After a failure, it is unknown until a server responds. */
   private targetRevision = UNKNOWN;
+  /** When the next response is overdue, on the clock `ClientWorld.bootMs`. */
+  private dueMs = 0;
+  /** The number of responses that were overdue. */
+  private overdueResponses = 0;
   private reloading: Promise<void> | undefined;
 
   constructor(store: Store, options: FeedOptions) {
@@ -41,7 +45,11 @@ export class CacheFeed {
   }
 
   get isCurrent(): boolean {
-    return !this.isCatchingUp && this.pairs.revision >= this.targetRevision;
+    return !this.isCatchingUp && this.pairs.revision >= this.targetRevision && !this.isOverdue;
+  }
+
+  private get isOverdue(): boolean {
+    return this.store.core.world.bootMs() > this.dueMs;
   }
 
   /** Whether the feed is already fetching changes without waiting, so that another poll would only repeat them. */
@@ -55,6 +63,7 @@ export class CacheFeed {
     while (loaded === undefined) loaded = await this.readAll(limits);
     const older = this.pairs;
     this.targetRevision = loaded.revision;
+    this.expectNextResponse();
     this.lag = new CacheLag();
     if (loaded.revision <= older.revision) return;
     this.pairs = loaded;
@@ -68,12 +77,13 @@ export class CacheFeed {
     this.line = watches.take();
     try {
       for (;;) {
+        const isInDoubt = this.targetRevision === UNKNOWN || this.isOverdue;
         // The rest of a backlog may change only other keys, for which a long poll would not return.
-        await this.poll(this.lag.isBehind ? 0 : WATCH_WAIT_MS);
+        await this.poll(this.lag.isBehind || isInDoubt ? 0 : CACHE_WAIT_MS);
         await world.lull?.wait();
       }
     } finally {
-      noteCancelled(this.line, WATCH_WAIT_MS);
+      noteCancelled(this.line, CACHE_WAIT_MS);
       watches.giveBack(this.line);
     }
   }
@@ -83,7 +93,7 @@ export class CacheFeed {
     if (await this.applyNext(waitMs)) return;
     const { signal, job } = this.options;
     this.reloading ??= this.store.core.outages.outlast({ signal, job }, () =>
-      this.load({ signal, finishesDownload: true }),
+      this.load({ signal, finishesDownload: true, inBackground: true }),
     );
     await this.reloading;
     this.reloading = undefined;
@@ -91,11 +101,20 @@ export class CacheFeed {
 
   /** Returns false if the cache must be reloaded. */
   private async applyNext(waitMs: number): Promise<boolean> {
+    const { overdueResponses } = this;
     try {
       const { ok, revision } = await this.watch.poll(this.line!, this.pairs.revision + 1, waitMs, () => {
         this.targetRevision = UNKNOWN;
       });
-      this.targetRevision = Math.min(this.targetRevision, revision);
+      // An overdue response may have waited in the socket while the process was paused. Only a poll that is sent
+      // afterwards shows the store's present revision (rule 13.6).
+      if (this.isOverdue) {
+        this.overdueResponses += 1;
+        this.targetRevision = UNKNOWN;
+      }
+      this.expectNextResponse();
+      if (overdueResponses === this.overdueResponses)
+        this.targetRevision = Math.min(this.targetRevision, revision);
       this.apply(ok);
       this.lag.note(ok.events, this.pairs.revision, revision);
       return !this.lag.isWorthReloading(this.pairs.bytes);
@@ -104,6 +123,10 @@ export class CacheFeed {
       if (hasCode(error, "COMPACTED", "TOO_LARGE")) return false;
       throw error;
     }
+  }
+
+  private expectNextResponse(): void {
+    this.dueMs = this.store.core.world.bootMs() + CACHE_OVERDUE_MS;
   }
 
   /** Reads the cache's whole key range from the store. Returns undefined if a compaction interrupts the read. */

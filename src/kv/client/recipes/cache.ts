@@ -94,7 +94,10 @@ export class KvCache<Value = Buffer> {
     return this.feed.pairs.revision;
   }
 
-  /** False until the cache has caught up after a failed request or a large backlog, and after the cache has ended. */
+  /**
+   * False until the cache has caught up after a failed request, a large backlog or a long pause of the process, and
+   * after the cache has ended.
+   */
   get isCurrent(): boolean {
     return this.feed.isCurrent && this.job.denial === undefined && !this.stop.signal.aborted;
   }

@@ -56,7 +56,7 @@ export class LeasedKey {
     const sentMs = core.world.bootMs();
     this.lease = id.toString("hex");
     // Send the grant without the abort signal. A cancelled grant could still arrive after the lease's revocation.
-    const delivery = core.controlDelivery(KV_LEASE_GRANT, { timeoutMs: limits.timeoutMs });
+    const delivery = core.controlDelivery(KV_LEASE_GRANT, { ...limits, signal: undefined });
     this.granting = leases.create(id, this.ttlMs, false, delivery);
     await new Deadline(core.world, Number.POSITIVE_INFINITY, limits.signal).race(this.granting);
     throwIfAborted(limits);

@@ -6,6 +6,7 @@ import { kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
 import { notify } from "../calls/callbacks.ts";
+import type { InternalCallOptions } from "../calls/delivery-limits.ts";
 import { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../errors.ts";
@@ -185,8 +186,9 @@ export class KvRegistration<Value = Buffer> {
 
   private async keep(firstRevision: number): Promise<void> {
     const { signal } = this;
+    const limits = { signal, inBackground: true };
     const putAgain = (): Promise<number> =>
-      this.store.core.outages.outlastFullStore({ signal }, () => this.putWhenFree({ signal }));
+      this.store.core.outages.outlastFullStore({ signal }, () => this.putWhenFree(limits));
     try {
       for (let revision = firstRevision; ; revision = await putAgain()) {
         await this.holdUntilLost(revision);
@@ -265,7 +267,7 @@ export class KvRegistration<Value = Buffer> {
    */
   private async standBy(): Promise<boolean> {
     const { core } = this.store;
-    const limits = { signal: this.signal };
+    const limits = { signal: this.signal, inBackground: true };
     await core.outages.outlastFullStore({ ...limits, job: this.job }, () => this.leased.revoke(limits));
     for (;;) {
       const sentMs = core.world.bootMs();
@@ -288,7 +290,7 @@ export class KvRegistration<Value = Buffer> {
     try {
       await Promise.race([
         this.leased.renewUntilGone(signal, this.job),
-        this.watchUntilLost(revision, { signal }),
+        this.watchUntilLost(revision, { signal, inBackground: true }),
       ]);
     } finally {
       holding.abort();
@@ -296,7 +298,7 @@ export class KvRegistration<Value = Buffer> {
   }
 
   /** Resolves when the key is no longer attached to this registration's lease. */
-  private async watchUntilLost(since: number, limits: KvCallOptions): Promise<void> {
+  private async watchUntilLost(since: number, limits: InternalCallOptions): Promise<void> {
     const { store, key, leased } = this;
     const check = store.txn(limits).if(key).hasLease(leased.lease!).else();
     for (let state = { branch: 0, revision: since }; state.branch === 0; ) {

@@ -1,59 +1,64 @@
-import type { Clock } from "../../platform/ports.ts";
-import type { Snapshot } from "./update-commit.ts";
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import { RepeatedWarning } from "../calls/repeated-warning.ts";
+import type { ClientCore } from "../client-core.ts";
+import { type Contender, UpdateQueue } from "./update-queue.ts";
 
-/** An update's position in a queue. */
-export interface Turn {
-  /** The queue's key. */
-  readonly name: string;
-  /** Resolves when all earlier updates have left, with the keys as the last of them knew them. */
-  readonly ready: Promise<Snapshot | undefined>;
-  leave(snapshot: Snapshot | undefined): void;
-}
+const STALLED =
+  "an update has kept other updates of its key waiting for the client's timeout, so the next update starts; its callback may be stuck, or wait for another update of that key, or no server responds";
 
 /**
- * Lets the updates of one client take turns on a contended key, because only one of their commits could succeed. A queue
+ * Lets the updates of one client take turns on a contended key, because only one of their commits could succeed. A key
  * can also rest, which gives other clients their turns.
  */
 export class UpdateQueues {
-  private readonly tails = new Map<string, Turn["ready"]>();
+  private readonly queues = new Map<string, UpdateQueue>();
   private readonly restEndsMs = new Map<string, number>();
-  private readonly clock: Pick<Clock, "nowMs">;
+  private readonly core: ClientCore;
+  private readonly stalls: RepeatedWarning;
 
-  constructor(clock: Pick<Clock, "nowMs">) {
-    this.clock = clock;
+  constructor(core: ClientCore) {
+    this.core = core;
+    this.stalls = new RepeatedWarning(core.world, "SUNDIAL_UPDATE_STALLED");
+    onAbort(core.lifecycle.closed, () => {
+      for (const queue of this.queues.values()) queue.dismissWaiters();
+    });
   }
 
-  hasMembers(name: string): boolean {
-    return this.tails.has(name);
-  }
-
-  /** Whether an update of this key must join the queue before it commits. */
+  /** Whether an update of this key must wait before it commits. */
   has(name: string): boolean {
-    return this.hasMembers(name) || this.restLeftMs(name) > 0;
+    return this.queues.has(name) || this.restLeftMs(name) > 0;
   }
 
   startRest(name: string, durationMs: number): void {
-    const nowMs = this.clock.nowMs();
-    for (const [other, endMs] of this.restEndsMs) if (endMs <= nowMs) this.restEndsMs.delete(other);
+    const nowMs = this.core.world.nowMs();
+    // Forget the oldest rests. Examining all of them would take quadratic time with many contended keys.
+    for (const [other, endMs] of this.restEndsMs) {
+      if (endMs > nowMs) break;
+      this.restEndsMs.delete(other);
+    }
+    this.restEndsMs.delete(name);
     this.restEndsMs.set(name, nowMs + durationMs);
   }
 
   restLeftMs(name: string): number {
     const endMs = this.restEndsMs.get(name);
-    return endMs === undefined ? 0 : Math.max(endMs - this.clock.nowMs(), 0);
+    return endMs === undefined ? 0 : Math.max(endMs - this.core.world.nowMs(), 0);
   }
 
-  join(name: string): Turn {
-    const ready = this.tails.get(name) ?? Promise.resolve(undefined);
-    let leave!: Turn["leave"];
-    const left = new Promise<Snapshot | undefined>((resolve) => {
-      leave = resolve;
+  /** Adds an update to the key's queue. In a new queue, it holds the turn at once, and is not woken. */
+  join(name: string, contender: Contender): UpdateQueue {
+    const existing = this.queues.get(name);
+    if (existing !== undefined) {
+      existing.add(contender);
+      return existing;
+    }
+    const queue = new UpdateQueue(contender, {
+      clock: this.core.world,
+      turnLimitMs: this.core.timeoutMs,
+      onStall: () => this.stalls.log(() => STALLED),
+      onEmpty: () => this.queues.delete(name),
     });
-    const tail = Promise.all([ready, left]).then(([earlier, own]) => {
-      if (this.tails.get(name) === tail) this.tails.delete(name);
-      return own ?? earlier;
-    });
-    this.tails.set(name, tail);
-    return { name, ready, leave };
+    this.queues.set(name, queue);
+    return queue;
   }
 }

@@ -1,7 +1,15 @@
+/**
+ * Runs an update's callback until its commit succeeds.
+ *
+ * Tested in `test/kv/client/recipes/update.test.ts` and `test/kv/client/recipes/update-backlog.test.ts`.
+ */
+
 import { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { throwIfAborted } from "../arguments/read-arguments.ts";
-import { AFTER_UNCERTAIN_ATTEMPT, hasCode } from "../calls/try-failure.ts";
+import type { InternalCallOptions } from "../calls/delivery-limits.ts";
+import { RepeatedWarning } from "../calls/repeated-warning.ts";
+import { AFTER_UNCERTAIN_ATTEMPT, hasCode, isOutage } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvUnavailableError } from "../errors.ts";
 import type { Scope } from "../keys/scope.ts";
@@ -14,22 +22,36 @@ import {
   REST_MAX_FACTOR,
   STREAK_COMMITS,
   STREAK_PAUSE_FACTOR,
+  TURN_RESERVE_FACTOR,
+  TURN_RESERVE_MAX_SHARE,
 } from "../policy.ts";
 import { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
 import { type KvUpdate, UpdateAttempt } from "./update-attempt.ts";
 import { type Footprint, isInRange, type Snapshot, type Streak } from "./update-commit.ts";
-import { type Turn, UpdateQueues } from "./update-queues.ts";
+import type { Contender, Handover, UpdateQueue } from "./update-queue.ts";
+import { UpdateQueues } from "./update-queues.ts";
 import { commitWithRechecks } from "./update-recheck.ts";
 
-/** An update logs a warning when it has had this many conflicts and has taken this long. */
+/** An update logs a warning when it has had this many conflicts and has competed for this long. */
 const WARNING_CONFLICTS = 10;
 const CONFLICT_WARNING_MS = 10_000;
+/** A timer can fire this much before its time. */
+const TIMER_ERROR_MS = 2;
 
 /** The state that the updates of one client share. */
 interface SharedState {
   readonly queues: UpdateQueues;
   readonly commits: LatestCommits;
+  readonly conflictWarning: RepeatedWarning;
+}
+
+/** An update's membership in the queue of a key. */
+interface Turn {
+  readonly name: string;
+  readonly queue: UpdateQueue;
+  /** When the update got the turn, which it may have lost since. */
+  grantedMs: number | undefined;
 }
 
 type Attempt = Pick<UpdateAttempt<unknown>, "footprint" | "revision" | "known">;
@@ -52,13 +74,17 @@ export async function update<Value, Result>(
       if (isDone && outcome?.status === "fulfilled") return outcome.value;
       if (isDone && outcome?.status === "rejected") throw outcome.reason;
     }
+  } catch (error) {
+    updater.noteFailure(error);
+    throw error;
   } finally {
     updater.leaveQueue();
   }
 }
 
 /** Commits the attempts of one update, and decides when the next attempt starts (rule 16.2). */
-class Updater {
+class Updater implements Contender {
+  wake: Contender["wake"] = () => {};
   private readonly store: Store;
   private readonly core: ClientCore;
   private readonly shared: SharedState;
@@ -70,6 +96,7 @@ class Updater {
   private attempts = 0;
   private conflicts = 0;
   private hasWarned = false;
+  private hasCommitted = false;
   /** The keys that the next attempt need not read. */
   private snapshot: Snapshot | undefined;
   /**
@@ -104,18 +131,41 @@ class Updater {
     const { footprint } = attempt;
     this.hasSeenStore ||= attempt.known === undefined;
     if (isComplete && footprint.writes.size === 0 && this.hasSeenStore) return true;
-    const contended = this.turn === undefined ? contendedKeys(footprint) : [];
-    const queued = contended.find((name) => this.shared.queues.has(name));
+    const hadTurn = this.turn !== undefined;
+    const contended = contendedKeys(footprint);
+    const queued = hadTurn ? undefined : contended.find((name) => this.shared.queues.has(name));
     this.snapshot = undefined;
-    if (isComplete && queued === undefined && (await this.commit(attempt))) return true;
-    if (contended.length > 0)
-      await this.waitForTurn(queued ?? changedKey(contended, footprint, this.snapshot), attempt);
-    else await this.backOff();
+    if (isComplete && queued === undefined) {
+      // Take the turn before the commit, so that the client's other updates send no commits that must fail.
+      if (!hadTurn && contended.length > 0) this.join(contended[0]!);
+      if (await this.commit(attempt)) return true;
+    }
+    if (contended.length === 0 || (hadTurn && this.holdsTurn)) await this.backOff();
+    else await this.waitForTurn(queued ?? changedKey(contended, footprint, this.snapshot), attempt);
     return false;
   }
 
+  /** Dismisses the queue after an outage, because its updates would otherwise time out one after another. */
+  noteFailure(error: unknown): void {
+    const { turn, core } = this;
+    if (turn?.grantedMs === undefined || !isOutage(error) || this.leftMs <= 0) return;
+    if (core.world.nowMs() - turn.grantedMs >= core.timeoutMs / 2) turn.queue.dismissWaiters();
+  }
+
   leaveQueue(): void {
-    this.turn?.leave(this.snapshot);
+    this.turn?.queue.remove(this, this.snapshot, this.hasCommitted);
+    this.turn = undefined;
+  }
+
+  private get holdsTurn(): boolean {
+    return this.turn?.queue.isHeldBy(this) === true;
+  }
+
+  private join(name: string): Turn {
+    this.leaveQueue();
+    const queue = this.shared.queues.join(name, this);
+    this.turn = { name, queue, grantedMs: queue.isHeldBy(this) ? this.core.world.nowMs() : undefined };
+    return this.turn;
   }
 
   /** Returns true if the commit succeeded. Without writes, it only confirms that the attempt's reads are current. */
@@ -133,6 +183,7 @@ class Updater {
       this.noteConflict();
       return false;
     }
+    this.hasCommitted = true;
     if (footprint.writes.size === 0) return true;
     const commitMs = this.core.world.nowMs() - commitStartMs;
     const restMs = Math.min(
@@ -156,22 +207,38 @@ class Updater {
   private async waitForTurn(name: string, { revision = 0 }: Attempt): Promise<void> {
     const { core } = this;
     const { queues } = this.shared;
-    const isBehindOthers = queues.hasMembers(name);
-    this.turn = queues.join(name);
-    // The wait is limited, so that a callback that hangs does not block other updates.
-    const timeoutMs = core.timeoutOf(this.limits());
-    const inherited = await new Deadline(core.world, timeoutMs, this.options.signal).race(this.turn.ready);
-    // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
-    // reads. Older keys could lack writes that had completed before this update began.
-    if (inherited !== undefined && inherited.revision >= (this.snapshot?.revision ?? revision))
-      this.snapshot = inherited;
-    if (isBehindOthers) this.contestStartMs = core.world.nowMs();
+    this.limits();
+    const turn = this.turn?.name === name && this.holdsTurn ? this.turn : this.join(name);
+    if (!this.holdsTurn) await this.waitInQueue(turn, revision);
     const restMs = queues.restLeftMs(name);
     if (restMs === 0) return;
     // The rest must leave the update time to commit.
     await this.pause(Math.min(restMs, this.leftMs / 2));
     this.contestStartMs = core.world.nowMs();
     this.snapshot = undefined;
+  }
+
+  /** Waits until the update gets the turn, is dismissed or must end. It has last read the store at `revision`. */
+  private async waitInQueue(turn: Turn, revision: number): Promise<void> {
+    const { world } = this.core;
+    const { signal, timeoutMs } = this.options;
+    const woken = new Promise<Handover | undefined>((resolve) => {
+      this.wake = resolve;
+    });
+    const isLimited = signal !== undefined || timeoutMs !== undefined;
+    const handover = await (isLimited ? new Deadline(world, this.leftMs, signal).race(woken) : woken);
+    this.contestStartMs = world.nowMs();
+    const knownRevision = this.snapshot?.revision ?? revision;
+    // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
+    // reads. Older keys could lack writes that had completed before this update began.
+    this.snapshot = (handover?.snapshot?.revision ?? -1) >= knownRevision ? handover?.snapshot : undefined;
+    if (handover === undefined) this.leaveQueue();
+    else turn.grantedMs = world.nowMs();
+    if (timeoutMs === undefined) return;
+    // Under overload, every update would otherwise begin its turn too late to commit.
+    const turnMs = handover?.turnMs ?? 0;
+    const reserveMs = Math.min(TURN_RESERVE_FACTOR * turnMs, TURN_RESERVE_MAX_SHARE * timeoutMs);
+    if (this.leftMs < Math.max(reserveMs, TIMER_ERROR_MS)) throw this.timeoutError();
   }
 
   private async backOff(): Promise<void> {
@@ -197,13 +264,13 @@ class Updater {
     if (
       this.hasWarned ||
       this.conflicts < WARNING_CONFLICTS ||
-      world.nowMs() - this.startMs < CONFLICT_WARNING_MS
+      world.nowMs() - this.contestStartMs < CONFLICT_WARNING_MS
     )
       return;
     this.hasWarned = true;
-    world.warn?.(
-      `an update has had ${this.conflicts} conflicts, and keeps retrying; its keys change faster than its callback runs. Shorten the callback, or let all writers of these keys take a lock`,
-      "SUNDIAL_CONFLICTS",
+    this.shared.conflictWarning.log(
+      () =>
+        `an update has had ${this.conflicts} conflicts, and keeps retrying; its keys change faster than its callback runs. Shorten the callback, or let all writers of these keys take a lock`,
     );
   }
 
@@ -211,14 +278,22 @@ class Updater {
     return this.startMs + (this.options.timeoutMs ?? Number.POSITIVE_INFINITY) - this.core.world.nowMs();
   }
 
+  private timeoutError(): KvUnavailableError {
+    return new KvUnavailableError(`the update was not committed within ${this.options.timeoutMs} ms`, []);
+  }
+
   /** Returns the limits for the next request, or throws if the update must end. */
-  private readonly limits = (): KvCallOptions => {
+  private readonly limits = (): InternalCallOptions => {
     const { signal, timeoutMs } = this.options;
     const { leftMs } = this;
     throwIfAborted({ signal });
     this.core.lifecycle.requireOpen();
-    if (leftMs <= 0) throw new KvUnavailableError(`the update was not committed within ${timeoutMs} ms`, []);
-    return { signal, timeoutMs: timeoutMs && Math.min(leftMs, timeoutMs) };
+    if (leftMs <= 0) throw this.timeoutError();
+    return {
+      signal,
+      timeoutMs: timeoutMs && Math.min(leftMs, timeoutMs),
+      outlastsQueue: timeoutMs === undefined,
+    };
   };
 }
 
@@ -233,7 +308,8 @@ function nextInStreak(streak: Streak | undefined): Streak {
 function sharedStateOf(core: ClientCore): SharedState {
   if (!statesOfClients.has(core))
     statesOfClients.set(core, {
-      queues: new UpdateQueues(core.world),
+      queues: new UpdateQueues(core),
+      conflictWarning: new RepeatedWarning(core.world, "SUNDIAL_CONFLICTS"),
       commits: new LatestCommits(core.world),
     });
   return statesOfClients.get(core)!;

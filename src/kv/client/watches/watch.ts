@@ -19,7 +19,7 @@ import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts
 import { type KvBytes, keyAfter, keyBytes } from "../arguments/key-value-bytes.ts";
 import { boundsOf, checkedInteger, limitsOf } from "../arguments/read-arguments.ts";
 import { Delivery } from "../calls/delivery.ts";
-import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
+import { type BackgroundReadOptions, IN_BACKGROUND } from "../calls/delivery-limits.ts";
 import type { Job } from "../calls/job.ts";
 import type { Outages, RetryOptions } from "../calls/outages.ts";
 import { withUpgradeHint } from "../keys/old-servers.ts";
@@ -293,6 +293,7 @@ export class Watch {
         },
         signal,
         isWrite: false,
+        options: IN_BACKGROUND,
       });
       const args = new PollArgs(delivery, after?.cluster ?? servers.cluster, from, span, withoutLocks);
       const { header, result } = await delivery.carryOut(KV_WATCH, args);

@@ -34,17 +34,13 @@ interface OtherSide {
 const SERVER: OtherSide = { whose: "the server's", file: "server.crt" };
 const CALLER: OtherSide = { whose: "its", file: "client.crt or server.crt" };
 
-/** Why a connection to a server failed, and what to do; undefined if certificates are not the cause. */
+/** Why a connection to a server failed, and what to do; undefined unless certificates are known to be the cause. */
 export async function adviceOfClient(
   own: OwnSide,
   { host }: HostPort,
   error: RpcTransportError,
 ): Promise<string | undefined> {
-  if (error instanceof TlsRefusedError)
-    return (
-      (await refusalInTrial(own.directory, own.credentials)) ??
-      likelyRefusal(own, error.session.peerCertificate!)
-    );
+  if (error instanceof TlsRefusedError) return refusalInTrial(own.directory, own.credentials);
   const { code, cause } = error;
   // Give this advice only if the server declined the STARTTLS probe. An error with a `cause` means that it did not
   // respond, and may just be restarting.
@@ -103,7 +99,7 @@ function ownProblem({ directory, credentials }: OwnSide): string | undefined {
  * server always trusts its own certificate's CA. If the client has the same CA, the remaining causes are the server's
  * clock, a revocation, or a shutdown.
  */
-function likelyRefusal({ directory, credentials }: OwnSide, server: X509Certificate): string {
+export function likelyRefusal({ directory, credentials }: OwnSide, server: X509Certificate): string {
   const { certificate, chain, authorities, endingFirst } = credentials;
   const refused = `the server does not accept ${directory.file}`;
   const ours = chain.at(-1)!.certificate;

@@ -3,12 +3,23 @@ import { RpcTransportError } from "../../../oncrpc/errors.ts";
 import { warnOfIgnoredOptions } from "../../../oncrpc/ignored-options.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
-import { type TlsClientOptions, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
+import { type TlsClientOptions, TlsRefusedError, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../../gen/kv.ts";
+import { ClosedHandshakes } from "./closed-handshakes.ts";
 import { CertificateDirectory, type Credentials } from "./directory.ts";
 import { CertificateError } from "./errors.ts";
-import { adviceOfClient } from "./handshake-advice.ts";
+import { adviceOfClient, likelyRefusal } from "./handshake-advice.ts";
 import { clockText, endMs, endsSoon, hasExpired } from "./validity.ts";
+
+/** A transport that may know its certificate, so that a client can replace its connections after a renewal. */
+export interface CertifiedTransport extends ClientTransport {
+  readonly ownCertificate?: {
+    /** Returns the certificate chain that the latest connection has presented. */
+    presented(): string | undefined;
+    /** Whether a new connection would present a different chain. */
+    isReplaced(chain: string | undefined): boolean;
+  };
+}
 
 /**
  * Reaches servers over TLS, with the certificates that are in a directory when a connection is made. Their
@@ -21,36 +32,57 @@ export function directoryTransport(
   server: HostPort,
   options: Pick<TlsClientOptions, "prog" | "vers" | "mode" | "probe">,
   current: () => Credentials,
-): ClientTransport {
+): CertifiedTransport {
+  const closedHandshakes = new ClosedHandshakes();
+  let presented: string | undefined;
   let made: { readonly credentials: Credentials; readonly transport: ClientTransport } | undefined;
   const transportFor = (credentials: Credentials): ClientTransport => {
     if (made?.credentials !== credentials) {
       const transport = tlsTransport(server, { ...options, ...credentials.tls });
       made = { credentials, transport };
+      closedHandshakes.reset();
     }
     return made.transport;
+  };
+  const explain = async (error: unknown, credentials: Credentials): Promise<CertificateError | undefined> => {
+    const own = { directory, credentials };
+    const advice = error instanceof RpcTransportError ? await adviceOfClient(own, server, error) : undefined;
+    if (advice === undefined && error instanceof TlsRefusedError)
+      return closedHandshakes.add(likelyRefusal(own, error.session.peerCertificate!));
+    closedHandshakes.reset();
+    return advice === undefined ? undefined : new CertificateError(advice);
   };
   const connect: ClientTransport["connect"] = async (signal, timeoutMs, onStep) => {
     const credentials = current();
     const transport = transportFor(credentials);
     try {
-      return await transport.connect(signal, timeoutMs, onStep);
+      const stream = await transport.connect(signal, timeoutMs, onStep);
+      closedHandshakes.reset();
+      presented = credentials.tls.cert;
+      return stream;
     } catch (error) {
-      const advice =
-        error instanceof RpcTransportError
-          ? await adviceOfClient({ directory, credentials }, server, error)
-          : undefined;
-      if (advice === undefined) throw error;
-      throw new RpcTransportError("TLS_FAILED", advice, false, new CertificateError(advice));
+      const problem = await explain(error, credentials);
+      throw problem === undefined
+        ? error
+        : new RpcTransportError("TLS_FAILED", problem.message, false, problem);
     }
   };
-  return { target: `${server.host}:${server.port}`, connect };
+  const isReplaced = (chain: string | undefined): boolean => {
+    try {
+      return current().tls.cert !== chain;
+    } catch {
+      // Unusable files replace nothing. The next connection reports them.
+      return false;
+    }
+  };
+  const ownCertificate = { presented: () => presented, isReplaced };
+  return { target: `${server.host}:${server.port}`, connect, ownCertificate };
 }
 
 /**
  * Returns a TLS transport for `KvClientOptions.transport`. The directory must contain `ca.crt`, `client.crt`
  * and `client.key`, as created by `kv_client cert client`. The names `tls.crt` and `tls.key` are also
- * accepted. If the files are replaced, the next connection uses the new files. While they cannot be
+ * accepted. If the files are replaced, the client moves its connections to them. While they cannot be
  * loaded, for example halfway through a renewal, the previous files remain in use.
  *
  * @throws CertificateError if the files cannot be used

@@ -11,6 +11,7 @@ import {
   type KvNamespace,
   type KvTypedBatch,
 } from "../../../../src/kv/index.ts";
+import { hookCommands } from "./hook-commands.ts";
 import { logCommands } from "./log-commands.ts";
 import { recipeCommands } from "./recipe-commands.ts";
 
@@ -48,6 +49,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     () => limits,
   ),
   ...logCommands(() => kv, scope),
+  ...hookCommands((words) => answerTo(words, limits)),
   put: async (key, value, revision) =>
     (await scope().put(key, value, { ...limits, ...ifRevision(revision) })).revision,
   expiring: async (key, ttlMs, revision) =>
@@ -140,6 +142,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     return lock.ticket;
   },
   held: async () => lock.isHeld,
+  stopping: async () => lock.stopping.aborted,
   lost: () => lost(lock),
   fenced: async (key) => (await scope().txn().if(lock.place).exists().put(key, "").commit()).revision,
   release: () => lock.release(),
@@ -186,6 +189,25 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   "put-keeping": async (key, value) => (await kv.put(key, value, { keepLease: true })).revision,
   "add-expiring": (key, ttlMs) => kv.add(key, 1, { ttlMs: Number(ttlMs) }),
   shutdown: () => kv.shutdown(),
+  "shutdown-soon": async () => void kv.shutdown(),
+  /** Runs concurrent loops of additions, each until its first error. */
+  async writers(key, count) {
+    let successes = 0;
+    const write = async (): Promise<never> => {
+      for (; ; successes++) await kv.add(key);
+    };
+    const codes = Array.from({ length: Number(count) }, () => write().catch(({ code }: KvError) => code));
+    const distinct = new Set(await Promise.all(codes));
+    return `${successes} ${[...distinct].sort().join()}`;
+  },
+  /** Blocks each further turn of the event loop. */
+  async busy(turnMs) {
+    const block = (): void => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(turnMs));
+      setImmediate(block);
+    };
+    setImmediate(block);
+  },
   "shutdown-within": (timeoutMs) => kv.shutdown({ timeoutMs: Number(timeoutMs) }),
   /** Runs a command with a deadline. For `lock`, this limits the wait. */
   within: (timeoutMs, ...words) => answerTo(words, { timeoutMs: Number(timeoutMs) }),

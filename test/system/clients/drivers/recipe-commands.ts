@@ -1,5 +1,6 @@
 /** The driver's commands for caches, registrations, leaders, updates and codecs. */
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   json,
   type KvCache,
@@ -16,7 +17,7 @@ let changes: ReturnType<KvCache["changes"]>;
 let registration: KvRegistration;
 let losses = 0;
 const jobOptions = { waitForCluster: false, shared: false };
-/** How often the callback of the latest `lead` or `steps` command has started. */
+/** How often the callback of the latest `lead`, `steps` or `backlog` command has started. */
 let runs = 0;
 let resume: (() => void) | undefined;
 
@@ -24,6 +25,19 @@ let resume: (() => void) | undefined;
 function pause(): Promise<void> {
   return new Promise((resolve) => {
     resume = resolve;
+  });
+}
+
+/** Adds 1 to a key in an update, and returns the sum. `beforePut` gets the number of each run. */
+function increment(kv: KvClient, key: string, beforePut?: (run: number) => unknown): Promise<number> {
+  let run = 0;
+  return kv.update(async (tx) => {
+    runs += 1;
+    run += 1;
+    const sum = Number((await tx.get(key))?.value ?? 0) + 1;
+    await beforePut?.(run);
+    tx.put(key, String(sum));
+    return sum;
   });
 }
 
@@ -62,6 +76,7 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
       .map(({ key, value }) => `${key}=${value}`)
       .join(" "),
   "cache-current": async () => cache.isCurrent,
+  "cache-state": async (key) => `${cache.isCurrent} ${cache.get(key)?.value ?? "-"}`,
   "cache-wait": (revision) => cache.waitFor(Number(revision)),
   "cache-wait-briefly": (revision) =>
     cache.waitFor(Number(revision), { timeoutMs: 50 }).then(
@@ -142,13 +157,23 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
   },
   /** Runs concurrent updates that each add 1 to a key, and counts their distinct results. */
   async contend(key, count) {
-    const increment = (): Promise<number> =>
-      kv().update(async (tx) => {
-        const sum = Number((await tx.get(key))?.value ?? 0) + 1;
-        tx.put(key, String(sum));
-        return sum;
-      });
-    return new Set(await Promise.all(Array.from({ length: Number(count) }, increment))).size;
+    return new Set(await Promise.all(Array.from({ length: Number(count) }, () => increment(kv(), key)))).size;
+  },
+  /** Runs concurrent updates with slow callbacks. Returns how many have committed, and the most runs of any update. */
+  async backlog(key, count, runMs) {
+    runs = 0;
+    let mostRuns = 0;
+    const work = (run: number): Promise<void> => {
+      mostRuns = Math.max(mostRuns, run);
+      return sleep(Number(runMs));
+    };
+    const updates = Array.from({ length: Number(count) }, () => increment(kv(), key, work));
+    const committed = (await Promise.allSettled(updates)).filter(({ status }) => status === "fulfilled");
+    return `${committed.length} ${mostRuns}`;
+  },
+  /** Runs an update whose first two runs wait for another update of the same key. */
+  async nested(key) {
+    await increment(kv(), key, (run) => run <= 2 && increment(kv(), key));
   },
 
   /** Caches a namespace of JSON numbers, and lists each key with its value or its error code. */

@@ -1,0 +1,73 @@
+import { logFor } from "../../../base/debug-log.ts";
+import { KvStatus } from "../../gen/kv.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { KvError } from "../errors.ts";
+import { CALL_ENDS, CALL_STARTS, type KvCallEnd, type KvCallStart } from "./call-hook.ts";
+
+type Outcome = KvCallEnd["outcome"];
+
+const log = logFor("client:calls");
+
+const withoutPrefix = (name: string): string => name.slice("KV_".length);
+
+const OUTCOMES = new Map<KvStatus, Outcome>(
+  Object.entries(KvStatus).map(([name, status]) => [status, withoutPrefix(name) as Outcome]),
+);
+
+/** Whether a call needs a `CallReport`. */
+export function areCallsObserved(): boolean {
+  return CALL_STARTS.hasSubscribers || CALL_ENDS.hasSubscribers || log.enabled;
+}
+
+/** Collects the facts of one call, for the call hook and the debug output. */
+export class CallReport {
+  queuedMs = 0;
+  /** The status of the final response. */
+  status: KvStatus = KvStatus.KV_OK;
+  private readonly clock: Pick<Clock, "nowMs">;
+  private readonly call: KvCallStart;
+  private readonly startMs: number;
+  private server: string | undefined;
+  private attempts = 0;
+
+  /** Publishes the start of a call. */
+  constructor(clock: Pick<Clock, "nowMs">, procedureName: string, background: boolean) {
+    this.clock = clock;
+    this.call = { operation: withoutPrefix(procedureName).toLowerCase(), background };
+    CALL_STARTS.publish(this.call);
+    this.startMs = clock.nowMs();
+  }
+
+  noteAttempt(server: string): void {
+    this.server = server;
+    this.attempts += 1;
+  }
+
+  /** Publishes the end of the call, and then settles like it. */
+  async follow<Result>(running: Promise<Result>, statusOf?: (result: Result) => KvStatus): Promise<Result> {
+    try {
+      const result = await running;
+      this.end(OUTCOMES.get(statusOf?.(result) ?? this.status)!);
+      return result;
+    } catch (error) {
+      // Any other error means that the arguments could not be encoded.
+      this.end(error instanceof KvError ? error.code : "INVALID");
+      throw error;
+    }
+  }
+
+  private end(outcome: Outcome): void {
+    const { call, server, attempts, queuedMs } = this;
+    const facts = { server, attempts, queuedMs, durationMs: this.clock.nowMs() - this.startMs, outcome };
+    if (log.enabled) log("%s", lineOf({ ...call, ...facts }));
+    // Both channels get the same object. Unlike an assignment, this cannot throw if a subscriber has frozen it.
+    for (const [name, value] of Object.entries(facts)) Reflect.set(call, name, value);
+    CALL_ENDS.publish(call);
+  }
+}
+
+function lineOf(call: KvCallEnd): string {
+  const times = `queued=${call.queuedMs.toFixed(1)}ms total=${call.durationMs.toFixed(1)}ms`;
+  const line = `${call.operation} ${call.outcome} server=${call.server ?? "-"} attempts=${call.attempts} ${times}`;
+  return call.background ? `${line} background` : line;
+}

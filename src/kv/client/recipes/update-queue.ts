@@ -1,0 +1,90 @@
+import { WaitingList } from "../calls/waiting-list.ts";
+import type { ClientWorld } from "../client-world.ts";
+import type { Snapshot } from "./update-commit.ts";
+
+/** What an update gets together with the turn. */
+export interface Handover {
+  /** The keys as the previous holder knew them. */
+  readonly snapshot: Snapshot | undefined;
+  /** The duration of the latest turn that ended with a commit. */
+  readonly turnMs: number;
+}
+
+/** An update in a queue. */
+export interface Contender {
+  /** Ends the update's wait. Without a handover, the update has been dismissed from the queue. */
+  wake(handover?: Handover): void;
+}
+
+interface QueueOptions {
+  readonly clock: Pick<ClientWorld, "nowMs" | "after">;
+  /** The longest turn, if other updates are waiting. */
+  readonly turnLimitMs: number;
+  onStall(): void;
+  onEmpty(): void;
+}
+
+/**
+ * The updates of one key, of which one holds the turn (rules 16.5 and 16.6). Only the turn has a time limit, so a queue
+ * that advances can last for any time.
+ */
+export class UpdateQueue {
+  private readonly options: QueueOptions;
+  private readonly waiters = new WaitingList<Contender>();
+  private holder: Contender | undefined;
+  private grantedMs: number;
+  private turnMs = 0;
+  private cancelTimer: (() => void) | undefined;
+
+  constructor(holder: Contender, options: QueueOptions) {
+    this.options = options;
+    this.holder = holder;
+    this.grantedMs = options.clock.nowMs();
+  }
+
+  isHeldBy(contender: Contender): boolean {
+    return this.holder === contender;
+  }
+
+  add(waiter: Contender): void {
+    this.waiters.add(waiter);
+    this.limitTurn();
+  }
+
+  /** Removes an update. If it holds the turn, the next update gets the turn and the snapshot. */
+  remove(contender: Contender, snapshot: Snapshot | undefined, hasCommitted: boolean): void {
+    if (this.isHeldBy(contender)) {
+      if (hasCommitted) this.turnMs = this.options.clock.nowMs() - this.grantedMs;
+      this.passTurn(snapshot);
+    } else if (this.waiters.delete(contender) && this.waiters.size === 0) {
+      this.stopTimer();
+    }
+  }
+
+  dismissWaiters(): void {
+    this.stopTimer();
+    for (const waiter of this.waiters.takeAll()) waiter.wake();
+  }
+
+  private passTurn(snapshot: Snapshot | undefined): void {
+    this.stopTimer();
+    this.holder = this.waiters.takeOldest();
+    this.grantedMs = this.options.clock.nowMs();
+    if (this.waiters.size > 0) this.limitTurn();
+    if (this.holder === undefined) this.options.onEmpty();
+    else this.holder.wake({ snapshot, turnMs: this.turnMs });
+  }
+
+  private limitTurn(): void {
+    const { clock, turnLimitMs } = this.options;
+    this.cancelTimer ??= clock.after(Math.max(this.grantedMs + turnLimitMs - clock.nowMs(), 0), () => {
+      this.options.onStall();
+      this.passTurn(undefined);
+    });
+  }
+
+  private stopTimer(): void {
+    this.cancelTimer?.();
+    this.cancelTimer = undefined;
+  }
+}
