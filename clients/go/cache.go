@@ -100,7 +100,8 @@ func (c *Cache[T]) Revision() uint64 {
 	return revision
 }
 
-// IsCurrent is false after a failed poll, during a reload and during a large backlog, until the cache has caught up.
+// IsCurrent is false after a failed or overdue poll, during a reload and during a large backlog, until the cache has
+// caught up. It reads the clock, so it is false immediately after a long pause of the process.
 func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() && c.feed.job.denial.Load() == nil }
 
 // Changes yields the changes of each revision after the cache has applied them. It starts with the call of Changes, not

@@ -45,7 +45,7 @@ func (f *cacheFeed) follow() (err error) {
 		wait := watchWait
 		// The rest of a backlog may change only other keys, for which a long poll would not return. A poll without
 		// any wait would use the connection of the application's calls, and delay them.
-		if f.state.isBehind() {
+		if f.state.isBehind() || f.state.isStale() {
 			wait = time.Millisecond
 		}
 		err = f.poll(wait)
@@ -74,16 +74,17 @@ func (f *cacheFeed) pollOnRequest() {
 func (f *cacheFeed) poll(wait time.Duration) error {
 	revision, _ := f.state.position()
 	w := watch{client: f.client, span: f.span, withoutLocks: f.withoutLocks, next: revision + 1, onFailure: f.state.markStale}
+	sentAt := now()
 	answer, err := w.ask(withJob(f.state.ctx, &f.job), wait)
 	if err == nil {
-		f.state.apply(answer, w.storeRevision)
+		f.state.apply(answer, w.storeRevision, sentAt)
 	}
 	return err
 }
 
 func (f *cacheFeed) reload() error {
 	f.state.markStale()
-	return f.loadAsJob(f.state.ctx)
+	return f.loadAsJob(inBackground(f.state.ctx))
 }
 
 // loadAsJob is like load, but repeats its requests, and ends when the client shuts down.

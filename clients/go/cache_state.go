@@ -6,9 +6,13 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	wire "sundial.example/kv/gen/kv"
 )
+
+// overdueAfter is the longest time between two responses for which a cache stays current (rule 13.6).
+const overdueAfter = watchWait + 3*time.Second
 
 // cacheState is the state that the feed of a cache shares with its readers. It changes by whole revisions.
 type cacheState struct {
@@ -22,6 +26,8 @@ type cacheState struct {
 	// target is the revision at which the cache is current. After a failure, it is unreachable until a server responds.
 	target uint64
 	lag    cacheLag
+	// dueAt is when the next response becomes overdue, and resumedAt is when the latest overdue response was applied.
+	dueAt, resumedAt time.Duration
 	// advanced is closed and replaced when the revision increases.
 	advanced chan struct{}
 	backlogs map[*changeBacklog]struct{}
@@ -67,7 +73,7 @@ func (s *cacheState) position() (revision uint64, advanced <-chan struct{}) {
 func (s *cacheState) isCurrent() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pairs.revision >= s.target && !s.lag.isBehind && s.err() == nil
+	return s.pairs.revision >= s.target && !s.lag.isBehind && now() <= s.dueAt && s.err() == nil
 }
 
 func (s *cacheState) isBehind() bool {
@@ -80,6 +86,12 @@ func (s *cacheState) isFarBehind() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.lag.isWorthReloading(s.pairs.bytes)
+}
+
+func (s *cacheState) isStale() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.target == math.MaxUint64
 }
 
 func (s *cacheState) markStale() {
@@ -101,10 +113,10 @@ func (s *cacheState) unsubscribe(backlog *changeBacklog) {
 }
 
 // apply applies the response to a poll. Polls can overlap, so it skips the revisions that the cache already has.
-func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64) {
+func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.target = min(s.target, storeRevision)
+	s.noteResponse(storeRevision, sentAt)
 	var changes []cachedChange
 	for index, event := range answer.Events {
 		revision := event.Pair.ModRevision
@@ -128,12 +140,27 @@ func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64) {
 	s.lag.note(answer.Events, s.pairs.revision, storeRevision)
 }
 
+// noteResponse updates the target. The response to a poll from before a pause of the process does not show the store's
+// current revision. The caller must hold mu.
+func (s *cacheState) noteResponse(storeRevision uint64, sentAt time.Duration) {
+	receivedAt := now()
+	if receivedAt > s.dueAt {
+		s.resumedAt = receivedAt
+		s.target = math.MaxUint64
+	}
+	s.dueAt = receivedAt + overdueAfter
+	if sentAt >= s.resumedAt {
+		s.target = min(s.target, storeRevision)
+	}
+}
+
 // replace switches to a new copy, unless the cache is already further.
 func (s *cacheState) replace(loaded *cachedPairs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.target = loaded.revision
 	s.lag = cacheLag{}
+	s.dueAt = now() + overdueAfter
 	if loaded.revision <= s.pairs.revision {
 		return
 	}

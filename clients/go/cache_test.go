@@ -9,7 +9,7 @@ import (
 
 func applyEvent(state *cacheState, kind wire.KvEventKind, key string, revision uint64) {
 	event := wire.KvEvent{Kind: kind, Pair: Pair{Key: []byte(key), ModRevision: revision}}
-	state.apply(&wire.KvWatchOk{Events: []wire.KvEvent{event}, Next: revision + 1}, revision)
+	state.apply(&wire.KvWatchOk{Events: []wire.KvEvent{event}, Next: revision + 1}, revision, now())
 }
 
 func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {

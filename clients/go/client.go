@@ -36,8 +36,8 @@ const (
 type Config struct {
 	// Servers lists the server addresses, each as "host:port", or as "unix:PATH" for a relay.
 	Servers []string
-	// Certs is a directory with ca.crt, client.crt and client.key, which are read for each new connection. While
-	// the files cannot be loaded, the client uses the last files that it could load.
+	// Certs is a directory with ca.crt, client.crt and client.key. The client moves to renewed files automatically.
+	// While the files cannot be loaded, the client uses the last files that it could load.
 	Certs string
 	// Timeout limits a call, including all retries. The default is 10 seconds, and the maximum is 4 minutes.
 	Timeout time.Duration
@@ -52,6 +52,10 @@ type Config struct {
 	// nil when a server responds again. A running cache, registration or candidate that is denied counts as an outage
 	// too. By default, the client logs a warning after 10 seconds.
 	OnOutage func(error)
+	// OnCall is called at the start of each call, with the caller's context. The function that it returns, unless nil,
+	// is called at the end. Both must be safe for concurrent use, and must not block or use the client. A panic in them
+	// is logged, and does not affect the call.
+	OnCall func(context.Context, Call) func(CallResult)
 }
 
 // Client is a client of one cluster. It is safe for concurrent use. Ordinary calls share one connection. Renewals,
@@ -60,6 +64,7 @@ type Client struct {
 	*lifecycle
 	config Config
 	certs  *certs.Directory
+	hooks  *callHooks
 	// serverList starts with the configured servers. It is replaced, but never modified.
 	serverList     atomic.Pointer[[]*server]
 	resolveServers sync.Once
@@ -109,11 +114,12 @@ func New(config Config) (*Client, error) {
 		lifecycle: newLifecycle(),
 		config:    config,
 		certs:     directory,
+		hooks:     newCallHooks(config),
 		nearest:   nearestServer{chosen: make(chan struct{})},
 		discovery: newWakeup(),
 		outages:   outages{report: config.OnOutage, warningDelay: outageWarningDelay},
 		locks:     newOwnLocks(),
-		updates:   updateQueues{byKey: map[string]*updateQueue{}},
+		updates:   updateQueues{maxTurn: config.Timeout, byKey: map[string]*updateQueue{}},
 		owned:     map[*kept]struct{}{},
 	}
 	var servers []*server
@@ -134,7 +140,7 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pa
 	if err != nil {
 		return Pair{}, err
 	}
-	res, err := call(ctx, c, wire.KvV1Client.Get, args, callOptions{})
+	res, err := call(ctx, c, procGet, args, callOptions{})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -218,7 +224,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 		return c.putLeased(ctx, key, value, o)
 	}
 	args := wire.KvPutArgs{Key: []byte(key), Value: value, Condition: o.condition}
-	res, err := write(ctx, c, wire.KvV1Client.Put, &args, &args.Session, &args.Sequence, callOptions{})
+	res, err := write(ctx, c, procPut, &args, &args.Session, &args.Sequence, callOptions{})
 	if errors.Is(err, ErrConflict) {
 		return 0, &ConflictError{ModRevision: res.Result.ModRevision}
 	} else if err != nil {
@@ -245,7 +251,11 @@ func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putO
 		}
 		put.Lease = *o.lease
 	}
-	ctx, end, err := c.beginCall(ctx)
+	firstCall := procTxn.name
+	if o.ttl != nil {
+		firstCall = procLeaseGrant.name
+	}
+	ctx, end, err := c.beginCall(ctx, firstCall)
 	if err != nil {
 		return 0, err
 	}
@@ -304,7 +314,7 @@ func (c *Client) Delete(ctx context.Context, key string, condition ...IfRevision
 	}
 	args := wire.KvDeleteArgs{Key: []byte(key), Condition: o.condition}
 	deletion := c.locks.beginKeyDeletion(Op{Key: args.Key})
-	res, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, callOptions{})
+	res, err := write(ctx, c, procDelete, &args, &args.Session, &args.Sequence, callOptions{})
 	if err == nil || errors.Is(err, ErrNotFound) {
 		deletion.applied(key, err == nil)
 	}

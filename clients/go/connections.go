@@ -130,6 +130,9 @@ func (c *Client) dial(server *server) (*liveness.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
+	if c.certs != nil {
+		server.followOnce.Do(func() { go c.followCertificate(server) })
+	}
 	c.discovery.signal()
 	return conn, nil
 }

@@ -32,8 +32,6 @@ var (
 	errLasting = fmt.Errorf("%w: no server is available", ErrUnavailable)
 )
 
-type method[Args, Res any] func(wire.KvV1Client, context.Context, Args) (Res, error)
-
 type callOptions struct {
 	traffic traffic
 	// isWrite means that an attempt without a response may have changed the store.
@@ -76,13 +74,20 @@ type delivery struct {
 
 // call asks one server after the other, in rounds, until one says what became of the call.
 // Any status but KV_OK is an error, which comes with the result.
-func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], args Args, options callOptions) (Res, error) {
+func call[Args, Res any](
+	ctx context.Context, c *Client, proc procedure[Args, Res], args Args, options callOptions,
+) (_ Res, err error) {
 	var none Res
-	ctx, end, err := c.beginCall(ctx)
+	ctx, end, err := c.beginCall(ctx, proc.name)
 	if err != nil {
 		return none, err
 	}
 	defer end()
+	var report *callReport
+	if c.hooks != nil {
+		report = c.hooks.start(ctx, proc.name)
+		defer func() { report.end(err) }()
+	}
 	d := delivery{callOptions: options, client: c, deadline: c.deadlineOf(ctx, options.wait), began: time.Now().Round(0)}
 	d.scope = c.connected
 	if _, ok := sharedDeadline(ctx); ok {
@@ -93,13 +98,17 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 	}
 	for server := c.preferred.Load(); !d.hasEnded(ctx); server = serverAfter(server, d.servers) {
 		d.refreshServers()
+		if report != nil {
+			report.result.Attempts++
+			report.result.Server = server.Address
+		}
 		link, done := server.linkFor(options.traffic)
 		progress := &link.reads
 		if d.isWrite {
 			progress = &link.writes
 		}
 		due := time.Now().Add(d.wait)
-		res, a, err := attempt(ctx, &d, link, m, args)
+		res, a, err := attempt(ctx, &d, link, proc, args)
 		done()
 		if err == nil {
 			progress.complete()
@@ -184,7 +193,7 @@ func (d *delivery) markUncertain(conn *liveness.Conn) {
 
 // attempt sends the call to one server. It fails unless the response settles the call.
 func attempt[Args, Res any](
-	ctx context.Context, d *delivery, l *link, m method[Args, Res], args Args,
+	ctx context.Context, d *delivery, l *link, proc procedure[Args, Res], args Args,
 ) (res Res, a answer, err error) {
 	began := time.Now()
 	ctx, cancel := d.attemptContext(ctx, l)
@@ -198,7 +207,7 @@ func attempt[Args, Res any](
 		conn.LeaveAddress()
 		return res, a, err
 	}
-	res, err = liveness.Call(conn, func(stub wire.KvV1Client) (Res, error) { return m(stub, ctx, args) })
+	res, err = liveness.Call(conn, func(stub wire.KvV1Client) (Res, error) { return proc.send(stub, ctx, args) })
 	if err != nil {
 		return res, a, d.classify(conn, err)
 	}

@@ -13,6 +13,7 @@ const discoveryInterval = 2 * time.Second
 func (c *Client) discoverMembers() {
 	// A serializable read could return an outdated list, which would drop the new members.
 	args := wire.KvMembersArgs{Consistency: wire.KV_LINEARIZABLE}
+	ctx := withoutAdmission(inBackground(c.open))
 	for {
 		select {
 		case <-c.discovery:
@@ -24,7 +25,7 @@ func (c *Client) discoverMembers() {
 			continue
 		}
 		// A failure is ignored, because the application's own calls report why no server works.
-		if res, err := call(withoutAdmission(c.open), c, wire.KvV1Client.Members, args, callOptions{}); err == nil {
+		if res, err := call(ctx, c, procMembers, args, callOptions{}); err == nil {
 			// A gateway lists the members of etcd, which do not speak this protocol.
 			if res.Header.Server == 0 {
 				return

@@ -172,6 +172,6 @@ func (c *Client) markUnknownTTLs(ctx context.Context, args wire.KvEntriesArgs, e
 
 func (c *Client) readEntries(ctx context.Context, args wire.KvEntriesArgs) (*wire.KvEntriesOk, error) {
 	options := callOptions{withoutLocks: args.Flags&wire.KV_WITHOUT_LOCKS != 0}
-	res, err := call(ctx, c, wire.KvV1Client.Entries, args, options)
+	res, err := call(ctx, c, procEntries, args, options)
 	return res.Result.Ok, err
 }

@@ -15,7 +15,7 @@ func (c *Client) AddExpiring(ctx context.Context, key string, number int64, ttl 
 		return 0, fmt.Errorf("%w: the TTL must be between 2 seconds and 30 days; got %v", ErrInvalid, ttl)
 	}
 	defer c.writes.end(c.writes.begin())
-	ctx, end, err := c.beginCall(ctx)
+	ctx, end, err := c.beginCall(ctx, procTxn.name)
 	if err != nil {
 		return 0, err
 	}

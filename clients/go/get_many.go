@@ -6,8 +6,6 @@ import (
 	"errors"
 	"slices"
 	"time"
-
-	wire "sundial.example/kv/gen/kv"
 )
 
 // maxParallelReads limits the requests that one GetMany has in flight.
@@ -70,7 +68,7 @@ func (c *Client) readPair(ctx context.Context, key string, options ...ReadOption
 	if err != nil {
 		return nil, 0, err
 	}
-	res, err := call(ctx, c, wire.KvV1Client.Get, args, callOptions{})
+	res, err := call(ctx, c, procGet, args, callOptions{})
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return nil, 0, err
 	}

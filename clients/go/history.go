@@ -42,7 +42,7 @@ func (c *Client) HistoryPages(ctx context.Context, key string, options ...ReadOp
 		args := wire.KvHistoryArgs{Key: []byte(key), Revision: read.Revision, Consistency: read.Consistency}
 		for left := read.Limit; read.Limit == 0 || left > 0; {
 			args.Limit = min(left, wire.KV_EVENTS_MAX)
-			res, err := call(ctx, c, wire.KvV1Client.History, args, callOptions{})
+			res, err := call(ctx, c, procHistory, args, callOptions{})
 			if err != nil {
 				yield(HistoryPage{}, err)
 				return

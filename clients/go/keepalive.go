@@ -25,6 +25,8 @@ type kept struct {
 	// interruptible is set only for a lock of WithLock. It ends with ctx, or earlier when Shutdown calls interrupt.
 	interruptible context.Context
 	interrupt     context.CancelCauseFunc
+	// stopping is set for all other locks. It ends with ctx, or when Shutdown starts.
+	stopping context.Context
 	// isReleased is true once a server has confirmed the release, or the lease was detached.
 	isReleased atomic.Bool
 	// deletions counts the client's requests in flight that may delete the lock's entry by its key.
@@ -213,7 +215,7 @@ func (k *kept) renew(renew renewal) {
 			sleep(k.ctx, min(early, look))
 			continue
 		}
-		ttl, err := k.client.renewWithBackup(withoutAdmission(k.ctx), k.ttl, renew)
+		ttl, err := k.client.renewWithBackup(withoutAdmission(inBackground(k.ctx)), k.ttl, renew)
 		if errors.Is(err, ErrLost) {
 			k.isGone.Store(true)
 			k.left()

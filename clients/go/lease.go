@@ -52,7 +52,7 @@ func (l *Lease) Detach() {
 // Lease creates a lease and renews it automatically until it is released. The context applies only to the creation.
 // The lease expires if it is not renewed for ttl, which must be between 2 seconds and 30 days.
 func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
-	ctx, end, err := c.beginCall(ctx)
+	ctx, end, err := c.beginCall(ctx, procLeaseGrant.name)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (c *Client) renewLease(ctx context.Context, id LeaseID, options callOptions
 	if err := id.check(); err != nil {
 		return 0, err
 	}
-	res, err := call(ctx, c, wire.KvV1Client.LeaseRenew, wire.KvLeaseRenewArgs{Leases: []wire.KvLease{id}}, options)
+	res, err := call(ctx, c, procLeaseRenew, wire.KvLeaseRenewArgs{Leases: []wire.KvLease{id}}, options)
 	if err != nil {
 		return 0, err
 	}
@@ -135,7 +135,7 @@ func (c *Client) revoke(ctx context.Context, id LeaseID, options callOptions) er
 	if err := id.check(); err != nil {
 		return err
 	}
-	_, err := call(ctx, c, wire.KvV1Client.LeaseRevoke, wire.KvLeaseRevokeArgs{Leases: []wire.KvLease{id}}, options)
+	_, err := call(ctx, c, procLeaseRevoke, wire.KvLeaseRevokeArgs{Leases: []wire.KvLease{id}}, options)
 	return err
 }
 
@@ -145,7 +145,7 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration, endsWithKeys bool
 	// A gateway to etcd ignores the first bit.
 	args.Lease[0] &= 0x7f
 	if err == nil {
-		_, err = call(ctx, c, wire.KvV1Client.LeaseGrant, args, callOptions{})
+		_, err = call(ctx, c, procLeaseGrant, args, callOptions{})
 	}
 	return args.Lease, err
 }

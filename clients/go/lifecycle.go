@@ -10,13 +10,8 @@ import (
 	"time"
 )
 
-const (
-	// Further calls wait in the client, where a timeout cannot make a write uncertain. The limit is below the
-	// server's 1024 calls per connection, so that pings still get through.
-	maxCallsInFlight = 1000
-	// cleanupGrace is how long a request that frees a lock may continue after its context has ended.
-	cleanupGrace = 2 * time.Second
-)
+// cleanupGrace is how long a request that frees a lock may continue after its context has ended.
+const cleanupGrace = 2 * time.Second
 
 // lifecycle tracks a client's operations, so that Close and Shutdown can cancel them or wait for them.
 type lifecycle struct {
@@ -27,7 +22,8 @@ type lifecycle struct {
 	// admission prevents an operation from starting while a context above is being canceled.
 	admission  sync.RWMutex
 	operations sync.WaitGroup
-	// releases also counts the calls that were admitted for a callback during Shutdown.
+	// lateCalls counts the calls that were admitted during Shutdown, because a callback was running.
+	lateCalls sync.WaitGroup
 	releases  sync.WaitGroup
 	callbacks callbacks
 	// slots holds one element for each ordinary call in flight.
@@ -59,6 +55,7 @@ func (c *Client) Close() error {
 	c.cancelAll()
 	c.admission.Unlock()
 	c.operations.Wait()
+	c.lateCalls.Wait()
 	c.releases.Wait()
 	c.disconnect()
 	return nil
@@ -125,6 +122,10 @@ func (c *Client) drain() error {
 	c.callbacks.awaited.Wait()
 	close(c.overdue)
 	c.callbacks.all.Wait()
+	// A call that has seen the last callback running is counted by the time that the lock is free.
+	c.admission.Lock()
+	c.admission.Unlock()
+	c.lateCalls.Wait()
 	if c.open.Err() != nil {
 		return ErrClosed
 	}
@@ -151,6 +152,8 @@ type operation struct {
 	// deadline is shared by all requests. If it is zero, each request has its own timeout, and is not canceled by
 	// Close unless its context is.
 	deadline time.Time
+	// queuedCall is the report that was started in the call queue, until the first request takes it over.
+	queuedCall *callReport
 }
 
 type operationKey struct{}
@@ -186,11 +189,17 @@ func (l *lifecycle) admit(ctx, gate context.Context, group *sync.WaitGroup) erro
 
 // admitCall admits a call until Shutdown starts, and after that while a callback is running (rule 8.5).
 func (l *lifecycle) admitCall(ctx context.Context) (end func(), _ error) {
-	err := l.admit(ctx, l.accepting, &l.operations)
-	if err != nil && l.callbacks.running.Load() > 0 {
-		return l.releases.Done, l.admit(ctx, l.open, &l.releases)
+	l.admission.RLock()
+	defer l.admission.RUnlock()
+	group := &l.operations
+	if l.accepting.Err() != nil {
+		if l.open.Err() != nil || l.callbacks.running.Load() == 0 {
+			return nil, withContextError(ctx, ErrClosed)
+		}
+		group = &l.lateCalls
 	}
-	return l.operations.Done, err
+	group.Add(1)
+	return group.Done, nil
 }
 
 // admitUntil admits an operation whose context is canceled when gate ends. The operation can then still clean up.
@@ -233,7 +242,7 @@ func (c *Client) beginSeries(ctx context.Context) (_ context.Context, end func()
 
 // beginUnqueued admits an operation that has Config.Timeout for all of its requests. Shutdown lets it finish, and
 // Close cancels its requests.
-func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func(), err error) {
+func (c *Client) beginUnqueued(ctx context.Context) (_ *operation, end func(), err error) {
 	// A series has been admitted as a whole.
 	end = func() {}
 	if ctx.Value(seriesKey{}) == nil {
@@ -244,54 +253,7 @@ func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func
 	if err != nil {
 		return nil, nil, err
 	}
-	return &operation{ctx, time.Now().Add(c.config.Timeout)}, end, nil
-}
-
-// beginCall is like beginUnqueued, but also waits until fewer than maxCallsInFlight calls are in flight. It does
-// nothing within an operation that is already admitted.
-func (c *Client) beginCall(ctx context.Context) (_ context.Context, end func(), err error) {
-	if ctx.Value(operationKey{}) != nil {
-		return ctx, func() {}, nil
-	}
-	ctx, finish, err := c.beginUnqueued(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err = c.takeSlot(ctx); err != nil {
-		finish()
-		return nil, nil, err
-	}
-	return ctx, func() {
-		<-c.slots
-		finish()
-	}, nil
-}
-
-// takeSlot waits for at most nine tenths of the call's time. A write that was sent later would probably become
-// uncertain, and then pass its slot to another write with just as little time.
-func (c *Client) takeSlot(ctx context.Context) error {
-	select {
-	case c.slots <- struct{}{}:
-		return nil
-	default:
-	}
-	deadline := c.deadlineOf(ctx, 0)
-	select {
-	case c.slots <- struct{}{}:
-		return nil
-	case <-time.After(time.Until(deadline) / 10 * 9):
-	case <-ctx.Done():
-	case <-c.open.Done():
-	}
-	switch own, _ := ctx.Deadline(); {
-	case ctx.Err() == context.Canceled:
-		return contextError(ctx)
-	case c.open.Err() != nil:
-		return ErrClosed
-	case own.Equal(deadline):
-		return fmt.Errorf("%w: %w", errQueueTimeout, context.DeadlineExceeded)
-	}
-	return errQueueTimeout
+	return &operation{Context: ctx, deadline: time.Now().Add(c.config.Timeout)}, end, nil
 }
 
 // withGrace returns a context that ends the grace period later than ctx.

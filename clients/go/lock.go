@@ -71,9 +71,11 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		}
 		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
 		join := func(ctx context.Context) (wire.KvLockRes, error) {
-			return write(ctx, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence, joining)
+			return write(ctx, c, procLock, &args, &args.Session, &args.Sequence, joining)
 		}
-		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) { c.abandon(ctx, res.Result.Ok.Place, ttl) })
+		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) {
+			c.abandon(inBackground(ctx), res.Result.Ok.Place, ttl)
+		})
 	}
 	for err == nil && ctx.Err() == nil {
 		var res wire.KvLockRes
@@ -128,6 +130,15 @@ func (c *Client) WithLock(
 	return err
 }
 
+// Stopping returns a channel that is closed when the lock is lost or released, or the client starts to shut down.
+// The work under the lock should then end.
+func (l *Lock) Stopping() <-chan struct{} {
+	if l.left() == 0 || l.interruptible != nil {
+		return l.signal().Done()
+	}
+	return l.stopping.Done()
+}
+
 // loss returns why the lock was lost, or nil if it is held or the application has released it.
 func (l *Lock) loss() error {
 	if lost, isLost := l.endCause().(*lostError); isLost && !lost.isDeliberate {
@@ -149,13 +160,13 @@ func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
 // leaveQueue deletes the queue entry of a holder or waiter.
 func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
 	args := wire.KvDeleteArgs{Key: place}
-	_, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, releaseOptions)
+	_, err := write(ctx, c, procDelete, &args, &args.Session, &args.Sequence, releaseOptions)
 	return err
 }
 
 // askTurn renews a place, and says whether it is first.
 func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire.KvLockRes, error) {
-	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
+	return call(ctx, c, procLockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
 func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {
@@ -174,7 +185,7 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 		if !errors.Is(err, ErrNotFound) {
 			if err != nil && isFirst {
 				// The entry survives an outage, and would block the lock for its whole TTL.
-				go c.abandon(ctx, ok.Place, ttl)
+				go c.abandon(inBackground(ctx), ok.Place, ttl)
 			}
 			return err
 		}
@@ -191,6 +202,10 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 	}
 	if section.hasWork && !section.isLeader {
 		held.interruptible, held.interrupt = context.WithCancelCause(held.ctx)
+	} else {
+		stopping, stop := context.WithCancel(c.accepting)
+		context.AfterFunc(held.ctx, stop)
+		held.stopping = stopping
 	}
 	c.releaseOnShutdown(held)
 	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, string(ok.Place)}})

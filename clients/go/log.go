@@ -74,7 +74,7 @@ func (c *Client) LogPages(ctx context.Context, span Span, options LogOptions) it
 		}
 		for left := options.Limit; options.Limit == 0 || left > 0; {
 			args.Limit = min(left, wire.KV_EVENTS_MAX)
-			res, err := call(ctx, c, wire.KvV1Client.Log, args, callOptions{})
+			res, err := call(ctx, c, procLog, args, callOptions{})
 			if err != nil {
 				yield(LogPage{}, err)
 				return

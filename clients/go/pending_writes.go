@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 )
@@ -9,13 +10,14 @@ import (
 type pendingWrites struct {
 	mu sync.Mutex
 	// last is the number of the latest write.
-	last    uint64
+	last uint64
+	// count is how many writes that began after the last waiter are pending.
 	count   int
 	waiters []*writeWaiter
 }
 
 type writeWaiter struct {
-	// count is how many writes with a number up to last are still pending.
+	// count is how many writes are pending with a number above the previous waiter's last, and up to this last.
 	count int
 	last  uint64
 	done  chan struct{}
@@ -33,26 +35,29 @@ func (p *pendingWrites) begin() uint64 {
 func (p *pendingWrites) end(number uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.count--
-	for _, waiter := range p.waiters {
-		if number > waiter.last {
-			continue
-		}
-		if waiter.count--; waiter.count == 0 {
-			close(waiter.done)
-		}
+	index, _ := slices.BinarySearchFunc(p.waiters, number, func(waiter *writeWaiter, number uint64) int {
+		return cmp.Compare(waiter.last, number)
+	})
+	if index == len(p.waiters) {
+		p.count--
+		return
 	}
-	p.waiters = slices.DeleteFunc(p.waiters, func(waiter *writeWaiter) bool { return waiter.count == 0 })
+	p.waiters[index].count--
+	for len(p.waiters) > 0 && p.waiters[0].count == 0 {
+		close(p.waiters[0].done)
+		p.waiters = p.waiters[1:]
+	}
 }
 
 // finished returns a channel that is closed when the writes that are pending now have ended, or nil if there are none.
 func (p *pendingWrites) finished() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.count == 0 {
+	if p.count == 0 && len(p.waiters) == 0 {
 		return nil
 	}
 	waiter := &writeWaiter{count: p.count, last: p.last, done: make(chan struct{})}
 	p.waiters = append(p.waiters, waiter)
+	p.count = 0
 	return waiter.done
 }

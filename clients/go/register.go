@@ -71,7 +71,7 @@ func (n *Namespace[T]) Register(ctx context.Context, key string, value T, option
 		options.OnLoss = func(err error) { slog.Warn("a Sundial registration has lost its key", "error", err) }
 	}
 	job.hasSucceeded.Store(true)
-	r.ctx, r.end = context.WithCancelCause(withJob(running, job))
+	r.ctx, r.end = context.WithCancelCause(withJob(inBackground(running), job))
 	go func() {
 		defer finish()
 		defer close(r.revoked)

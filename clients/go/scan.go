@@ -121,10 +121,10 @@ func listArgs(span Span, what wire.KvListWhat, options []ReadOption) wire.KvList
 }
 
 func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool) iter.Seq2[Page, error] {
-	list := wire.KvV1Client.List
+	list := procList
 	options := callOptions{withoutLocks: omitsLocks(first), finishesDownload: outlasts}
 	if options.withoutLocks {
-		list = wire.KvV1Client.ListData
+		list = procListData
 		first.Separator &^= withoutLocksBit
 	}
 	return func(yield func(Page, error) bool) {

@@ -18,6 +18,8 @@ type server struct {
 	ordinary, renewals *link
 	// samples holds the recent response times. Only the running survey uses it.
 	samples []time.Duration
+	// followOnce starts followCertificate with the first connection.
+	followOnce sync.Once
 
 	mu        sync.Mutex
 	longPolls map[traffic][]*link
@@ -31,6 +33,12 @@ func (c *Client) newServer(address string) *server {
 	s.ordinary = &link{server: s}
 	s.renewals = &link{server: s}
 	return s
+}
+
+func (s *server) links() []*link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Concat([]*link{s.ordinary, s.renewals}, s.longPolls[watchTraffic], s.longPolls[lockWaitTraffic])
 }
 
 func (c *Client) servers() []*server { return *c.serverList.Load() }

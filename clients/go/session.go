@@ -19,11 +19,11 @@ type session struct {
 
 // write calls within a session, whose id and sequence it fills in.
 func write[Args, Res any](
-	ctx context.Context, c *Client, m method[Args, Res], args *Args, id *wire.KvSession, sequence *uint64,
+	ctx context.Context, c *Client, proc procedure[Args, Res], args *Args, id *wire.KvSession, sequence *uint64,
 	options callOptions,
 ) (res Res, err error) {
 	// A write that waits for admission does not need a session yet.
-	ctx, end, err := c.beginCall(ctx)
+	ctx, end, err := c.beginCall(ctx, proc.name)
 	if err != nil {
 		return res, err
 	}
@@ -45,7 +45,7 @@ func write[Args, Res any](
 		}
 		s.sequence, s.used = s.sequence+1, time.Now().Round(0)
 		*id, *sequence = s.id, s.sequence
-		res, err = call(ctx, c, m, *args, options)
+		res, err = call(ctx, c, proc, *args, options)
 		a := answerOf(&res)
 		isLost := a.status == wire.KV_SESSION_EXPIRED || a.status == wire.KV_SEQUENCE_OLD
 		// A first write that got no answer may still open its session at any time.

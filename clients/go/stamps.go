@@ -46,7 +46,7 @@ func (c *Client) Stamps(ctx context.Context, keys []KeyAt, options ...ReadOption
 	stamps := make([]Stamp, 0, len(keys))
 	for batch := range slices.Chunk(mapSlice(keys, KeyAt.toWire), wire.KV_STAMPS_MAX) {
 		args := wire.KvStampsArgs{Keys: batch, Consistency: consistency}
-		res, err := call(ctx, c, wire.KvV1Client.Stamps, args, callOptions{})
+		res, err := call(ctx, c, procStamps, args, callOptions{})
 		if errors.Is(err, errUnsupported) {
 			// Releases up to 0.4.0 record no stamps.
 			return append(stamps, make([]Stamp, len(keys)-len(stamps))...), nil
@@ -72,7 +72,7 @@ func (c *Client) RevisionAt(ctx context.Context, at time.Time, options ...ReadOp
 		return 0, err
 	}
 	args := wire.KvRevisionAtArgs{TimeMs: timeMs, Consistency: consistency}
-	res, err := call(ctx, c, wire.KvV1Client.RevisionAt, args, callOptions{})
+	res, err := call(ctx, c, procRevisionAt, args, callOptions{})
 	if err != nil {
 		return 0, err
 	}

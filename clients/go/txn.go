@@ -45,7 +45,7 @@ func (c *Client) txn(ctx context.Context, branches []Branch, isBatch bool) (Done
 			return Done{}, err
 		}
 	}
-	ctx, end, err := c.beginCall(ctx)
+	ctx, end, err := c.beginCall(ctx, procTxn.name)
 	if err != nil {
 		return Done{}, err
 	}
@@ -80,7 +80,7 @@ func (c *Client) sendTxn(ctx context.Context, branches []Branch) (Done, error) {
 		args.Branches = append(args.Branches, wire.KvBranch(branch))
 	}
 	options := callOptions{withoutLocks: len(opsWhere(branches, sparesLocks)) > 0}
-	res, err := write(ctx, c, wire.KvV1Client.Txn, &args, &args.Session, &args.Sequence, options)
+	res, err := write(ctx, c, procTxn, &args, &args.Session, &args.Sequence, options)
 	if errors.Is(err, ErrConflict) {
 		return Done{}, &ConflictError{Failed: res.Result.Failed}
 	} else if err != nil {

@@ -2,7 +2,7 @@ package kv
 
 import (
 	"context"
-	"log/slog"
+	"errors"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -52,10 +52,12 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 	stop := context.AfterFunc(c.open, end)
 	defer stop()
 	now := time.Now()
-	u := updater{client: c, conflicts: conflictCounter{began: now}, contestBegan: now}
+	u := updater{client: c, began: now, contestBegan: now}
+	u.conflicts = conflictCounter{began: now, warning: &c.updates.conflictWarning}
 	defer u.leaveQueue()
 	for ctx.Err() == nil {
 		if isDone, err := u.attempt(ctx, work); isDone || err != nil {
+			u.noteFailure(ctx, err)
 			return err
 		}
 	}
@@ -65,6 +67,7 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 // updater runs the attempts of one update, and decides when the next attempt starts (rule 16.2).
 type updater struct {
 	client *Client
+	began  time.Time
 	// known has the keys that the next attempt need not read.
 	known     *snapshot
 	turn      *updateTurn
@@ -84,25 +87,31 @@ func (u *updater) attempt(ctx context.Context, work func(*updateAttempt) error) 
 	if err != nil || isComplete && len(attempt.writes) == 0 {
 		return true, err
 	}
-	var contended []string
-	if u.turn == nil {
-		contended = attempt.contendedKeys()
-	}
-	key, hasQueue := u.client.updates.find(contended)
 	u.known = nil
-	if isComplete && !hasQueue {
+	queues := &u.client.updates
+	contended := attempt.contendedKeys()
+	isJoining := u.turn == nil && len(contended) > 0
+	if isJoining {
+		turn, isFree := queues.join(contended...)
+		if !isFree {
+			return false, u.waitForTurn(ctx, turn, attempt)
+		}
+		u.turn = turn
+	}
+	if isComplete {
 		if isApplied, err := u.commit(ctx, attempt); isApplied || err != nil {
 			return true, err
 		}
 	}
-	if len(contended) == 0 {
-		u.backOff(ctx)
-		return false, nil
+	if len(contended) > 0 {
+		// Only the first conflict shows which of the keys is contended.
+		if key := attempt.changedKey(contended, u.known); isJoining && key != u.turn.key || !queues.holds(u.turn) {
+			u.leaveQueue()
+			turn, _ := queues.join(key)
+			return false, u.waitForTurn(ctx, turn, attempt)
+		}
 	}
-	if !hasQueue {
-		key = attempt.changedKey(contended, u.known)
-	}
-	u.waitForTurn(ctx, key, attempt)
+	u.backOff(ctx)
 	return false, nil
 }
 
@@ -133,14 +142,58 @@ func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied
 	return true, nil
 }
 
-func (u *updater) waitForTurn(ctx context.Context, key string, attempt *updateAttempt) {
-	queues := &u.client.updates
-	u.turn = queues.join(key)
-	u.known = attempt.newest(u.known, u.turn.wait(ctx, u.client))
-	if u.turn.isBehindOthers {
-		u.contestBegan = time.Now()
+// waitForTurn returns when the next attempt should start. If the update was dismissed, that attempt has no turn.
+func (u *updater) waitForTurn(ctx context.Context, turn *updateTurn, attempt *updateAttempt) error {
+	joined := time.Now()
+	err := u.await(ctx, turn.ready)
+	if err != nil || u.isTooLate(ctx, turn) {
+		u.client.updates.withdraw(turn)
+		return u.await(ctx, nil)
 	}
-	rest := queues.restLeft(key)
+	if turn.position != nil {
+		u.conflicts.began = u.conflicts.began.Add(time.Since(joined))
+		u.contestBegan = time.Now()
+		u.known = nil
+	}
+	if !turn.began.IsZero() {
+		u.turn = turn
+		u.known = attempt.newest(u.known, turn.inherited)
+		u.rest(ctx)
+	}
+	return nil
+}
+
+// await waits until ready is closed. It fails if ctx ends or the client is closed first.
+func (u *updater) await(ctx context.Context, ready <-chan struct{}) error {
+	select {
+	case <-ready:
+		return contextError(ctx)
+	case <-ctx.Done():
+		return contextError(ctx)
+	case <-u.client.open.Done():
+		return ErrClosed
+	}
+}
+
+// isTooLate reports whether the update would probably time out during its turn. In a long queue, that would happen to
+// every update, and none would commit.
+func (u *updater) isTooLate(ctx context.Context, turn *updateTurn) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) < min(2*turn.expected, deadline.Sub(u.began)/10)
+}
+
+// noteFailure dismisses the waiting updates after an outage, which would otherwise time out one after another.
+func (u *updater) noteFailure(ctx context.Context, err error) {
+	if u.turn == nil || !isOutage(err) || ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) {
+		return
+	}
+	if time.Since(u.turn.began) >= u.client.config.Timeout/2 {
+		u.client.updates.dismissWaiters(u.turn.key)
+	}
+}
+
+func (u *updater) rest(ctx context.Context) {
+	rest := u.client.updates.restLeft(u.turn.key)
 	if rest <= 0 {
 		return
 	}
@@ -165,7 +218,8 @@ func (u *updater) backOff(ctx context.Context) {
 
 func (u *updater) leaveQueue() {
 	if u.turn != nil {
-		u.turn.leave(u.known)
+		u.client.updates.finish(u.turn, u.known)
+		u.turn = nil
 	}
 }
 
@@ -187,6 +241,8 @@ func (s streak) next() streak {
 
 // conflictCounter counts the conflicts of one update, and logs a warning if they do not end.
 type conflictCounter struct {
+	warning *rateLimitedWarning
+	// began is moved forward by each wait for a turn.
 	began     time.Time
 	count     int
 	hasWarned bool
@@ -198,7 +254,7 @@ func (c *conflictCounter) add() {
 		return
 	}
 	c.hasWarned = true
-	slog.Warn("an update keeps retrying; its keys change faster than its function runs. "+
+	c.warning.log("an update keeps retrying; its keys change faster than its function runs. "+
 		"Shorten the function, or let all writers of these keys take a lock", "conflicts", c.count)
 }
 

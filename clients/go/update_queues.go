@@ -2,60 +2,163 @@ package kv
 
 import (
 	"cmp"
-	"context"
+	"container/list"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 )
 
-// updateQueues lets the updates of one client take turns on a contended key, because only one commit could succeed.
-// A queue can also rest, which gives other clients their turns.
+// updateQueues lets the updates of one client take turns on a contended key, because only one commit could succeed
+// (rules 16.5 and 16.6). A queue can also rest, which gives other clients their turns.
 type updateQueues struct {
+	// maxTurn is how long one update can keep the others waiting. The wait in a queue that advances has no limit.
+	maxTurn                       time.Duration
+	stallWarning, conflictWarning rateLimitedWarning
+
+	// mu also guards all queues and their turns.
 	mu       sync.Mutex
 	byKey    map[string]*updateQueue
 	restEnds map[string]time.Time
 }
 
+// updateQueue exists while an update holds its turn.
 type updateQueue struct {
-	// token passes the turn to the next update, with the keys as the previous update knew them.
-	token   chan *snapshot
-	members int // guarded by updateQueues.mu
+	holder  *updateTurn
+	waiters list.List
+	// stallTimer ends the holder's turn. It is nil until an update waits for that holder.
+	stallTimer *time.Timer
+	// lastTurn is the duration of the latest turn that was used.
+	lastTurn time.Duration
 }
 
 // updateTurn is an update's membership of a queue.
 type updateTurn struct {
-	queues   *updateQueues
-	queue    *updateQueue
-	key      string
-	hasToken bool
-	// isBehindOthers is whether the queue had members when the update joined it.
-	isBehindOthers bool
+	key   string
+	queue *updateQueue
+	// position is nil if the queue was empty when the update joined it.
+	position *list.Element
+	// ready is closed when the update gets its turn or is dismissed. The fields below do not change after that.
+	ready chan struct{}
+	// began is zero if the update was dismissed.
+	began time.Time
+	// inherited has the keys as the previous holder knew them.
+	inherited *snapshot
+	// expected is how long the turn will probably take, or 0 if no other update is waiting for it.
+	expected time.Duration
 }
 
-// find returns the first of the keys whose queue has members or is resting.
-func (q *updateQueues) find(keys []string) (_ string, ok bool) {
+// join joins the first of the keys' queues that is in use or resting. If there is no such queue, isFree is true, and
+// the update holds the turn of the first key.
+func (q *updateQueues) join(keys ...string) (_ *updateTurn, isFree bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, key := range keys {
-		if q.byKey[key] != nil || time.Until(q.restEnds[key]) > 0 {
-			return key, true
+	index := slices.IndexFunc(keys, func(key string) bool { return q.byKey[key] != nil || time.Until(q.restEnds[key]) > 0 })
+	key := keys[max(index, 0)]
+	turn := &updateTurn{key: key, queue: q.byKey[key], ready: make(chan struct{})}
+	if turn.queue == nil {
+		turn.queue = &updateQueue{}
+		q.byKey[key] = turn.queue
+		q.grant(turn, nil)
+	} else {
+		turn.position = turn.queue.waiters.PushBack(turn)
+		q.limitTurn(turn.queue)
+	}
+	return turn, index < 0
+}
+
+func (q *updateQueues) holds(turn *updateTurn) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return turn.queue.holder == turn
+}
+
+// finish ends a turn that the update has used. The next update inherits the known keys.
+func (q *updateQueues) finish(turn *updateTurn, known *snapshot) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if turn.queue.holder == turn {
+		turn.queue.lastTurn = time.Since(turn.began)
+		q.passOn(turn, known)
+	}
+}
+
+// withdraw removes an update that is waiting, or has not used its turn.
+func (q *updateQueues) withdraw(turn *updateTurn) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if turn.queue.holder == turn {
+		q.passOn(turn, turn.inherited)
+	} else if !isClosed(turn.ready) {
+		turn.queue.waiters.Remove(turn.position)
+	}
+}
+
+// dismissWaiters makes all updates that wait for a key start again.
+func (q *updateQueues) dismissWaiters(key string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for queue := q.byKey[key]; queue != nil && queue.waiters.Len() > 0; {
+		close(queue.takeWaiter().ready)
+	}
+}
+
+// displace passes on a turn that has lasted too long, unless no update is waiting any more.
+func (q *updateQueues) displace(turn *updateTurn) (isDisplaced bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if turn.queue.holder != turn {
+		return false
+	}
+	turn.queue.stallTimer = nil
+	if turn.queue.waiters.Len() == 0 {
+		return false
+	}
+	q.passOn(turn, nil)
+	return true
+}
+
+// passOn gives the holder's turn to the next update. The caller must hold mu, as for grant and limitTurn.
+func (q *updateQueues) passOn(holder *updateTurn, known *snapshot) {
+	queue := holder.queue
+	queue.holder = nil
+	if queue.stallTimer != nil {
+		queue.stallTimer.Stop()
+		queue.stallTimer = nil
+	}
+	if queue.waiters.Len() == 0 {
+		delete(q.byKey, holder.key)
+	} else {
+		q.grant(queue.takeWaiter(), known)
+	}
+}
+
+func (q *updateQueues) grant(turn *updateTurn, known *snapshot) {
+	turn.queue.holder = turn
+	turn.began = time.Now()
+	turn.inherited = known
+	if turn.queue.waiters.Len() > 0 {
+		turn.expected = turn.queue.lastTurn
+		q.limitTurn(turn.queue)
+	}
+	close(turn.ready)
+}
+
+func (q *updateQueues) limitTurn(queue *updateQueue) {
+	if queue.stallTimer != nil {
+		return
+	}
+	holder := queue.holder
+	queue.stallTimer = time.AfterFunc(q.maxTurn-time.Since(holder.began), func() {
+		if q.displace(holder) {
+			q.stallWarning.log("an update has kept other updates of its key waiting for the client's timeout, so the next " +
+				"update starts; its function may be stuck, or wait for another update of that key, or no server responds")
 		}
-	}
-	return "", false
+	})
 }
 
-func (q *updateQueues) join(key string) *updateTurn {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	queue := q.byKey[key]
-	if queue == nil {
-		queue = &updateQueue{token: make(chan *snapshot, 1)}
-		queue.token <- nil
-		q.byKey[key] = queue
-	}
-	queue.members++
-	return &updateTurn{queues: q, queue: queue, key: key, isBehindOthers: queue.members > 1}
+func (q *updateQueue) takeWaiter() *updateTurn {
+	return q.waiters.Remove(q.waiters.Front()).(*updateTurn)
 }
 
 func (q *updateQueues) startRest(key string, duration time.Duration) {
@@ -73,29 +176,6 @@ func (q *updateQueues) restLeft(key string) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return max(time.Until(q.restEnds[key]), 0)
-}
-
-// wait waits for the earlier updates. The wait is limited, so that a function that hangs does not block other updates.
-func (t *updateTurn) wait(ctx context.Context, c *Client) (inherited *snapshot) {
-	select {
-	case inherited = <-t.queue.token:
-		t.hasToken = true
-	case <-time.After(c.config.Timeout):
-	case <-ctx.Done():
-	case <-c.accepting.Done():
-	}
-	return inherited
-}
-
-func (t *updateTurn) leave(known *snapshot) {
-	if t.hasToken {
-		t.queue.token <- known
-	}
-	t.queues.mu.Lock()
-	defer t.queues.mu.Unlock()
-	if t.queue.members--; t.queue.members == 0 {
-		delete(t.queues.byKey, t.key)
-	}
 }
 
 // contendedKeys returns the keys, and the starts of the ranges, that the attempt has both read and written.

@@ -15,7 +15,7 @@ func TestAnUpdateLogsOneWarningAfterManyConflictsAndALongTime(t *testing.T) {
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(lines)
 	for warnings, began := range []time.Time{time.Now().Add(time.Hour), time.Now().Add(-conflictWarningDelay)} {
-		conflicts := conflictCounter{began: began}
+		conflicts := conflictCounter{began: began, warning: &rateLimitedWarning{}}
 		for range 2 * warningConflicts {
 			conflicts.add()
 		}
@@ -39,11 +39,11 @@ func TestStreaksDoubleWhileNoOtherClientUsesTheirPauses(t *testing.T) {
 }
 
 func TestAQueueWithoutMembersHoldsUpdatesBackOnlyWhileItRests(t *testing.T) {
-	var queues updateQueues
+	queues := updateQueues{byKey: map[string]*updateQueue{}}
 	queues.startRest("over", 0)
 	queues.startRest("resting", time.Hour)
-	if key, ok := queues.find([]string{"unknown", "over", "resting"}); key != "resting" || !ok {
-		t.Fatalf("found the queue %q", key)
+	if turn, isFree := queues.join("unknown", "over", "resting"); turn.key != "resting" || isFree {
+		t.Fatalf("found the queue %q", turn.key)
 	}
 	if len(queues.restEnds) != 1 {
 		t.Fatalf("an ended rest is still stored: %v", queues.restEnds)

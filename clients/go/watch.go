@@ -195,11 +195,8 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 	if wait > 0 {
 		options.traffic = watchTraffic
 	}
-	poll := func(stub wire.KvV1Client, ctx context.Context, args *wire.KvWatchArgs) (wire.KvWatchRes, error) {
-		return stub.Watch(ctx, *args)
-	}
 	res, err := outlast(ctx, w.client, func() (wire.KvWatchRes, error) {
-		return call(ctx, w.client, poll, &args, options)
+		return call(ctx, w.client, procWatch, &args, options)
 	})
 	w.cluster = res.Header.Cluster
 	w.storeRevision = res.Header.Revision

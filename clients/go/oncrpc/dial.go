@@ -156,7 +156,8 @@ func startTLS(
 		})
 		err = exact.VerifyHostname(config.ServerName)
 	}
-	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(*net.OpError)) {
+	isBroken := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError))
+	if err != nil && !isBroken {
 		return nil, &Error{ErrTLSFailed, false, err}
 	}
 	return secured, err

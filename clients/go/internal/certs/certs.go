@@ -30,7 +30,14 @@ var (
 // Directory holds the files that "kv_client cert client" creates, or those of a Kubernetes secret.
 type Directory struct {
 	path     string
-	lastGood atomic.Pointer[tls.Config]
+	lastGood atomic.Pointer[Credentials]
+}
+
+// Credentials is the content of a directory at one time.
+type Credentials struct {
+	*tls.Config
+	// Chain identifies the certificates that the client presents.
+	Chain string
 }
 
 // Open checks that the files can be loaded. A later change of the working directory does not affect the result.
@@ -39,24 +46,24 @@ func Open(path string) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, err := load(absolute)
+	credentials, err := load(absolute)
 	if err != nil {
 		return nil, err
 	}
 	directory := &Directory{path: absolute}
-	directory.lastGood.Store(config)
+	directory.lastGood.Store(credentials)
 	return directory, nil
 }
 
-// Config reads the files again. If they cannot be loaded, as during a renewal, it returns the last valid result.
-func (d *Directory) Config() *tls.Config {
-	if config, err := load(d.path); err == nil {
-		d.lastGood.Store(config)
+// Load reads the files again. If they cannot be loaded, as during a renewal, it returns the last valid result.
+func (d *Directory) Load() *Credentials {
+	if credentials, err := load(d.path); err == nil {
+		d.lastGood.Store(credentials)
 	}
 	return d.lastGood.Load()
 }
 
-func load(directory string) (*tls.Config, error) {
+func load(directory string) (*Credentials, error) {
 	name := filepath.Join(directory, "client")
 	if _, err := os.Stat(name + ".crt"); errors.Is(err, os.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(directory, "tls.crt")); err == nil {
@@ -78,7 +85,8 @@ func load(directory string) (*tls.Config, error) {
 	identity.Certificate = completeChain(identity.Certificate, authorities)
 	// With Config.Certificates, crypto/tls would silently send nothing if the server does not list the issuer.
 	present := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &identity, nil }
-	return &tls.Config{RootCAs: roots, GetClientCertificate: present}, nil
+	config := &tls.Config{RootCAs: roots, GetClientCertificate: present}
+	return &Credentials{config, string(slices.Concat(identity.Certificate...))}, nil
 }
 
 // completeChain appends the intermediate CAs that the chain lacks, because the server may know only the root.

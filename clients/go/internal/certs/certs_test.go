@@ -66,11 +66,11 @@ func TestARelativePathIsReloadedAfterChdirUnlessAFileIsTruncated(t *testing.T) {
 	directory := must(Open("."))
 	must(0, os.Chdir(original))
 	renewed := issue(t, path, strings.Clone)
-	if !bytes.Equal(must(directory.Config().GetClientCertificate(nil)).Certificate[0], renewed) {
+	if !bytes.Equal(must(directory.Load().GetClientCertificate(nil)).Certificate[0], renewed) {
 		t.Error("the renewed certificate is not used")
 	}
 	issue(t, path, func(text string) string { return text + text[:60] })
-	if !bytes.Equal(must(directory.Config().GetClientCertificate(nil)).Certificate[0], renewed) {
+	if !bytes.Equal(must(directory.Load().GetClientCertificate(nil)).Certificate[0], renewed) {
 		t.Error("the last valid certificate is not used")
 	}
 }
@@ -97,7 +97,7 @@ func TestTheLatestCertificateIsSentWithAnIntermediateFromTheCAFile(t *testing.T)
 	save("ca.crt", "CERTIFICATE", intermediate, sign("root", "root", time.Hour))
 	save("client.crt", "CERTIFICATE", sign("user", "team", -time.Hour), renewed)
 	save("client.key", "PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key)))
-	chain := must(must(Open(path)).Config().GetClientCertificate(nil)).Certificate
+	chain := must(must(Open(path)).Load().GetClientCertificate(nil)).Certificate
 	if !bytes.Equal(chain[0], renewed) || !bytes.Equal(chain[len(chain)-1], intermediate) {
 		t.Error("the chain must start with the renewed certificate and end with the intermediate CA")
 	}

@@ -40,6 +40,7 @@ type Conn struct {
 	peer   *Peer
 	socket *socket
 	rpc    *oncrpc.Conn
+	chain  string
 
 	clusterID     atomic.Uint64
 	serverID      atomic.Uint32
@@ -54,6 +55,9 @@ type Conn struct {
 func (c *Conn) IsOpen() bool {
 	return !c.isDraining.Load() && c.rpc.IsOpen() && c.socket.open.Err() == nil
 }
+
+// CertificateChain identifies the certificates that the client has presented on this connection.
+func (c *Conn) CertificateChain() string { return c.chain }
 
 // SetClusterID records the id of the server's cluster.
 func (c *Conn) SetClusterID(id uint64) { c.clusterID.Store(id) }

@@ -78,7 +78,9 @@ func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
 	}
 	options := oncrpc.Options{Dialer: tcp.DialFunc(dial)}
 	if p.Certs != nil {
-		options.TLS = p.Certs.Config()
+		credentials := p.Certs.Load()
+		options.TLS = credentials.Config
+		conn.chain = credentials.Chain
 	}
 	var err error
 	if conn.rpc, err = oncrpc.Dial(ctx, p.Address, wire.KV_PROGRAM, wire.KV_V1, options); err != nil {

@@ -43,6 +43,9 @@ var (
 	isPaused atomic.Bool
 	resumed  = make(chan struct{})
 
+	// endedCalls has the calls that the hook has reported since the last calls command.
+	endedCalls = make(chan string, 10_000)
+
 	cancelWatch func()
 	// These belong to the command that runs in the background.
 	cancelBackground func()
@@ -335,6 +338,30 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 			}
 		}
 		client, err = kv.New(config)
+	case "report-calls", "report-calls-and-fail":
+		client.Close()
+		config.OnCall = recordCall
+		if command == "report-calls-and-fail" {
+			config.OnCall = failingHook
+		}
+		client, err = kv.New(config)
+	case "traced":
+		return answerTo(context.WithValue(ctx, labelKey{}, key), w), nil
+	case "calls":
+		return takeCalls(), nil
+	case "busy":
+		// Go has no event loop.
+	case "stopping":
+		select {
+		case <-lock.Stopping():
+			return true, nil
+		default:
+			return false, nil
+		}
+	case "shutdown-soon":
+		go client.Shutdown(ctx)
+	case "writers":
+		return writeUntilFailure(ctx, key, number(w[0])), nil
 	case "outages":
 		return outages.Load(), nil
 	case "put-keeping":
@@ -470,6 +497,62 @@ func recordOutage(err error) {
 	outages.Store(strings.TrimSpace(outages.Load().(string) + word))
 }
 
+type labelKey struct{}
+
+func recordCall(ctx context.Context, call kv.Call) func(kv.CallResult) {
+	label, _ := ctx.Value(labelKey{}).(string)
+	kind := "foreground"
+	if call.Background {
+		kind = "background"
+	}
+	return func(result kv.CallResult) {
+		endedCalls <- fmt.Sprintf("%s,%s,%s,%d,%s,%s,%d,%d", call.Operation, result.Outcome, cmp.Or(result.Server, "-"),
+			result.Attempts, kind, cmp.Or(label, "-"), result.Queued.Milliseconds(), result.Duration.Milliseconds())
+	}
+}
+
+func failingHook(_ context.Context, call kv.Call) func(kv.CallResult) {
+	if call.Operation == "get" {
+		panic("a bug at the start")
+	}
+	return func(kv.CallResult) { panic("a bug at the end") }
+}
+
+func takeCalls() string {
+	var calls []string
+	for range len(endedCalls) {
+		calls = append(calls, <-endedCalls)
+	}
+	return cmp.Or(strings.Join(calls, " "), "-")
+}
+
+// concurrently runs work in count goroutines, and returns their results.
+func concurrently[T any](count int, work func() T) (all []T) {
+	results := make(chan T)
+	for range count {
+		go func() { results <- work() }()
+	}
+	for range count {
+		all = append(all, <-results)
+	}
+	return all
+}
+
+func writeUntilFailure(ctx context.Context, key string, writers int) string {
+	var successes atomic.Int32
+	codes := concurrently(writers, func() string {
+		for ; ; successes.Add(1) {
+			if _, err := client.Add(ctx, key, 1); err != nil {
+				var code kv.Code
+				errors.As(err, &code)
+				return string(code)
+			}
+		}
+	})
+	slices.Sort(codes)
+	return fmt.Sprint(successes.Load(), " ", strings.Join(slices.Compact(codes), ","))
+}
+
 // pause blocks a callback until the resume command.
 func pause() {
 	isPaused.Store(true)
@@ -525,6 +608,43 @@ func increment(ctx context.Context, key string) (sum int64, err error) {
 	return sum, err
 }
 
+// incrementAround runs an update that calls between after its read, and returns the number of its runs.
+func incrementAround(ctx context.Context, key string, between func(run int) error) (ownRuns int, err error) {
+	err = kv.WithCodec(scope(), kv.JSON[int64]()).Update(ctx, func(tx *kv.Tx[int64]) error {
+		ownRuns++
+		runs.Add(1)
+		previous, _ := tx.Get(key)
+		return errors.Join(between(ownRuns), tx.Put(key, previous+1))
+	})
+	return ownRuns, err
+}
+
+func backlog(ctx context.Context, key string, count int, delay time.Duration) string {
+	runs.Store(0)
+	var committed atomic.Int32
+	allRuns := concurrently(count, func() int {
+		ownRuns, err := incrementAround(ctx, key, func(int) error {
+			time.Sleep(delay)
+			return nil
+		})
+		if err == nil {
+			committed.Add(1)
+		}
+		return ownRuns
+	})
+	return fmt.Sprint(committed.Load(), slices.Max(allRuns))
+}
+
+func nested(ctx context.Context, key string) error {
+	_, err := incrementAround(ctx, key, func(run int) (err error) {
+		if run <= 2 {
+			_, err = increment(ctx, key)
+		}
+		return err
+	})
+	return err
+}
+
 func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	numbers, err := kv.WithCodec(client.Namespace(prefix), kv.JSON[int]()).Cache(ctx, kv.Span{}, kv.CacheOptions{})
 	if err != nil {
@@ -578,6 +698,10 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return strings.Join(textsOf(items, itemText), " "), err
 	case "cache-current":
 		return cache.IsCurrent(), nil
+	case "cache-state":
+		isCurrent := cache.IsCurrent()
+		value, err := orDash(cache.Get(key))
+		return fmt.Sprint(isCurrent, " ", value), err
 	case "cache-wait":
 		err = cache.WaitFor(ctx, uint64(number(key)))
 	case "cache-wait-briefly":
@@ -623,6 +747,10 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return sum, err
 	case "steps":
 		return runSteps(ctx, arguments)
+	case "backlog":
+		return backlog(ctx, key, number(w[0]), ms(w[1])), nil
+	case "nested":
+		err = nested(ctx, key)
 	case "contend":
 		return race(number(w[0]), func() (int64, error) { return increment(ctx, key) }), nil
 	default:

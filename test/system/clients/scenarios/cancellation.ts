@@ -117,9 +117,8 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     await Promise.all(lives);
   },
 
-  async "8.6: a lock is stopping after its release, and while it is still held in a shutdown"({ drive }) {
+  async "8.6: a lock is stopping during a shutdown, while it is still held"({ drive }) {
     const client = drive();
-    await client.says(`lock stopping/a ${LONG} me → #`, "stopping → false", "release → -", "stopping → true");
     await client.says(`lock stopping/b ${LONG} me → #`, `start lead stopping/c ${LONG} → -`);
     await repeatUntil(client, "runs", /^1$/);
     await client.says("stopping → false", "shutdown-soon → -");

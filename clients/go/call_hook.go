@@ -1,0 +1,110 @@
+package kv
+
+import (
+	"context"
+	"errors"
+	"runtime/debug"
+	"time"
+)
+
+// Call describes a procedure call to Config.OnCall. A method can make several calls: a put with a TTL makes
+// "lease_grant" and "txn", and a scan makes one call for each page.
+type Call struct {
+	// Operation is the procedure's name in lower case, such as "put", "txn" or "lease_renew".
+	Operation string
+	// Background is true for polls, and for calls that the client makes automatically, such as renewals.
+	Background bool
+}
+
+// CallResult describes how a call has ended, after all its attempts.
+type CallResult struct {
+	// Outcome is "OK", a Code such as "NOT_FOUND" or "UNAVAILABLE", or "ABORTED" if the call was canceled.
+	Outcome string
+	// Server is the address of the last attempt, or empty if there was no attempt.
+	Server string
+	// Attempts includes the attempts that could not connect.
+	Attempts int
+	// Queued is how long the call has waited in the client for earlier calls.
+	Queued time.Duration
+	// Duration is the total time, including Queued.
+	Duration time.Duration
+}
+
+// callHooks reports a client's calls (section 20). It is nil if nothing listens.
+type callHooks struct {
+	onCall    func(context.Context, Call) func(CallResult)
+	isLogging bool
+	panics    rateLimitedWarning
+}
+
+func newCallHooks(config Config) *callHooks {
+	isLogging := isCallLogEnabled()
+	if config.OnCall == nil && !isLogging {
+		return nil
+	}
+	return &callHooks{onCall: config.OnCall, isLogging: isLogging}
+}
+
+// callReport collects the result of a call whose start has been reported.
+type callReport struct {
+	hooks  *callHooks
+	call   Call
+	result CallResult
+	began  time.Time
+	onEnd  func(CallResult)
+}
+
+type backgroundKey struct{}
+
+// inBackground marks the calls that use the returned context as background calls.
+func inBackground(ctx context.Context) context.Context {
+	return context.WithValue(ctx, backgroundKey{}, true)
+}
+
+// start reports the start of a call, unless that was done when the call entered the queue.
+func (h *callHooks) start(ctx context.Context, name string) (report *callReport) {
+	if admitted, ok := ctx.Value(operationKey{}).(*operation); ok && admitted.queuedCall != nil {
+		report = admitted.queuedCall
+		admitted.queuedCall = nil
+		return report
+	}
+	isPoll := name == procWatch.name || name == procLockWait.name
+	report = &callReport{hooks: h, began: time.Now()}
+	report.call = Call{Operation: name, Background: isPoll || ctx.Value(backgroundKey{}) != nil}
+	if h.onCall != nil {
+		defer h.logPanic()
+		report.onEnd = h.onCall(ctx, report.call)
+	}
+	return report
+}
+
+func (r *callReport) end(err error) {
+	r.result.Duration = time.Since(r.began)
+	r.result.Outcome = outcomeOf(err)
+	if r.hooks.isLogging {
+		logCall(r.call, r.result)
+	}
+	if r.onEnd != nil {
+		defer r.hooks.logPanic()
+		r.onEnd(r.result)
+	}
+}
+
+func (h *callHooks) logPanic() {
+	if reason := recover(); reason != nil {
+		h.panics.log("the call hook of the Sundial client has panicked", "panic", reason, "stack", string(debug.Stack()))
+	}
+}
+
+func outcomeOf(err error) string {
+	if err == nil {
+		return "OK"
+	}
+	if errors.Is(err, context.Canceled) && !errors.Is(err, ErrUncertain) {
+		return "ABORTED"
+	}
+	// Only an expired deadline has no code.
+	code := ErrUnavailable
+	errors.As(err, &code)
+	return string(code)
+}
