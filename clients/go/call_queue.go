@@ -6,10 +6,6 @@ import (
 	"time"
 )
 
-// Further calls wait in the client, where a timeout cannot make a write uncertain. The limit is below the
-// server's 1024 calls per connection, so that pings still get through.
-const maxCallsInFlight = 1000
-
 // beginCall is like beginUnqueued, but also waits until fewer than maxCallsInFlight calls are in flight. It does
 // nothing within an operation that is already admitted. firstCall names the procedure that the operation calls first.
 func (c *Client) beginCall(ctx context.Context, firstCall string) (_ context.Context, end func(), _ error) {
@@ -20,16 +16,14 @@ func (c *Client) beginCall(ctx context.Context, firstCall string) (_ context.Con
 	if err != nil {
 		return nil, nil, err
 	}
-	select {
-	case c.slots <- struct{}{}:
-	default:
+	if !c.slots.tryTake() {
 		if err = c.queue(admitted, firstCall); err != nil {
 			finish()
 			return nil, nil, err
 		}
 	}
 	return admitted, func() {
-		<-c.slots
+		c.slots.release()
 		// An operation ends without a call only if it has rejected its arguments.
 		if admitted.queuedCall != nil {
 			admitted.queuedCall.end(ErrInvalid)
@@ -58,13 +52,16 @@ func (c *Client) queue(admitted *operation, firstCall string) error {
 // uncertain, and then pass its slot to another write with just as little time.
 func (c *Client) awaitSlot(ctx context.Context) error {
 	deadline := c.deadlineOf(ctx, 0)
+	waiter := c.slots.request(time.Until(deadline))
 	select {
-	case c.slots <- struct{}{}:
+	case <-waiter.granted:
 		return nil
 	case <-time.After(time.Until(deadline) / 10 * 9):
+		c.slots.noteTimeout()
 	case <-ctx.Done():
 	case <-c.open.Done():
 	}
+	c.slots.withdraw(waiter)
 	switch own, _ := ctx.Deadline(); {
 	case ctx.Err() == context.Canceled:
 		return contextError(ctx)

@@ -81,6 +81,9 @@ type Client struct {
 	locks     *ownLocks
 	writes    pendingWrites
 	updates   updateQueues
+	slots     callSlots
+	// joins holds one element for each request in flight that joins a lock's queue.
+	joins chan struct{}
 
 	mu       sync.Mutex
 	sessions []session
@@ -120,6 +123,7 @@ func New(config Config) (*Client, error) {
 		outages:   outages{report: config.OnOutage, warningDelay: outageWarningDelay},
 		locks:     newOwnLocks(),
 		updates:   updateQueues{maxTurn: config.Timeout, byKey: map[string]*updateQueue{}},
+		joins:     make(chan struct{}, maxJoinsInFlight),
 		owned:     map[*kept]struct{}{},
 	}
 	var servers []*server

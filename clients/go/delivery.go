@@ -38,7 +38,8 @@ type callOptions struct {
 	isWrite bool
 	// wait is how long the arguments ask the server to wait. It is added to the timeouts.
 	wait time.Duration
-	// failOverAfter limits an attempt if there is another server to try. Zero means no limit.
+	// failOverAfter ends an attempt when its connection has completed no such call for this long, if there is another
+	// server to try. Zero means no limit.
 	failOverAfter time.Duration
 	// Closing giveUp ends a write, but only while it cannot have been applied.
 	giveUp <-chan struct{}
@@ -103,10 +104,7 @@ func call[Args, Res any](
 			report.result.Server = server.Address
 		}
 		link, done := server.linkFor(options.traffic)
-		progress := &link.reads
-		if d.isWrite {
-			progress = &link.writes
-		}
+		progress := d.progressOn(link)
 		due := time.Now().Add(d.wait)
 		res, a, err := attempt(ctx, &d, link, proc, args)
 		done()
@@ -134,6 +132,9 @@ func call[Args, Res any](
 		if !d.shouldRetry(ctx, fmt.Errorf("%s: %w", server.Address, err)) {
 			break
 		}
+	}
+	if time.Until(d.deadline) <= 0 {
+		c.slots.noteTimeout()
 	}
 	return none, d.noAnswer(ctx)
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ func (c *Client) leave(failed *server) {
 func (d *delivery) attemptContext(caller context.Context, l *link) (context.Context, func()) {
 	server := l.server
 	left := time.Until(d.deadline)
-	timeout := min(left, d.attemptTimeout(server.RoundTrip()))
+	timeout := min(left, d.forThisRound(cmp.Or(d.client.config.TryTimeout, maxTimeout)))
 	// A short call leaves a third of its time for the next server, unless this server responds to a ping.
 	isShort := d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second
 	var checkAfter time.Duration
@@ -55,6 +56,10 @@ func (d *delivery) attemptContext(caller context.Context, l *link) (context.Cont
 			l.awaitIdle(ctx)
 		}
 	})
+	if d.failOverAfter > 0 && len(d.servers) > 1 {
+		limit := d.forThisRound(max(d.failOverAfter, 3*server.RoundTrip()))
+		go d.progressOn(l).onStall(ctx, d.wait, limit-d.wait, cancel)
+	}
 	detach := func() bool { return false }
 	if caller.Done() != nil {
 		detach = context.AfterFunc(caller, cancel)
@@ -66,16 +71,11 @@ func (d *delivery) attemptContext(caller context.Context, l *link) (context.Cont
 	}
 }
 
-// attemptTimeout returns the limit that applies to an attempt even while it is transferring data.
-func (d *delivery) attemptTimeout(roundTrip time.Duration) time.Duration {
-	timeout := maxTimeout
-	if configured := d.client.config.TryTimeout; configured > 0 {
-		timeout = configured
+func (d *delivery) progressOn(l *link) *progress {
+	if d.isWrite {
+		return &l.writes
 	}
-	if d.failOverAfter > 0 && len(d.servers) > 1 {
-		timeout = min(timeout, max(d.failOverAfter, 3*roundTrip))
-	}
-	return d.forThisRound(timeout)
+	return &l.reads
 }
 
 // forThisRound doubles a timeout for each completed round, and adds the time that the server is asked to wait.
@@ -109,6 +109,23 @@ func (p *progress) complete() {
 	defer p.mu.Unlock()
 	p.completedAt = time.Now()
 	p.stalledSince = time.Time{}
+}
+
+// onStall calls react when a response that was due after wait is late by limit, and no other call has completed within
+// that limit either. It returns early when ctx ends. A server that works through a backlog is therefore not sent more.
+func (p *progress) onStall(ctx context.Context, wait, limit time.Duration, react func()) {
+	for left := wait + limit; left > 0; left = limit - p.idleTime() {
+		if sleep(ctx, left); ctx.Err() != nil {
+			return
+		}
+	}
+	react()
+}
+
+func (p *progress) idleTime() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.completedAt)
 }
 
 // abandon records a call that ended without the response that was expected from the time due. It reports whether the

@@ -26,8 +26,6 @@ type lifecycle struct {
 	lateCalls sync.WaitGroup
 	releases  sync.WaitGroup
 	callbacks callbacks
-	// slots holds one element for each ordinary call in flight.
-	slots chan struct{}
 
 	// Overlapping calls of Shutdown share one drain and its result.
 	drainOnce sync.Once
@@ -39,7 +37,7 @@ type lifecycle struct {
 }
 
 func newLifecycle() *lifecycle {
-	l := &lifecycle{slots: make(chan struct{}, maxCallsInFlight), overdue: make(chan struct{}), drained: make(chan struct{})}
+	l := &lifecycle{overdue: make(chan struct{}), drained: make(chan struct{})}
 	l.connected, l.disconnect = context.WithCancel(context.Background())
 	l.open, l.cancelAll = context.WithCancel(l.connected)
 	l.accepting, l.stopAccepting = context.WithCancel(l.open)

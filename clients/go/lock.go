@@ -17,6 +17,10 @@ import (
 // defaultTTL applies to locks and registrations.
 const defaultTTL = 10 * time.Second
 
+// Further contenders wait in the client, where their TTL has not started. In a longer backlog at the server, their
+// entries would expire before the responses arrive, and all of them would join again.
+const maxJoinsInFlight = 500
+
 // LockOptions configures Client.Lock.
 type LockOptions struct {
 	// TTL is how long the lock lasts without a renewal. The default is 10 seconds, and the minimum is 2 seconds.
@@ -68,6 +72,15 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		if since = now(); place != nil {
 			wait := min(20*time.Second, ttl/5*2)
 			return c.askTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5})
+		}
+		if !options.NoWait {
+			select {
+			case c.joins <- struct{}{}:
+				defer func() { <-c.joins }()
+			case <-ctx.Done():
+				return wire.KvLockRes{}, contextError(ctx)
+			}
+			since = now()
 		}
 		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
 		join := func(ctx context.Context) (wire.KvLockRes, error) {
