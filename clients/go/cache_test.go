@@ -23,6 +23,21 @@ func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
 	}
 }
 
+func TestOnlyAPollFromAfterAPauseMakesACacheCurrentAgain(t *testing.T) {
+	state := newCacheState(defaultCacheBytes)
+	state.dueAt = now() - overdueAfter
+	sentAt := state.dueAt
+	for responses := range 3 {
+		if state.isCurrent() {
+			t.Fatalf("the cache is current after %d old responses", responses)
+		}
+		state.apply(&wire.KvWatchOk{Next: 2}, 1, sentAt)
+	}
+	if state.apply(&wire.KvWatchOk{Next: 2}, 1, now()); !state.isCurrent() {
+		t.Fatal("the cache is not current after a new poll")
+	}
+}
+
 func TestReadersNeverSeeHalfAReload(t *testing.T) {
 	const keys, reloads = 100, 100
 	state := newCacheState(defaultCacheBytes)

@@ -83,7 +83,8 @@ type Client struct {
 	updates   updateQueues
 	slots     callSlots
 	// joins holds one element for each request in flight that joins a lock's queue.
-	joins chan struct{}
+	joins   chan struct{}
+	rejoins lockRejoins
 
 	mu       sync.Mutex
 	sessions []session
@@ -124,6 +125,7 @@ func New(config Config) (*Client, error) {
 		locks:     newOwnLocks(),
 		updates:   updateQueues{maxTurn: config.Timeout, byKey: map[string]*updateQueue{}},
 		joins:     make(chan struct{}, maxJoinsInFlight),
+		rejoins:   lockRejoins{byName: map[string]*rejoinLimit{}},
 		owned:     map[*kept]struct{}{},
 	}
 	var servers []*server

@@ -38,7 +38,7 @@ type callOptions struct {
 	isWrite bool
 	// wait is how long the arguments ask the server to wait. It is added to the timeouts.
 	wait time.Duration
-	// failOverAfter ends an attempt when its connection has completed no such call for this long, if there is another
+	// failOverAfter ends an attempt when its connection has completed no earlier call for this long, if there is another
 	// server to try. Zero means no limit.
 	failOverAfter time.Duration
 	// Closing giveUp ends a write, but only while it cannot have been applied.
@@ -109,7 +109,7 @@ func call[Args, Res any](
 		res, a, err := attempt(ctx, &d, link, proc, args)
 		done()
 		if err == nil {
-			progress.complete()
+			progress.complete(due)
 			if d.attempts > 0 {
 				c.preferred.Store(server)
 			}

@@ -100,21 +100,25 @@ func (l *link) awaitIdle(ctx context.Context) {
 type progress struct {
 	mu          sync.Mutex
 	completedAt time.Time
+	// completedDue is when the response to the last completed call was due.
+	completedDue time.Time
 	// stalledSince is when the response to the first abandoned call was due. It is zero after a completed call.
 	stalledSince time.Time
 }
 
-func (p *progress) complete() {
+func (p *progress) complete(due time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.completedAt = time.Now()
+	p.completedDue = due
 	p.stalledSince = time.Time{}
 }
 
-// onStall calls react when a response that was due after wait is late by limit, and no other call has completed within
-// that limit either. It returns early when ctx ends. A server that works through a backlog is therefore not sent more.
+// onStall calls react when a response that is due after wait is late by limit, unless ctx ends first. It keeps waiting
+// while the server completes earlier calls, because a repeated request would only add to the cluster's backlog.
 func (p *progress) onStall(ctx context.Context, wait, limit time.Duration, react func()) {
-	for left := wait + limit; left > 0; left = limit - p.idleTime() {
+	due := time.Now().Add(wait)
+	for left := wait + limit; left > 0; left = p.patienceLeft(due, limit) {
 		if sleep(ctx, left); ctx.Err() != nil {
 			return
 		}
@@ -122,10 +126,14 @@ func (p *progress) onStall(ctx context.Context, wait, limit time.Duration, react
 	react()
 }
 
-func (p *progress) idleTime() time.Duration {
+// patienceLeft returns how much of limit is left since the last completed call, or 0 if that call was due later.
+func (p *progress) patienceLeft(due time.Time, limit time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Since(p.completedAt)
+	if p.completedDue.After(due) {
+		return 0
+	}
+	return limit - time.Since(p.completedAt)
 }
 
 // abandon records a call that ended without the response that was expected from the time due. It reports whether the

@@ -90,6 +90,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			c.abandon(inBackground(ctx), res.Result.Ok.Place, ttl)
 		})
 	}
+	hasRejoined := false
 	for err == nil && ctx.Err() == nil {
 		var res wire.KvLockRes
 		if options.NoWait {
@@ -103,6 +104,11 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		switch ok := res.Result.Ok; {
 		case res.Result.Status == wire.KV_GONE:
 			place, err = nil, nil
+			if !hasRejoined && !options.NoWait {
+				hasRejoined = true
+				leave := c.rejoins.admit(ctx, name)
+				defer leave()
+			}
 		case err != nil:
 		case ctx.Err() == context.Canceled:
 			place = ok.Place

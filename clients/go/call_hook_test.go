@@ -1,0 +1,43 @@
+package kv
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+func TestAQueuedCallIsReportedOnceWhetherOrNotItGetsASlot(t *testing.T) {
+	for _, getsSlot := range []bool{false, true} {
+		var client *Client
+		var results []CallResult
+		onCall := func(context.Context, Call) func(CallResult) {
+			if getsSlot {
+				client.slots.release()
+			}
+			return func(result CallResult) { results = append(results, result) }
+		}
+		client, err := New(Config{Servers: []string{"unix:" + t.TempDir() + "/unused"}, Timeout: 50 * time.Millisecond, OnCall: onCall})
+		if err != nil {
+			t.Fatal(err)
+		}
+		client.slots.taken = maxCallsInFlight
+		client.Put(context.Background(), "k", nil)
+		client.Close()
+		if len(results) != 1 || results[0].Outcome != "UNAVAILABLE" || results[0].Queued > results[0].Duration {
+			t.Fatal(results)
+		}
+		if !getsSlot && (results[0].Attempts != 0 || results[0].Queued == 0) {
+			t.Fatal(results)
+		}
+	}
+}
+
+func TestDebugPatternsSelectTheCallLog(t *testing.T) {
+	for patterns, want := range map[string]bool{
+		"": false, "1": false, "sundial:kv:*": false, "-sundial:client:*,*": false, "*": true, "other sundial:*": true,
+	} {
+		if t.Setenv("DEBUG", patterns); isCallLogEnabled() != want {
+			t.Errorf("DEBUG=%q: want %v", patterns, want)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package kv
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+func queueOfThree() (queues *updateQueues, turns [3]*updateTurn) {
+	queues = &updateQueues{maxTurn: time.Hour, byKey: map[string]*updateQueue{}}
+	for index := range turns {
+		turns[index], _ = queues.join("k")
+	}
+	return queues, turns
+}
+
+func TestAStuckUpdateIsReplacedByOnlyOneWaiter(t *testing.T) {
+	queues, turns := queueOfThree()
+	queues.displace(turns[0])
+	queues.finish(turns[0], nil)
+	if !queues.holds(turns[1]) || isClosed(turns[2].ready) {
+		t.Fatal("the second update does not hold the turn alone")
+	}
+}
+
+func TestAnUnusedTurnPassesOnItsKeysAndTheLastTurnRemovesTheQueue(t *testing.T) {
+	queues, turns := queueOfThree()
+	known := &snapshot{}
+	queues.finish(turns[0], known)
+	queues.withdraw(turns[1])
+	queues.finish(turns[2], nil)
+	if turns[2].inherited != known || len(queues.byKey) != 0 {
+		t.Fatal(turns[2].inherited, queues.byKey)
+	}
+}
+
+func TestAnUpdateNearItsDeadlineGivesUpItsTurnOnlyIfOthersWait(t *testing.T) {
+	queues, turns := queueOfThree()
+	for _, turn := range turns[:2] {
+		turn.began = turn.began.Add(-time.Hour)
+		queues.finish(turn, nil)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+	defer cancel()
+	old := updater{began: time.Now().Add(-24 * time.Hour)}
+	young := updater{began: time.Now()}
+	if !old.isTooLate(ctx, turns[1]) || old.isTooLate(ctx, turns[2]) || young.isTooLate(ctx, turns[1]) {
+		t.Fatal("the wrong update gives up")
+	}
+}
