@@ -193,7 +193,7 @@ groups:
         labels: { severity: look }
         annotations:
           summary: "The certificate of the user {{ $labels.user }}, or its CA, is valid only until {{ $value | humanizeTimestamp }}"
-          action: "If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it."
+          action: "If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and replace the files that its programs use. Restart programs whose client library is older than 1.1. Then run kv_client status with the new certificate, so that all servers see it."
       - alert: SundialAuditLinesDropped
         expr: increase(sundial_audit_lines_dropped_total[1h]) > 0
         labels: { severity: look }

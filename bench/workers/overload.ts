@@ -87,6 +87,8 @@ async function burst(perSecond: number): Promise<void> {
 
 await steadyLoad();
 const peak = await throughputDuring(steadyLoad);
+if (peak === 0)
+  throw new Error(`no operation has succeeded within ${plan.timeoutMs} ms, even before the burst`);
 const before = { ...counts };
 const during = await throughputDuring(() => burst(BURST_FACTOR * peak));
 const failedShare = (counts.failed - before.failed) / (counts.started - before.started);

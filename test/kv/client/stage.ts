@@ -1,6 +1,9 @@
 import { test } from "uvu";
+import { CallQueue } from "../../../src/kv/client/calls/call-queue.ts";
 import { KvClient, type KvClientOptions, type KvError } from "../../../src/kv/index.ts";
+import { sleep } from "../../../src/kv/platform/sleep.ts";
 import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
+import { RpcTimeoutError } from "../../../src/oncrpc/index.ts";
 import { failureOf } from "../../support/failure.ts";
 import { SimulatedClientWorld } from "../../support/simulated/client-world.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
@@ -41,6 +44,34 @@ export function simulated(title: string, body: (stage: Stage) => Promise<void>):
     };
     await cluster.complete(body(stage), title, 200_000);
   });
+}
+
+/**
+ * Makes a new client slow, so that a few calls overload it. Each request is delayed, which counts towards its timeout.
+ * @returns a list that collects the procedure name of each request
+ */
+export function throttle(
+  kv: KvClient,
+  { callsInFlight, delayMs }: { callsInFlight: number; delayMs: number },
+): string[] {
+  const { world, connections } = kv.core;
+  const sent: string[] = [];
+  for (const servers of [connections.data, connections.control])
+    Object.assign(servers, { queue: new CallQueue(world, callsInFlight) });
+  const openLink = world.link.bind(world);
+  world.link = (...parameters) => {
+    const link = openLink(...parameters);
+    const call = link.call.bind(link);
+    link.call = async (procedure, args, options) => {
+      const { timeoutMs = Number.POSITIVE_INFINITY } = options ?? {};
+      sent.push(procedure.name);
+      await sleep(world, Math.min(delayMs, timeoutMs));
+      if (timeoutMs <= delayMs) throw new RpcTimeoutError("no reply", timeoutMs, true);
+      return call(procedure, args, options);
+    };
+    return link;
+  };
+  return sent;
 }
 
 export async function codeOf(call: Promise<unknown>): Promise<string> {

@@ -90,6 +90,22 @@ test("a renewal during an open connection ends the listing when that connection 
   assert.equal(bench.users(), []);
 });
 
+test("in every cycle, a user is listed only from the warning period until the move to a renewed certificate", () => {
+  const bench = new Bench();
+  let useCurrent = bench.issue("ann", 365);
+  for (const ageDays of [240, 350, 240, 350, 350]) {
+    bench.advance(ageDays * DAY_MS);
+    useCurrent();
+    assert.equal(bench.users(), ageDays === 350 ? ["ann"] : []);
+    const useOld = useCurrent;
+    useCurrent = bench.issue("ann", 365);
+    useCurrent();
+    useOld();
+    bench.advance(5_000);
+    assert.equal(bench.users(), []);
+  }
+});
+
 test("a revocation ends the listing", () => {
   const bench = new Bench();
   for (const user of ["ann", "bob"]) bench.issue(user, 5)();

@@ -42,6 +42,10 @@ export class UpdateQueue {
     this.grantedMs = options.clock.nowMs();
   }
 
+  get hasWaiters(): boolean {
+    return this.waiters.size > 0;
+  }
+
   isHeldBy(contender: Contender): boolean {
     return this.holder === contender;
   }
@@ -56,7 +60,7 @@ export class UpdateQueue {
     if (this.isHeldBy(contender)) {
       if (hasCommitted) this.turnMs = this.options.clock.nowMs() - this.grantedMs;
       this.passTurn(snapshot);
-    } else if (this.waiters.delete(contender) && this.waiters.size === 0) {
+    } else if (this.waiters.delete(contender) && !this.hasWaiters) {
       this.stopTimer();
     }
   }
@@ -70,7 +74,7 @@ export class UpdateQueue {
     this.stopTimer();
     this.holder = this.waiters.takeOldest();
     this.grantedMs = this.options.clock.nowMs();
-    if (this.waiters.size > 0) this.limitTurn();
+    if (this.hasWaiters) this.limitTurn();
     if (this.holder === undefined) this.options.onEmpty();
     else this.holder.wake({ snapshot, turnMs: this.turnMs });
   }

@@ -236,7 +236,7 @@ class Updater implements Contender {
     else turn.grantedMs = world.nowMs();
     if (timeoutMs === undefined) return;
     // Under overload, every update would otherwise begin its turn too late to commit.
-    const turnMs = handover?.turnMs ?? 0;
+    const turnMs = handover !== undefined && turn.queue.hasWaiters ? handover.turnMs : 0;
     const reserveMs = Math.min(TURN_RESERVE_FACTOR * turnMs, TURN_RESERVE_MAX_SHARE * timeoutMs);
     if (this.leftMs < Math.max(reserveMs, TIMER_ERROR_MS)) throw this.timeoutError();
   }

@@ -1,0 +1,71 @@
+/** A client's calls arrive faster than they complete, for longer than its timeout. All times are simulated. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KV_LOCK_WAIT } from "../../../../src/kv/gen/kv.ts";
+import { codeOf, simulated, throttle } from "../stage.ts";
+
+/** These limits allow about 10 calls a second. */
+const SLOW = { callsInFlight: 2, delayMs: 200 };
+
+simulated("under overload, puts keep succeeding at almost the full rate", async ({ connect, sleep }) => {
+  const kv = connect("busy", { timeoutMs: 1_000 });
+  throttle(kv, SLOW);
+  const puts: Promise<boolean>[] = [];
+  for (let ms = 0; ms < 6_000; ms += 50) {
+    puts.push(kv.put("k", "v").then(Boolean, () => false));
+    await sleep(50);
+  }
+  const successes = (await Promise.all(puts)).filter(Boolean).length;
+  assert.ok(successes >= 48, `${successes} puts have succeeded in the time for 60`);
+});
+
+simulated("late calls are still sent, in order, when no other call waits", async ({ connect }) => {
+  const kv = connect("busy", { timeoutMs: 3_000 });
+  throttle(kv, { ...SLOW, callsInFlight: 1 });
+  const puts = Array.from({ length: 11 }, () => kv.put("k", "v"));
+  assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
+  for (const [at, { keyVersion }] of (await Promise.all(puts)).entries()) assert.is(keyVersion, at + 1);
+});
+
+simulated("a backlog of locks causes no outage report and no further requests", async ({ connect }) => {
+  const outages: unknown[] = [];
+  const kv = connect("busy", { timeoutMs: 1_000, onOutage: (error) => outages.push(error) });
+  const sent = throttle(kv, SLOW);
+  await Promise.all(
+    Array.from({ length: 30 }, (_, at) => kv.withLock(`lock${at}`, async () => {}, { ttlMs: 2_000 })),
+  );
+  assert.equal(outages, []);
+  assert.not(sent.includes(KV_LOCK_WAIT.name));
+});
+
+simulated("a lock that is cancelled in the call queue is never requested", async ({ kv, sleep }) => {
+  const sent = throttle(kv, { ...SLOW, callsInFlight: 1 });
+  const controller = new AbortController();
+  const held = kv.lock("first");
+  const cancelled = codeOf(kv.lock("second", { signal: controller.signal }));
+  await sleep(10);
+  controller.abort();
+  assert.is(await cancelled, "ABORTED");
+  await (await held).release();
+  assert.equal(
+    sent.filter((name) => name === "KV_LOCK"),
+    ["KV_LOCK"],
+  );
+});
+
+simulated("updates outlast a call queue that advances, but not an outage", async ({ connect, cluster }) => {
+  const kv = connect("busy", { timeoutMs: 1_000 });
+  throttle(kv, SLOW);
+  const startUpdates = (): Promise<unknown>[] =>
+    Array.from({ length: 30 }, (_, at) => kv.update((tx) => tx.get(`k${at}`)));
+  await Promise.all(startUpdates());
+  cluster.network.part(
+    ["busy"],
+    cluster.servers.map(({ address }) => address),
+  );
+  const startMs = kv.core.world.nowMs();
+  assert.equal([...new Set(await Promise.all(startUpdates().map(codeOf)))], ["UNAVAILABLE"]);
+  assert.ok(kv.core.world.nowMs() - startMs < 2_000);
+});
+
+test.run();
