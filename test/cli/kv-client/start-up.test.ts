@@ -65,10 +65,12 @@ for (const command of ["get", "put"]) {
   });
 
   test(`kv_client ${command} loads no package but commander, and of Node what it cannot do without`, () => {
-    // node:net itself loads node:stream, and commander loads node:fs. node:tty is needed to detect nohup.
+    // node:net itself loads node:stream and node:diagnostics_channel, and commander loads node:fs. node:tty is needed
+    // to detect nohup.
     const needed = [
       "commander",
       "node:buffer",
+      "node:diagnostics_channel",
       "node:fs",
       "node:module",
       "node:net",

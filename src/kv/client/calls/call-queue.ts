@@ -36,6 +36,8 @@ export class CallQueue {
   private readonly late = new WaitingList<QueuedCall>();
   private readonly callsLimit: number;
   private bytes = 0;
+  /** The number of calls in both lists. */
+  private waiters = 0;
   private isOverloaded = false;
 
   constructor(clock: Pick<ClientWorld, "nowMs" | "after">, callsLimit: number = CALLS_IN_FLIGHT_MAX) {
@@ -62,10 +64,12 @@ export class CallQueue {
     lastProgressMs?: () => number,
   ): Promise<boolean> {
     if (signal?.aborted) return Promise.resolve(false);
-    if (!this.hasWaiters) this.isOverloaded = false;
+    if (this.waiters === 0) this.isOverloaded = false;
+    this.waiters += 1;
     return new Promise((resolve) => {
       const finish = (isAdmitted: boolean): void => {
         if (!this.queued.delete(call)) this.late.delete(call);
+        this.waiters -= 1;
         cancelTimer();
         stopListening?.();
         resolve(isAdmitted);
@@ -85,7 +89,7 @@ export class CallQueue {
   release(bytes: number): void {
     this.admitted.end();
     this.bytes -= bytes;
-    while (this.hasWaiters && !this.isFull) {
+    while (this.waiters > 0 && !this.isFull) {
       const mayYield = this.isOverloaded && this.queued.size > 0;
       const call = this.queued.takeOldest() ?? this.late.takeOldest()!;
       const waitedMs = this.waitedMs(call);
@@ -111,10 +115,6 @@ export class CallQueue {
 
   get isFull(): boolean {
     return this.admitted.count >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
-  }
-
-  private get hasWaiters(): boolean {
-    return this.queued.size + this.late.size > 0;
   }
 
   /** Returns how much of its timeout a call has used. */
