@@ -68,7 +68,9 @@ export class Attempt implements ExtendableCallOptions {
       ? this.arrivalMs(isOvertaken ? this.requestBytes : this.bytesInFlight)
       : NEVER;
     const downloadMs = isOvertaken ? NEVER : this.link.lastDataMs;
-    return Math.max(uploadMs, backlogMs, downloadMs);
+    // A server paces its responses to watches, so sending a delayed poll again would only lengthen its queue.
+    const pollsMs = !isDataCall && limits.finishesDownload === true ? endpoint.lastPoll.answeredMs : NEVER;
+    return Math.max(uploadMs, backlogMs, downloadMs, pollsMs);
   }
 
   /** Estimates when an upload has arrived, because the operating system does not report its progress. */

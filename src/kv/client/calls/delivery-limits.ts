@@ -7,8 +7,8 @@ export interface InternalCallOptions extends KvCallOptions {
   /** The call hook marks the call as one that the client makes by itself. */
   readonly inBackground?: boolean | undefined;
   /**
-   * The call belongs to an operation without a deadline. While it is queued, its timeout starts again whenever the
-   * server completes a call.
+   * The call belongs to an operation without a deadline. While it waits behind other calls, in the client or at the
+   * server, its timeout starts again whenever the server completes a call.
    */
   readonly outlastsQueue?: boolean | undefined;
   /** Cancels the call only while it is queued. Default: `signal`. */

@@ -189,6 +189,8 @@ export class Delivery implements TimeoutExtender {
         if (queue !== undefined) {
           endpoint.lastCompleted.sentMs = this.attemptStartedMs;
           endpoint.lastCompleted.answeredMs = this.servers.world.nowMs();
+        } else if (this.limits.finishesDownload === true) {
+          endpoint.lastPoll.answeredMs = this.servers.world.nowMs();
         }
         if (report !== undefined) report.status = res.result.status;
         const outcome = recipient.take(res);
@@ -211,7 +213,12 @@ export class Delivery implements TimeoutExtender {
     if (!this.limits.isWrite) this.downloadedBytes = Math.max(this.downloadedBytes, receivedBytes);
     const nowMs = world.nowMs();
     const isUnlimited = policy.isInProcess === true || this.limits.finishesDownload === true;
-    const limitMs = isUnlimited ? Number.POSITIVE_INFINITY : this.remainingMs() + this.waitMs;
+    const { options, timeoutMs } = this.limits;
+    const backlogEndMs =
+      options?.outlastsQueue === true ? this.endpoint.lastCompleted.answeredMs + timeoutMs : nowMs;
+    const limitMs = isUnlimited
+      ? Number.POSITIVE_INFINITY
+      : Math.max(this.remainingMs() + this.waitMs, backlogEndMs - nowMs);
     const extensionMs = Math.min(endMs - nowMs, limitMs);
     if (extensionMs > 0) this.extendedMs = nowMs + extensionMs - this.attemptStartedMs;
     return extensionMs;

@@ -21,6 +21,8 @@ export class Endpoint {
     sentMs: Number.NEGATIVE_INFINITY,
     answeredMs: Number.NEGATIVE_INFINITY,
   };
+  /** When the server last answered the poll of a watch without a deadline, on any connection of the client. */
+  readonly lastPoll: { answeredMs: number };
   /** The id of the server on the current connection, once it is known. A gateway's id is 0. */
   serverId: number | undefined;
   /** Called when the current connection is silent and has been pinged. */
@@ -40,7 +42,12 @@ export class Endpoint {
   private readonly renewal: LinkRenewal;
   private isClosed = false;
 
-  constructor(server: HostPort, world: ClientWorld) {
+  constructor(
+    server: HostPort,
+    world: ClientWorld,
+    lastPoll: Endpoint["lastPoll"] = { answeredMs: Number.NEGATIVE_INFINITY },
+  ) {
+    this.lastPoll = lastPoll;
     this.address = formatAddress(server.host, server.port);
     this.server = server;
     this.world = world;
@@ -53,7 +60,7 @@ export class Endpoint {
 
   /** Returns an endpoint for the same server, with its own connection. */
   separateConnections(): Endpoint {
-    return new Endpoint(this.server, this.world);
+    return new Endpoint(this.server, this.world, this.lastPoll);
   }
 
   /**

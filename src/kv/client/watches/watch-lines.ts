@@ -1,4 +1,5 @@
 import type { KvWatchOk } from "../../gen/kv.ts";
+import { CallQueue } from "../calls/call-queue.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { SharedCalls } from "../calls/shared-calls.ts";
 import { CANCELLED_POLLS_MAX, WATCHES_MAX } from "../policy.ts";
@@ -39,6 +40,7 @@ export class WatchLines {
   private readonly servers: ServerList;
   private readonly leading: (() => ServerList) | undefined;
   private readonly lines = new Set<WatchLine>();
+  private readonly catchUps: CallQueue;
   private lastUsed: ServerList | undefined;
   private isClosed = false;
 
@@ -49,6 +51,28 @@ export class WatchLines {
   constructor(servers: ServerList, leading?: () => ServerList) {
     this.servers = servers;
     this.leading = leading;
+    this.catchUps = new CallQueue(servers.world);
+  }
+
+  /**
+   * Runs a poll that asks for an immediate response, as a watch does at its start and after a failure. These polls take
+   * turns, because a server rejects thousands of them as busy, and their retries would keep it busy.
+   * @param timeoutMs  limits the wait only while the client has never reached a server, so that the poll can fail
+   */
+  async catchUp(
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    poll: () => Promise<KvWatched>,
+  ): Promise<KvWatched> {
+    const { catchUps } = this;
+    const { shared, world } = this.servers;
+    const lastProgressMs = (): number => (shared.hasReachedServer ? world.nowMs() : Number.NEGATIVE_INFINITY);
+    const isAdmitted = catchUps.tryAdmit(0) || (await catchUps.wait(0, timeoutMs, signal, lastProgressMs));
+    try {
+      return await poll();
+    } finally {
+      if (isAdmitted) catchUps.release(0);
+    }
   }
 
   take(): WatchLine {

@@ -275,7 +275,7 @@ export class Watch {
     const { parts, limits, after, span, withoutLocks } = this;
     const { timeoutMs = parts.timeoutMs } = limits;
     let hasFailed = false;
-    const call = async (
+    const send = async (
       signal: AbortSignal | undefined,
       report: (reason: string) => void,
     ): Promise<KvWatched> => {
@@ -301,6 +301,10 @@ export class Watch {
         throw delivery.refusal(withoutLocks ? withUpgradeHint(result) : result);
       return { cluster: header.cluster, revision: header.revision, ok: result.ok };
     };
+    const call: typeof send = (signal, report) =>
+      (hasFailed || waitMs === 0) && limits.timeoutMs === undefined
+        ? parts.lines.catchUp(timeoutMs, signal, () => send(signal, report))
+        : send(signal, report);
     // The first call is not shared, because it must read the current revision after this watch has started. A call with
     // its own timeout or listener is not shared either.
     const isShared = waitMs > 0 && limits.timeoutMs === undefined && onFailure === undefined;

@@ -143,6 +143,47 @@ for (const isInProcess of [false, true]) {
   );
 }
 
+const WITHOUT_DEADLINE: Record<string, (kv: KvClient) => Promise<unknown>> = {
+  KV_GET: (kv) => kv.update((tx) => tx.get("k")),
+  KV_WATCH: (kv) => kv.watch({ key: "k" }).next(),
+};
+
+for (const [procedure, operation] of Object.entries(WITHOUT_DEADLINE))
+  test(`${procedure} of an operation without a deadline outlasts the server's backlog, and is sent once`, () =>
+    withStoppedTime(async (pass) => {
+      const { cluster, kv } = clusterWithClient(1, { timeoutMs: 1_000 });
+      const server = cluster.servers[0]!;
+      const delaysMs = [600, 1_200, 1_800, 2_400];
+      server.faults.push(...delaysMs.map((ms) => answering(KvStatus.KV_INVALID, "answered", ms)));
+      const outcomes = delaysMs.map(() => operation(kv).then(String, String));
+      for (let ms = 0; ms < 3_000; ms += 100) {
+        await turns(30);
+        pass(100);
+      }
+      kv.close();
+      for (const outcome of outcomes) assert.match(await outcome, "refused: answered");
+      assert.is(server.calls.filter((name) => name === procedure).length, delaysMs.length);
+    }));
+
+test("watches that start together take turns, and a waiting watch can be cancelled or closed", () =>
+  withStoppedTime(async () => {
+    const { cluster, kv } = clusterWithClient(1);
+    const server = cluster.servers[0]!;
+    server.faultOf.set("KV_WATCH", SILENCE);
+    const start = (signal?: AbortSignal): Promise<KvCancelledError> =>
+      failureOfClass(KvCancelledError, kv.watch({ key: "k", signal }).next());
+    const polls = (): number => server.calls.filter((name) => name === "KV_WATCH").length;
+    const controller = new AbortController();
+    const watches = Array.from({ length: CALLS_IN_FLIGHT_MAX + 10 }, () => start());
+    const cancelled = start(controller.signal);
+    while (polls() < CALLS_IN_FLIGHT_MAX) await turns(30);
+    assert.is(polls(), CALLS_IN_FLIGHT_MAX);
+    controller.abort();
+    assert.is((await cancelled).code, "ABORTED");
+    kv.close();
+    for (const { code } of await Promise.all(watches)) assert.is(code, "CLOSED");
+  }));
+
 test("a server is not blamed for a try that left it no time", async () => {
   const { cluster, kv } = clusterWithClient(1);
   cluster.servers[0]!.standingFault = SILENCE;
