@@ -325,10 +325,10 @@ export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
 export const CLEANING_PACE = 1.25;
 /** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
 export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
-/** The minimum number of leases that each poll examines. */
-export const LEASES_CHECKED_MIN = 2_000;
-/** The fraction of all leases that each poll examines, so that every lease is examined within a second. */
-export const LEASES_CHECKED_SHARE: number = 1 / 8;
+/** The memory that is budgeted for a lease: its row, its index entries, and its copies in a checkpoint or snapshot. */
+export const LEASE_MEMORY_BYTES = 110;
+/** The same for attaching a key to a lease. */
+export const ATTACHED_KEY_MEMORY_BYTES = 40;
 
 assertPolicy(
   HISTORY_SPARED_SHARE < HISTORY_KEPT_SHARE && HISTORY_KEPT_SHARE < 1,
@@ -336,10 +336,6 @@ assertPolicy(
 );
 assertPolicy(CLEANING_PACE > 1, "compacted history is removed faster than it grows");
 assertPolicy(HOUSEKEEPING_MS < KV_LEASE_MIN_MS, "the log time is recorded within the shortest TTL");
-assertPolicy(
-  (POLL_TICKS * TICK_MS) / LEASES_CHECKED_SHARE <= 1_000,
-  "every lease is examined within a second",
-);
 
 // Searches of the history by key
 

@@ -52,12 +52,13 @@ function assertLeasesMatchKeys({ store, leases }: StateMachine): void {
     });
   let attached = 0;
   for (const lease of leases.all())
-    for (const record of lease.keys) {
+    for (const record of leases.keysOf(lease)) {
       if (!liveRecords.has(record)) violated("every key of a lease exists", { record });
-      if (leases.ownerOf(record) !== lease) violated("every key of a lease has that lease", { record });
+      if (leases.ownerOf(record)?.row !== lease.row)
+        violated("every key of a lease has that lease", { record });
       attached += 1;
     }
-  const owned = leases["owners"].size;
+  const owned = leases.keyCount;
   if (owned !== attached) violated("only the keys of existing leases have a lease", { owned, attached });
 }
 

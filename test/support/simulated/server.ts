@@ -123,6 +123,7 @@ export class SimulatedServer {
   level = 1;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
+  leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
   /** The size of the volume that holds the log and the store's records. */
   volumeBytes: number = Number.POSITIVE_INFINITY;
   /** Stands in for the disk watchdog of a real server. */
@@ -344,6 +345,7 @@ export class SimulatedServer {
       space: { freeBytes: () => this.measureFreeBytes(clock), reserveBytes: this.options.reserveBytes },
       disk: { isHung: () => this.reportsHungDisk, isLow: () => false, lacksFiles: () => false },
       keyMemoryBytes: () => this.keyMemoryBytes,
+      leaseMemoryBytes: () => this.leaseMemoryBytes,
       onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
       ...(searchPace === undefined ? {} : { searchPace }),
       events: {

@@ -23,29 +23,15 @@ export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvHandlers, "leases"
   };
 }
 
-/**
- * Finds the next leases in one pass. There can be a million, and sorting them all would delay other calls.
- */
 function leasesFrom({ leases, logTimeMs }: StateMachine, from: string): KvLeasesOk {
-  let ids: string[] = [];
-  let last = "\uffff";
-  const keepFirst = (): void => {
-    ids = ids.sort().slice(0, KV_LEASES_MAX + 1);
-    last = ids[KV_LEASES_MAX] ?? last;
-  };
-  for (const { id } of leases.granted) {
-    if (id < from || id > last) continue;
-    ids.push(id);
-    if (ids.length > 4 * KV_LEASES_MAX) keepFirst();
-  }
-  keepFirst();
-  const next = ids[KV_LEASES_MAX];
+  const found = leases.grantedFrom(from, KV_LEASES_MAX + 1);
+  const next = found[KV_LEASES_MAX];
   return {
-    leases: ids.slice(0, KV_LEASES_MAX).map((id) => {
-      const lease = leases.get(id)!;
-      return { ...leaseState(lease, logTimeMs), keys: lease.keys.length };
+    leases: found.slice(0, KV_LEASES_MAX).map((listed) => {
+      const { lease, ttlMs, leftMs } = leaseState(listed, logTimeMs);
+      return { lease, ttlMs, leftMs, keys: listed.keyCount };
     }),
-    next: next === undefined ? NO_LEASE_NAME : Buffer.from(next, "latin1"),
+    next: next === undefined ? NO_LEASE_NAME : Buffer.from(next.id, "latin1"),
   };
 }
 

@@ -15,6 +15,7 @@ import {
 } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ServerHealth } from "../node/health/server-health.ts";
+import type { LeaseCapacity, LeaseRefusal } from "../node/lease-capacity.ts";
 import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { DiskReserve } from "../node/space/disk-reserve.ts";
@@ -36,6 +37,7 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
   readonly quota: CapacityLimit;
+  readonly leaseCapacity: LeaseCapacity;
   readonly reserve: Pick<DiskReserve, "isReached" | "obstacleTo" | "admitted">;
   readonly health: Pick<ServerHealth, "current" | "isBehind">;
 }
@@ -115,7 +117,7 @@ function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean>
 }
 
 /**
- * On the leader, returns a refusal if a write exceeds the memory limit or quota, needs the disks' reserve, or would put
+ * On the leader, returns a refusal if a write exceeds a limit or the quota, needs the disks' reserve, or would put
  * a foreign key into a lock's queue. A retry of an applied write is not refused, because it only fetches the earlier
  * result.
  */
@@ -123,17 +125,30 @@ function obstacleTo(
   name: WriteName,
   args: ArgsOf<WriteName>,
   need: SpaceEffect,
-  { raft, machine, memory, quota, reserve }: RouteParts,
+  parts: RouteParts,
 ): Extract<WriteAnswer, { message: string }> | undefined {
+  const { raft, machine, memory, quota, reserve } = parts;
   if (raft.role !== "leader") return undefined;
   let lack = memory.obstacleTo(need) ?? quota.obstacleTo(need);
   if (lack !== undefined && isWayOut(machine, name, args)) lack = memory.obstacleTo({ adds: false });
   if (need.adds && reserve.isReached()) lack ??= reserve.obstacleTo(isWayOut(machine, name, args));
   const obstacle =
     lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
-  if (obstacle === undefined) return undefined;
-  const isDone = "session" in args && machine.sessions.remembers(toLatin1(args.session), args.sequence);
-  return isDone ? undefined : obstacle;
+  if (obstacle === undefined) return refusalOfLease(name, args, parts);
+  return isApplied(machine, args) ? undefined : obstacle;
+}
+
+function refusalOfLease(
+  name: WriteName,
+  args: ArgsOf<WriteName>,
+  { machine, leaseCapacity }: RouteParts,
+): LeaseRefusal | undefined {
+  if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
+  return name === "lock" && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
+}
+
+function isApplied({ sessions }: StateMachine, args: ArgsOf<WriteName>): boolean {
+  return "session" in args && sessions.remembers(toLatin1(args.session), args.sequence);
 }
 
 function collisionWithQueue(machine: StateMachine, args: ArgsOf<WriteName>): Problem | undefined {

@@ -5,6 +5,7 @@ import { RaftStanding } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
+import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
@@ -54,7 +55,10 @@ export class FeatureLevels {
   /** Whether the cluster is kept below this server's feature level by a member whose version is older or unknown. */
   get isWaiting(): boolean {
     const { machine, level } = this.parts;
-    return machine.featureLevel < level && this.obstacleTo(level) !== undefined;
+    if (machine.featureLevel >= level) return false;
+    // Most clusters stay at the level of a new cluster. A member that is merely down holds nothing back there.
+    if (machine.featureLevel >= STAMP_LEVEL) return this.hasOlderMember(level);
+    return this.obstacleTo(level) !== undefined;
   }
 
   /** Returns a message that explains why the cluster cannot rise to `level`, or undefined if no reason is known. */

@@ -29,6 +29,7 @@ import { FollowerHealth } from "../node/health/follower-health.ts";
 import { Handover } from "../node/health/handover.ts";
 import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
 import { KeyMemory } from "../node/key-memory.ts";
+import { LeaseCapacity } from "../node/lease-capacity.ts";
 import { LogTime } from "../node/log-time.ts";
 import { MajorityClock } from "../node/majority-clock.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
@@ -66,6 +67,8 @@ export interface MemberOptions {
   readonly limits: KvLimits;
   /** Returns the memory limit for the index of keys and their history. */
   readonly keyMemoryBytes: () => number;
+  /** Returns the memory limit for leases. */
+  readonly leaseMemoryBytes: () => number;
   /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
@@ -114,6 +117,7 @@ export class Member implements KnownRights {
   readonly raft: RaftHandlers;
   readonly levels: FeatureLevels;
   readonly health: ServerHealth;
+  readonly leaseCapacity: LeaseCapacity;
   private readonly options: MemberOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
@@ -153,6 +157,7 @@ export class Member implements KnownRights {
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
     this.memory = new KeyMemory({ store, limitBytes: options.keyMemoryBytes });
+    this.leaseCapacity = new LeaseCapacity({ machine, limitBytes: options.leaseMemoryBytes });
     this.quota = new Quota(machine);
     this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
     this.core = raft;
@@ -475,6 +480,7 @@ export class Member implements KnownRights {
       levels: this.levels,
       memory: this.memory,
       quota: this.quota,
+      leaseCapacity: this.leaseCapacity,
       reserve: this.reserve,
       housekeeper: this.housekeeper,
       reports: this.options.reports,

@@ -21,3 +21,12 @@ export function memoryLimits(totalBytes: number): MemoryLimits {
     cacheBytes: Math.min(Math.ceil(totalMib / 32), 64) * MIB,
   };
 }
+
+/**
+ * Returns the memory limit for leases. They may use the memory that the key index leaves, apart from a share for
+ * everything else. A minimum remains for a server whose key index was allowed more than the default.
+ */
+export function leaseLimitBytes(totalBytes: number, keyIndexBytes: number): number {
+  const otherBytes = 64 * MIB + totalBytes / 4;
+  return Math.floor(Math.max(totalBytes - otherBytes - keyIndexBytes, totalBytes / 16));
+}

@@ -39,6 +39,7 @@ import {
   closeDataDirectory,
   type DataDirectory,
   type DataDirectoryOptions,
+  MEMORY_BYTES,
   MEMORY_LIMITS,
   openDataDirectory,
 } from "./data-directory.ts";
@@ -50,6 +51,7 @@ import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
 import { Member } from "./member.ts";
+import { leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -334,6 +336,7 @@ export class KvServer {
       clock: realClock,
       random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
+      leaseMemoryBytes: () => leaseLimitBytes(MEMORY_BYTES, machine.store.indexBytes),
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
       space: {
         freeBytes: async () => (await opened.disk.space())?.freeBytes,

@@ -53,16 +53,15 @@ export function revokeLeases(
   { store, leases, logTimeMs, featureLevel }: LeasedState & { readonly featureLevel: number },
   { leases: ids, onlyLate }: KvLeaseRevokeArgs,
 ): Decision<KvLeaseRevokeRes["result"]> {
-  const ending = new Set<Lease>();
+  const ending = new Map<number, Lease>();
   let keys = 0;
   for (const id of ids) {
-    const lease = leases.get(toLatin1(id));
     // With `onlyLate`, revoke a lease only if it is still overdue. It may have been renewed since
     // this request was proposed.
-    if (onlyLate) for (const late of leases.late(toLatin1(id), logTimeMs)) ending.add(late);
-    else if (lease !== undefined) ending.add(lease);
+    const found = onlyLate ? leases.late(toLatin1(id), logTimeMs) : [leases.get(toLatin1(id))];
+    for (const lease of found) if (lease !== undefined) ending.set(lease.row, lease);
   }
-  for (const lease of ending) keys += lease.keys.length;
+  for (const lease of ending.values()) keys += lease.keyCount;
   // The limit on deleted keys is waived if the request cannot be split. A single id can name two leases: a client's and
   // a lock entry's.
   const isIndivisible = ending.size === 1 || (ids.length === 1 && featureLevel >= LATE_TWINS_LEVEL);
@@ -71,7 +70,9 @@ export function revokeLeases(
       KvStatus.KV_TOO_LARGE,
       `${keys} keys would be deleted with these leases, and ${KV_OPS_MAX} can be at a time: revoke fewer`,
     );
-  const deletions = [...ending].map((lease) => [lease, deletionsOf(store, lease)] as const);
+  const deletions = [...ending.values()].map(
+    (lease) => [lease, deletionsOf(store, leases.keysOf(lease))] as const,
+  );
   return new Effect({ status: KvStatus.KV_OK, ok: { ended: ending.size, deleted: keys } }, () => {
     for (const [lease, changes] of deletions) {
       if (onlyLate && logTimeMs < lease.deadlineMs)
@@ -86,6 +87,6 @@ export function revokeLeases(
  * Returns the deletions of a lease's keys. They are sorted, so that the order is the same on all servers, whenever each
  * loaded its leases from a checkpoint.
  */
-function deletionsOf(store: LeasedState["store"], { keys }: Lease): KeyChange[] {
+function deletionsOf(store: LeasedState["store"], keys: readonly number[]): KeyChange[] {
   return keys.toSorted((a, b) => a - b).map((record) => ({ at: store.locateByRecord(record), value: null }));
 }

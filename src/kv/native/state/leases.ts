@@ -4,15 +4,20 @@ import { violated } from "../../platform/invariant.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { mixed } from "../../record-format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { Lease } from "./lease.ts";
+import { highOf, LEASE_WORDS, Lease, LeaseField, lowOf } from "./lease.ts";
 import type { LeaseHistory } from "./lease-history.ts";
+import { LeaseIndex } from "./lease-index.ts";
+import { LeaseKeys } from "./lease-keys.ts";
 import { LeasePages } from "./lease-pages.ts";
+import { Rows } from "./rows.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
 
 /** The id prefix of the checkpoint items that hold leases. The page number follows it. */
 export const LEASES_ID = "leases, page ";
 
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
+
+const LOWEST_ID = "\0".repeat(8);
 
 /** The state that leases act on, and their clock. */
 export interface LeasedState {
@@ -23,19 +28,21 @@ export interface LeasedState {
 }
 
 /**
- * All leases and the keys bound to them.
+ * All leases and the keys bound to them. Each key with a TTL has a lease, so leases are kept outside V8's heap, as keys
+ * are (ADR 52).
  *
  * A key is identified by the record of its last change. Any later change supersedes that record, and so
  * unbinds the key.
  */
 export class LeaseTable implements Section {
-  private readonly leases = new Map<string, Lease>();
+  private readonly rows = new Rows(LEASE_WORDS);
+  private readonly leases = new LeaseIndex(this.rows);
   /** The leases of lock holders and waiters. Their ids are guessable, so they are kept out of reach of lease calls. */
-  private readonly places = new Map<string, Lease>();
-  private readonly owners = new Map<number, Lease>();
-  private readonly pages = new LeasePages();
-  /** The leases that are about to get new keys, and so must survive the loss of their last key. */
-  private kept: ReadonlySet<Lease> | undefined;
+  private readonly places = new LeaseIndex(this.rows);
+  private readonly keys = new LeaseKeys(this.rows);
+  private readonly pages = new LeasePages(this.rows, this.keys);
+  /** The rows of the leases that are about to get new keys, and so must survive the loss of their last key. */
+  private kept: ReadonlySet<number> | undefined;
   private sum = 0;
   private readonly history: LeaseHistory | undefined;
   private readonly lockHistory: LeaseHistory | undefined;
@@ -59,15 +66,33 @@ export class LeaseTable implements Section {
     return this.leases.size + this.places.size;
   }
 
-  /** The leases that were granted to clients, in no particular order. Excludes those of lock holders and waiters. */
-  get granted(): Iterable<Lease> {
-    return this.leases.values();
+  /** The number of lock holders and waiters. */
+  get lockEntryCount(): number {
+    return this.places.size;
   }
 
-  /** Yields every lease, including those of lock holders and waiters. */
-  *all(): Generator<Lease, void> {
-    yield* this.leases.values();
-    yield* this.places.values();
+  /** The number of keys that have a lease. */
+  get keyCount(): number {
+    return this.keys.size;
+  }
+
+  /** Returns up to `limit` leases that were granted to clients, in the order of their ids, starting at `id`. */
+  grantedFrom(id: string, limit: number): Lease[] {
+    return this.leases.from(id, limit);
+  }
+
+  /** Returns every lease, including those of lock holders and waiters. */
+  all(): Lease[] {
+    return [this.leases, this.places].flatMap((index) => index.from(LOWEST_ID, index.size));
+  }
+
+  /**
+   * Returns up to `limit` overdue leases, earliest first. Those of lock entries precede all others, so that a mass
+   * expiry of keys does not delay the release of a lock.
+   */
+  overdue(nowMs: number, limit: number): Lease[] {
+    const places = this.places.overdue(nowMs, limit);
+    return places.concat(this.leases.overdue(nowMs, limit - places.length));
   }
 
   /** Finds a lease that was granted to a client. The leases of lock holders and waiters are not searched. */
@@ -83,19 +108,23 @@ export class LeaseTable implements Section {
 
   /** The lease of the key whose last change is `record`. */
   ownerOf(record: number): Lease | undefined {
-    return this.owners.get(record);
+    return this.keys.ownerOf(record);
+  }
+
+  /** Returns, for each key of the lease, the record of its last change. */
+  keysOf(lease: Lease): number[] {
+    return this.keys.of(lease);
   }
 
   /** Whether `record` holds the current value of an entry in a lock's queue. */
   isLockEntry(record: number): boolean {
-    return this.owners.get(record)?.kind === STORE_PLACE;
+    return this.places.size > 0 && this.keys.ownerOf(record)?.kind === STORE_PLACE;
   }
 
   /** Creates a lease, which must not exist yet. */
   begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number): Lease {
-    const lease: Lease = { id, kind, ttlMs, deadlineMs: nowMs + ttlMs, keys: [], page: undefined };
-    if (this.tableFor(lease).has(id)) violated("a new lease has an unused id", { kind });
-    this.enter(lease);
+    if (this.indexFor(kind).get(id) !== undefined) violated("a new lease has an unused id", { kind });
+    const lease = this.enter(id, kind, ttlMs, nowMs + ttlMs);
     this.pages.add(lease);
     return lease;
   }
@@ -103,8 +132,8 @@ export class LeaseTable implements Section {
   renew(lease: Lease, nowMs: number, ttlMs: number = lease.ttlMs): void {
     assertExists(lease);
     this.count(-hashOfTimes(lease));
-    lease.ttlMs = ttlMs;
-    lease.deadlineMs = nowMs + ttlMs;
+    this.rows.setWord(lease.row, LeaseField.TTL_MS, ttlMs);
+    this.indexFor(lease.kind).setDeadline(lease, nowMs + ttlMs);
     this.count(hashOfTimes(lease));
     this.pages.changed(lease);
   }
@@ -112,40 +141,38 @@ export class LeaseTable implements Section {
   /** Removes the lease. The caller must delete its keys. */
   end(lease: Lease): void {
     assertExists(lease);
-    for (const record of lease.keys) this.disown(lease, record);
-    this.count(-hashOfTimes(lease));
-    this.tableFor(lease).delete(lease.id);
     this.pages.remove(lease);
+    for (const record of this.keysOf(lease)) this.disown(lease, record);
+    this.count(-hashOfTimes(lease));
+    this.indexFor(lease.kind).remove(lease);
+    this.rows.release(lease.row);
   }
 
   /** Binds the key that `record` changed to the lease. */
   bind(lease: Lease, record: number): void {
     assertExists(lease);
-    if (this.owners.has(record)) violated("a key has at most one lease", { record });
-    lease.keys.push(record);
+    if (this.ownerOf(record) !== undefined) violated("a key has at most one lease", { record });
     this.own(lease, record);
     this.pages.changed(lease, 1);
   }
 
-  /** While `change` runs, these leases survive the loss of their last key. */
-  keeping(leases: ReadonlySet<Lease>, change: () => void): void {
-    this.kept = leases;
+  /** While `change` runs, the leases in these rows survive the loss of their last key. */
+  keeping(rows: ReadonlySet<number>, change: () => void): void {
+    this.kept = rows;
     change();
     this.kept = undefined;
   }
 
   /** Updates a key's lease after its latest record was superseded by `next`, which is 0 if the key was deleted. */
   replaced(record: number, next: number): void {
-    if (this.owners.size === 0) return;
-    const lease = this.owners.get(record);
+    if (this.keys.size === 0) return;
+    const lease = this.keys.ownerOf(record);
     if (lease === undefined) return;
-    const position = lease.keys.indexOf(record);
-    if (position === -1) violated("a lease lists every key that is attached to it", { record });
     this.disown(lease, record);
-    lease.keys.splice(position, 1);
     this.pages.changed(lease, -1);
     if (lease.kind === STORE_PLACE && next !== 0) this.bind(lease, next);
-    else if (lease.kind !== STORE_LEASE && lease.keys.length === 0 && !this.kept?.has(lease)) this.end(lease);
+    else if (lease.kind !== STORE_LEASE && lease.keyCount === 0 && !this.kept?.has(lease.row))
+      this.end(lease);
   }
 
   owns(id: string): boolean {
@@ -163,28 +190,36 @@ export class LeaseTable implements Section {
   }
 
   restore(_id: string, { number, content }: Item): void {
-    for (const { id, keys, ...rest } of decodeXdr(storeLeasesCodec, content).leases) {
-      const lease: Lease = { ...rest, id: toLatin1(id), keys: [...keys], page: undefined };
-      this.enter(lease);
+    for (const { id, kind, ttlMs, deadlineMs, keys } of decodeXdr(storeLeasesCodec, content).leases) {
+      const lease = this.enter(toLatin1(id), kind, ttlMs, deadlineMs);
+      for (const record of keys) this.own(lease, record);
       this.pages.restore(number, lease);
     }
   }
 
-  private enter(lease: Lease): void {
-    this.tableFor(lease).set(lease.id, lease);
+  private enter(id: string, kind: StoreLeaseKind, ttlMs: number, deadlineMs: number): Lease {
+    const { rows } = this;
+    const row = rows.allocate();
+    rows.setDouble(row, LeaseField.ID_HIGH, highOf(id));
+    rows.setWord(row, LeaseField.ID_LOW, lowOf(id));
+    rows.setWord(row, LeaseField.KIND, kind);
+    rows.setWord(row, LeaseField.TTL_MS, ttlMs);
+    rows.setDouble(row, LeaseField.DEADLINE_MS, deadlineMs);
+    const lease = new Lease(rows, row);
+    this.indexFor(kind).add(lease);
     this.count(hashOfTimes(lease));
-    for (const record of lease.keys) this.own(lease, record);
+    return lease;
   }
 
   private own(lease: Lease, record: number): void {
-    this.owners.set(record, lease);
+    this.keys.attach(lease, record);
     this.count(mixed(hashOfId(lease), record));
   }
 
   private disown(lease: Lease, record: number): void {
     this.history?.add(record);
     if (lease.kind === STORE_PLACE) this.lockHistory?.add(record);
-    this.owners.delete(record);
+    this.keys.detach(lease, record);
     this.count(-mixed(hashOfId(lease), record));
   }
 
@@ -192,20 +227,19 @@ export class LeaseTable implements Section {
     this.sum = (this.sum + hash) | 0;
   }
 
-  private tableFor({ kind }: Lease): Map<string, Lease> {
+  private indexFor(kind: StoreLeaseKind): LeaseIndex {
     return kind === STORE_PLACE ? this.places : this.leases;
   }
 }
 
-function assertExists({ page, deadlineMs }: Lease): void {
-  if (page === undefined) violated("a lease that has ended is never changed", { deadlineMs });
+function assertExists({ hasEnded, row }: Lease): void {
+  if (hasEnded) violated("a lease that has ended is never changed", { row });
 }
 
-function hashOfId({ id, kind }: Lease): number {
-  let hash: number = kind;
-  for (let at = 0; at < id.length; at += 2)
-    hash = mixed(hash, (id.charCodeAt(at) << 8) | id.charCodeAt(at + 1));
-  return hash;
+/** Hashes the kind and the id, 16 bits at a time. Servers of all releases must compute the same value. */
+function hashOfId({ idHigh, idLow, kind }: Lease): number {
+  const hash = mixed(mixed(kind, idHigh >>> 16), idHigh & 0xffff);
+  return mixed(mixed(hash, idLow >>> 16), idLow & 0xffff);
 }
 
 function hashOfTimes(lease: Lease): number {

@@ -3,6 +3,7 @@
  * same log with different values reach different states.
  */
 import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS } from "../../gen/kv.ts";
+import { LOCK_RESERVE_LEVEL } from "../../protocol/feature-level.ts";
 import { DEFAULT_LIMITS } from "../../protocol/model/default-limits.ts";
 
 // Sessions
@@ -27,10 +28,24 @@ export const ARCHIVED_PER_WRITE_MAX = 4;
 
 // Leases
 
-/** The maximum number of leases, which take about 200 MB. */
+/** The maximum number of leases, including those of lock entries. */
 export const LEASES_LIMIT = 1_000_000;
 /** The maximum number of keys bound to one lease, since they are deleted in one revision. */
 export const LEASE_KEYS_MAX = 1000;
+/** The number of lock entries that fit however many other leases exist. */
+export const LOCK_ENTRIES_RESERVE = 10_000;
+
+/** The part of the state machine on which the limit for lock entries depends. */
+interface Leased {
+  readonly leases: { readonly size: number; readonly lockEntryCount: number };
+  readonly featureLevel: number;
+}
+
+/** Returns the maximum number of lock entries beside the other leases that exist now. */
+export function lockEntriesLimit({ leases, featureLevel }: Leased): number {
+  const room = LEASES_LIMIT - (leases.size - leases.lockEntryCount);
+  return featureLevel >= LOCK_RESERVE_LEVEL ? Math.max(room, LOCK_ENTRIES_RESERVE) : room;
+}
 
 // The times of changes
 

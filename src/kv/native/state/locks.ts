@@ -28,7 +28,7 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
 import { TOO_MANY_LEASES } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
-import { LEASES_LIMIT } from "./limits.ts";
+import { lockEntriesLimit } from "./limits.ts";
 import { checksumOf, isSameCall } from "./transactions.ts";
 
 type Result = KvLockRes["result"];
@@ -36,13 +36,16 @@ type Result = KvLockRes["result"];
 const FIRST = new Uint8Array(0);
 
 /** Adds an entry at the end of a lock's queue. If the queue was empty, that entry holds the lock. */
-export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result> {
+export function takePlace(
+  state: LeasedState & { readonly featureLevel: number },
+  args: KvLockArgs,
+): Decision<Result> {
   const { store, leases, logTimeMs } = state;
   const { start, end } = queueOf(args.name);
   const key = nearest(store, start, end, false);
   const refused = refusalOfPlace(args, key && { key, isPlace: placeAt(state, key) !== undefined });
   if (refused !== undefined) return refused;
-  if (leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
+  if (leases.lockEntryCount >= lockEntriesLimit(state)) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
   const ticket = store.revision + 1;
   const place = placeOf(args.name, ticket);
   const ok = { ...standing(store, place), ticket, validMs: args.ttlMs, revision: ticket };

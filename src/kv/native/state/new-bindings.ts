@@ -13,7 +13,8 @@ export class NewBindings {
   private readonly leases: LeaseTable;
   /** For each change, the lease to attach its key to, or undefined if there is none. */
   private readonly owners: readonly (Lease | undefined)[];
-  private readonly bound: ReadonlySet<Lease>;
+  /** The rows of the leases in `owners`. */
+  private readonly bound: ReadonlySet<number>;
 
   /**
    * Checks that every key can be attached to its lease, without changing anything.
@@ -26,7 +27,7 @@ export class NewBindings {
       if (lease === SAME_LEASE) return this.ownerOf(at);
       return lease === undefined ? undefined : this.find(lease);
     });
-    this.bound = new Set(this.owners.filter((lease) => lease !== undefined));
+    this.bound = new Set(this.owners.filter((lease) => lease !== undefined).map(({ row }) => row));
     if (this.bound.size > 0) this.requireRoom(changes);
   }
 
@@ -53,9 +54,9 @@ export class NewBindings {
   }
 
   private requireRoom(changes: readonly Drafted[]): void {
-    const keys = new Map<Lease, number>();
+    const keys = new Map<number, number>();
     const count = (lease: Lease | undefined, more: number): void => {
-      if (lease !== undefined) keys.set(lease, (keys.get(lease) ?? lease.keys.length) + more);
+      if (lease !== undefined) keys.set(lease.row, (keys.get(lease.row) ?? lease.keyCount) + more);
     };
     for (const { at } of changes) count(this.ownerOf(at), -1);
     for (const owner of this.owners) count(owner, 1);

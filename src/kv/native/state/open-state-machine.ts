@@ -41,7 +41,7 @@ export function* openingStateMachine(
   const store = yield* MvccStore.opening(records, { indexLimitBytes, hashKey, purgedMin, cacheBytes, image });
   const sections = new Sections(limits.sessions);
   sections.restore(
-    store.recoveredStateItems.map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state)]),
+    store.recoveredStateItems.splice(0).map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state)]),
   );
   return new StateMachine(store, sections, store.recovered);
 }

@@ -17,7 +17,7 @@ export interface Section {
   owns(id: string): boolean;
   /** The ids of the items that have changed, or are gone, since the last call. */
   takeChanged(): Iterable<string>;
-  /** Returns the item to write to a checkpoint, or undefined if it does not exist. */
+  /** Returns the item to write to a checkpoint, or undefined if it does not exist. It is valid until the next call. */
   save(id: string): Item | undefined;
   /** Loads an item from a checkpoint. Items arrive in the order of their last use, before any entry is applied. */
   restore(id: string, item: Item): void;

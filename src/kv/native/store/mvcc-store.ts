@@ -50,7 +50,7 @@ export class MvccStore {
   readonly recoveredOrigin: StoreOrigin | null;
   /** The revision of the saved key index that was loaded at startup, or 0 if the index was rebuilt from the records. */
   readonly imageRevision: number;
-  /** The state items in the checkpoint found at startup. The state machine reads them once. */
+  /** The state items in the checkpoint found at startup. The state machine removes them, to free their memory. */
   readonly recoveredStateItems: RecoveredStore["stateItems"];
   readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();

@@ -30,7 +30,7 @@ export interface RecoveredStore {
   };
   /** The checkpoint's origin if it was received as a snapshot, or null if this server wrote it. */
   readonly origin: StoreOrigin | null;
-  readonly stateItems: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
+  readonly stateItems: { readonly id: Uint8Array; readonly state: Uint8Array }[];
   readonly stateItemSum: StateItemSum;
   /** The checkpoint's metadata, with the record totals that recovery has computed. */
   readonly meta: MetaItem;

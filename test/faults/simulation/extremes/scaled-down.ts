@@ -9,6 +9,8 @@ const size = (file: string, name: string, real: string, small: number): Mutation
 /** Sizes that no client sees, made so small that what takes thousands of keys in a real server comes with a few. */
 export const SCALED_DOWN: readonly Mutation[] = [
   size("native/state/lease-pages.ts", "PAGE_BYTES", "50_000", 120),
+  size("native/state/rows.ts", "CHUNK_SHIFT", "10", 2),
+  size("native/state/sorted-rows.ts", "BLOCK_ROWS", "512", 8),
   size("native/state/store-views.ts", "COUNTED_MIN", "100", 2),
   size("native/state/transactions.ts", "RANGE_STEPS", "12_000", 30),
   size("native/store/index/change-chains.ts", "CAPACITY_MAX", "1024", 2),

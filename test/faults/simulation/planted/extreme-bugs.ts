@@ -24,9 +24,10 @@ const BUGS: readonly PlantedBug[] = [
     name: "a lease that is about to get keys has one that its page does not count",
     file: "src/kv/native/state/new-bindings.ts",
     find: "    this.leases.keeping(this.bound, change);\n",
-    replace: `for (const { keys } of this.bound) keys.push(0);
+    replace: `const bound = this.leases.all().filter(({ row }) => this.bound.has(row));
+      for (const lease of bound) this.leases.keys.attach(lease, 0.5);
       change();
-      using _ = { [Symbol.dispose]: () => this.bound.forEach(({ keys }) => keys.splice(keys.indexOf(0), 1)) };`,
+      using _ = { [Symbol.dispose]: () => bound.forEach((lease) => this.leases.keys.detach(lease, 0.5)) };`,
   },
   {
     name: "a call with the sequence and the checksum of the one before is taken for that",

@@ -35,7 +35,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "lock: a lease that is too old is found once, and later ones never",
     file: "src/kv/native/node/background/lease-expirer.ts",
-    find: "    if (done === true) this.left = undefined;\n",
+    find: "    this.isWriting = false;\n",
     replace: "",
   },
   {

@@ -2,6 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { StoreLeaseKind } from "../../../../src/kv/gen/store.ts";
+import { LeaseField } from "../../../../src/kv/native/state/lease.ts";
 import { InvariantError } from "../../../../src/kv/platform/invariant.ts";
 import { LEAP_MIN } from "../../../../src/kv/record-format/leap.ts";
 import { EntryKind, EntryRun } from "../../../../src/raft/index.ts";
@@ -99,7 +100,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
   "a lease lists every key that is attached to it": (server) => {
     const lease = newLease(server);
     server.machine.leases.bind(lease, 1);
-    lease.keys.pop();
+    server.machine.leases["rows"].setWord(lease.row, LeaseField.KEY_COUNT, 0);
     server.machine.store.put(KEY, VALUE);
   },
   "only a complete and verified snapshot is installed": ({ node, machine, membership }) =>

@@ -195,7 +195,7 @@ test("whatever happens, checkpoints have the same leases as memory", async () =>
     fc.constant({ kind: "restart" }),
   );
   const state = ({ machine }: Bench): unknown =>
-    [...machine.leases.all()].map(({ id, deadlineMs, keys }) => [id, deadlineMs, [...keys].sort()]).sort();
+    machine.leases.all().map((lease) => [lease.id, lease.deadlineMs, machine.leases.keysOf(lease).sort()]);
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       const [bench, restarted] = [new Bench(), new Bench()];

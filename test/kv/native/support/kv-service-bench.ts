@@ -22,6 +22,7 @@ import type { Reached } from "../../../../src/kv/native/node/background/checkpoi
 import { ChangeWaiters } from "../../../../src/kv/native/node/change-waiters.ts";
 import type { ServerHealth } from "../../../../src/kv/native/node/health/server-health.ts";
 import { KeyMemory } from "../../../../src/kv/native/node/key-memory.ts";
+import { LeaseCapacity } from "../../../../src/kv/native/node/lease-capacity.ts";
 import { Quota } from "../../../../src/kv/native/node/quota.ts";
 import type { ReplicaCount } from "../../../../src/kv/native/node/replica-counter.ts";
 import type { WriteAnswer } from "../../../../src/kv/native/node/write-queue.ts";
@@ -63,6 +64,7 @@ export class KvServiceBench {
   diskFull = false;
   /** What V8 allows the heap to grow to. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
+  leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
   fetching = false;
   readonly submitted: {
     readonly proc: number;
@@ -127,6 +129,7 @@ export class KvServiceBench {
       changes: { change: notAsked, moveLeader: notAsked },
       levels: { isWaiting: false },
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
+      leaseCapacity: new LeaseCapacity({ machine: this.machine, limitBytes: () => this.leaseMemoryBytes }),
       quota: new Quota(this.machine),
       reserve: { isReached: () => false, obstacleTo: notAsked, admitted: () => {} },
       checks: { alarms: 0 },

@@ -9,9 +9,14 @@ import {
   kvCompactArgsCodec,
 } from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
-import { ARCHIVE_LEVEL, COMPACTION_LEVEL } from "../../../protocol/feature-level.ts";
+import {
+  ARCHIVE_LEVEL,
+  COMPACTION_LEVEL,
+  LOCK_RESERVE_LEVEL,
+  STAMP_LEVEL,
+} from "../../../protocol/feature-level.ts";
 import { HOUSEKEEPING_MS, IDLE_TIME_STEP_MS } from "../../policy.ts";
-import { limitOf } from "../../state/limits.ts";
+import { LOCK_ENTRIES_RESERVE, limitOf, lockEntriesLimit } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { FeatureLevels } from "../feature-levels.ts";
 import type { KeyMemory } from "../key-memory.ts";
@@ -86,11 +91,21 @@ export class Housekeeper {
     if (raft.role !== "leader") return;
     this.leases.poll();
     if (machine.sessions.needsArchive) void levels.reach(ARCHIVE_LEVEL);
+    if (this.needsLockReserve) void levels.reach(LOCK_RESERVE_LEVEL);
     if (raft.term !== this.leadership.term) this.leadership = { term: raft.term, sinceMs: clock.nowMs() };
     const logTimeMs = this.parts.logTime.nowMs();
     if (logTimeMs === undefined) return;
     if (!this.isWriting) this.compactIfDue(logTimeMs);
     if (!this.isWriting) this.recordTimeIfDue(logTimeMs);
+  }
+
+  /**
+   * Whether other leases are about to crowd out lock entries. A cluster below `STAMP_LEVEL` stays there, because only
+   * its operator may turn on the recording of times and authors.
+   */
+  private get needsLockReserve(): boolean {
+    const { machine } = this.parts;
+    return machine.featureLevel === STAMP_LEVEL && lockEntriesLimit(machine) < LOCK_ENTRIES_RESERVE;
   }
 
   private compactIfDue(logTimeMs: number): void {

@@ -8,10 +8,9 @@ import {
   kvLeaseRevokeArgsCodec,
 } from "../../../gen/kv.ts";
 import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../../../protocol/feature-level.ts";
-import { LEASES_CHECKED_MIN, LEASES_CHECKED_SHARE } from "../../policy.ts";
-import type { Lease } from "../../state/lease.ts";
 import { LEASE_KEYS_MAX } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
+import type { FeatureLevels } from "../feature-levels.ts";
 import type { LogTime } from "../log-time.ts";
 import type { WriteAnswer } from "../pending-write.ts";
 import type { WriteQueue } from "../write-queue.ts";
@@ -26,7 +25,8 @@ export interface ExpiredLeases {
 
 export interface LeaseExpirerParts {
   readonly raft: Pick<Raft, "role">;
-  readonly machine: Pick<StateMachine, "leases" | "access" | "revision">;
+  readonly machine: Pick<StateMachine, "leases" | "access" | "revision" | "featureLevel">;
+  readonly levels: Pick<FeatureLevels, "obstacleTo">;
   readonly writes: Pick<WriteQueue, "submitFor">;
   readonly logTime: Pick<LogTime, "nowMs">;
   /** Called after expired leases have been revoked. */
@@ -37,6 +37,8 @@ export interface LeaseExpirerParts {
 interface Batch {
   readonly ids: Set<string>;
   keys: number;
+  /** Whether an overdue lease did not fit. */
+  isFull: boolean;
 }
 
 /**
@@ -45,16 +47,13 @@ interface Batch {
  */
 export class LeaseExpirer {
   private readonly parts: LeaseExpirerParts;
-  private left: Iterator<Lease> | undefined;
-  /** An overdue lease that did not fit into the previous batch. */
-  private carried: Lease | undefined;
   private isWriting = false;
 
   constructor(parts: LeaseExpirerParts) {
     this.parts = parts;
   }
 
-  /** Examines some leases, and proposes to revoke the overdue ones. Call ten times a second. */
+  /** Proposes to revoke the overdue leases. Call ten times a second. */
   poll(): void {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
@@ -65,34 +64,28 @@ export class LeaseExpirer {
 
   private findLate(nowMs: number): Batch {
     const { leases } = this.parts.machine;
-    const batch: Batch = { ids: new Set(), keys: 0 };
-    for (let looks = Math.max(LEASES_CHECKED_MIN, leases.size * LEASES_CHECKED_SHARE); looks > 0; looks--) {
-      const lease = this.next();
-      if (lease === undefined) break;
-      if (nowMs < lease.deadlineMs || batch.ids.has(lease.id)) continue;
-      const keys = leases.late(lease.id, nowMs).reduce((sum, late) => sum + late.keys.length, 0);
+    const batch: Batch = { ids: new Set(), keys: 0, isFull: false };
+    for (const { id } of leases.overdue(nowMs, KV_OPS_MAX + 1)) {
+      if (batch.ids.has(id)) continue;
+      const keys = leases.late(id, nowMs).reduce((sum, late) => sum + late.keyCount, 0);
+      if (keys > LEASE_KEYS_MAX && !this.canEndTwins) continue;
       if (batch.ids.size === KV_OPS_MAX || (batch.ids.size > 0 && batch.keys + keys > LEASE_KEYS_MAX)) {
-        this.carried = lease;
+        batch.isFull = true;
         break;
       }
-      batch.ids.add(lease.id);
+      batch.ids.add(id);
       batch.keys += keys;
     }
     return batch;
   }
 
-  /** Returns the next lease to examine, or undefined at the end of a pass over all leases. */
-  private next(): Lease | undefined {
-    const { carried } = this;
-    this.carried = undefined;
-    if (carried !== undefined) return carried;
-    this.left ??= this.parts.machine.leases.all();
-    const { done, value } = this.left.next();
-    if (done === true) this.left = undefined;
-    return value;
+  /** Whether a full lease can end with a lock entry of the same id. If not, they must not hold up later leases. */
+  private get canEndTwins(): boolean {
+    const { machine, levels } = this.parts;
+    return machine.featureLevel >= LATE_TWINS_LEVEL || levels.obstacleTo(LATE_TWINS_LEVEL) === undefined;
   }
 
-  private async end({ ids, keys }: Batch): Promise<void> {
+  private async end({ ids, keys, isFull }: Batch): Promise<void> {
     const { writes, machine } = this.parts;
     this.isWriting = true;
     const leases = [...ids].map((id) => Buffer.from(id, "latin1"));
@@ -113,6 +106,6 @@ export class LeaseExpirer {
     );
     this.isWriting = false;
     // Many leases may expire at once, for example after a network outage. If the batch was full, continue at once.
-    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.poll();
+    if (isFull && "status" in answer && answer.status === KvStatus.KV_OK) this.poll();
   }
 }

@@ -1,7 +1,6 @@
 import type { Raft } from "../../../../raft/index.ts";
 import { KV_ALARM_DIFFERS, KV_ALARM_FAULT, KV_ALARM_STALLED } from "../../../gen/kv.ts";
 import { FAULT_ALARM_MS, LONG_STALL_MS, SELF_CHECK_MS, STALL_MS } from "../../policy.ts";
-import type { Lease } from "../../state/lease.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { LogTime } from "../log-time.ts";
 import type { Checkpointer } from "./checkpointer.ts";
@@ -9,9 +8,6 @@ import { HashCheck, type HashCheckParts } from "./hash-check.ts";
 import type { Housekeeper } from "./housekeeper.ts";
 import { Scrubber } from "./scrubber.ts";
 import { type Job, StallWatch } from "./stall-watch.ts";
-
-/** How many leases each check examines in search of an overdue lease. */
-const CHECKED_LEASES = 10_000;
 
 /** Results of the self-checks to report to the operator. */
 export interface CheckEvents {
@@ -43,8 +39,6 @@ export class SelfChecks {
   private faultMs = Number.NEGATIVE_INFINITY;
   private reportedFaultMs = Number.NEGATIVE_INFINITY;
   private reportedStrays = 0;
-  private leases: Iterator<Lease> | undefined;
-  private overdue: Lease | undefined;
 
   constructor(parts: SelfCheckParts) {
     this.parts = parts;
@@ -114,24 +108,13 @@ export class SelfChecks {
     ];
   }
 
-  /**
-   * Returns an overdue lease, if it finds any. It returns the same lease while that is overdue, which reveals a stall.
-   */
-  private overdueLease(): Lease | undefined {
+  /** Identifies the overdue lease that is next to end, if there is any. An unchanged result reveals a stall. */
+  private overdueLease(): string | undefined {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
     if (raft.role !== "leader" || nowMs === undefined) return undefined;
-    const { leases } = machine;
-    const isOverdue = (lease: Lease | undefined): boolean =>
-      lease !== undefined && nowMs >= lease.deadlineMs && leases.late(lease.id, nowMs).includes(lease);
-    for (let looks = 0; looks < CHECKED_LEASES && !isOverdue(this.overdue); looks++) {
-      this.leases ??= leases.all();
-      this.overdue = this.leases.next().value;
-      if (this.overdue !== undefined) continue;
-      this.leases = undefined;
-      break;
-    }
-    return isOverdue(this.overdue) ? this.overdue : undefined;
+    const [lease] = machine.leases.overdue(nowMs, 1);
+    return lease && `${lease.id} ${lease.deadlineMs}`;
   }
 
   private reportStrays(): void {

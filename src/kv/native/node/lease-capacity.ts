@@ -1,0 +1,93 @@
+import { sizeText } from "../../../base/size-text.ts";
+import { KvStatus } from "../../gen/kv.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import { ATTACHED_KEY_MEMORY_BYTES, LEASE_MEMORY_BYTES } from "../policy.ts";
+import { TOO_MANY_LEASES } from "../state/lease-writes.ts";
+import { LEASES_LIMIT, LOCK_ENTRIES_RESERVE, lockEntriesLimit } from "../state/limits.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+
+type LeaseResource = "leases" | "lockEntries" | "memory";
+
+export interface LeaseUsage {
+  readonly used: number;
+  readonly limit: number;
+  /** The number of requests that this server has refused at the limit since it started. */
+  readonly refusals: number;
+}
+
+export interface LeaseRefusal {
+  readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_NO_SPACE;
+  readonly message: string;
+}
+
+export interface LeaseCapacityParts {
+  readonly machine: Pick<StateMachine, "leases" | "featureLevel">;
+  /** The current memory limit for leases. */
+  readonly limitBytes: () => number;
+}
+
+/**
+ * Decides whether the leader accepts a new lease or lock entry (ADR 52). Every member holds all leases, so servers with
+ * equal memory would all run out of it on the same write.
+ *
+ * The state machine enforces the limits on their number too. Refusing here keeps such requests out of the log.
+ */
+export class LeaseCapacity {
+  private readonly parts: LeaseCapacityParts;
+  private readonly refusals: Record<LeaseResource, number> = { leases: 0, lockEntries: 0, memory: 0 };
+
+  constructor(parts: LeaseCapacityParts) {
+    this.parts = parts;
+  }
+
+  /** The number of leases, including those of lock entries. */
+  get leases(): LeaseUsage {
+    return { used: this.parts.machine.leases.size, limit: LEASES_LIMIT, refusals: this.refusals.leases };
+  }
+
+  /** The number of lock holders and waiters. Their limit is the room that other leases leave, or else the reserve. */
+  get lockEntries(): LeaseUsage {
+    const { machine } = this.parts;
+    const { memory } = this;
+    const used = machine.leases.lockEntryCount;
+    const room = Math.ceil((memory.limit - memory.used) / (LEASE_MEMORY_BYTES + ATTACHED_KEY_MEMORY_BYTES));
+    const limit = Math.min(lockEntriesLimit(machine), Math.max(used + room, LOCK_ENTRIES_RESERVE));
+    return { used, limit, refusals: this.refusals.lockEntries };
+  }
+
+  /** The memory for all leases, in bytes. */
+  get memory(): LeaseUsage {
+    const { size, keyCount } = this.parts.machine.leases;
+    const used = size * LEASE_MEMORY_BYTES + keyCount * ATTACHED_KEY_MEMORY_BYTES;
+    return { used, limit: this.parts.limitBytes(), refusals: this.refusals.memory };
+  }
+
+  /** Returns and counts a refusal if there is no room for this lease. Granting an existing lease only renews it. */
+  refuseGrant(id: Uint8Array): LeaseRefusal | undefined {
+    const hasRoom = !isFull(this.leases) && !isFull(this.memory);
+    if (hasRoom || this.parts.machine.leases.get(toLatin1(id)) !== undefined) return undefined;
+    return this.refuse(isFull(this.leases) ? "leases" : "memory");
+  }
+
+  /** Returns and counts a refusal if there is no room for another lock entry. */
+  refuseLock(): LeaseRefusal | undefined {
+    return isFull(this.lockEntries) ? this.refuse("lockEntries") : undefined;
+  }
+
+  private refuse(resource: LeaseResource): LeaseRefusal {
+    this.refusals[resource] += 1;
+    const { leases, memory } = this;
+    if (isFull(leases)) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
+    const taken = `${leases.used} leases use ${sizeText(memory.used)} of ${sizeText(memory.limit)}`;
+    const advice = "wait until some expire, delete keys, or give the servers more memory";
+    return refusal(
+      KvStatus.KV_NO_SPACE,
+      `the servers' memory for leases is full: ${taken}; nothing was written, but renewals, reads and deletes still work; ${advice}`,
+    );
+  }
+}
+
+function isFull({ used, limit }: LeaseUsage): boolean {
+  return used >= limit;
+}
