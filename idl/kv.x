@@ -26,7 +26,7 @@
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
- *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+ *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
  */
@@ -976,6 +976,7 @@ const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved 
 const KV_ALARM_CERTIFICATE_FILES = 16777216;    /* the certificate files are unusable, so the next start would fail */
 const KV_ALARM_AUTHORITY = 8388608; /* the expiring certificate is a CA; KV_ALARM_CERTIFICATE is set too */
 const KV_ALARM_HISTORY_SHORT = 33554432;    /* KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS */
+const KV_ALARM_AT_LIMIT = 67108864; /* the server keeps refusing work at a limit, which KV_RESOURCES names */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
@@ -1083,6 +1084,35 @@ struct kv_round_trip {
 struct kv_round_trips_res {
     kv_header header;
     kv_round_trip round_trips<KV_MEMBERS_MAX>;
+};
+
+/*
+ * KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called server.
+ * docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot measure, and
+ * later releases can add names.
+ */
+const KV_RESOURCES_MAX = 256;
+
+struct kv_resources_args {
+    bool with_holders;              /* name the largest holders; ignored without the admin permission */
+};
+
+struct kv_resource_holder {
+    string name<KV_TEXT_MAX>;       /* a user, an address or both, as text for people */
+    unsigned hyper used;
+};
+
+struct kv_resource {
+    string name<KV_TEXT_MAX>;
+    unsigned hyper used;            /* a count or bytes; a reserve can let it exceed the limit */
+    unsigned hyper *limit;          /* absent if the resource has no limit of its own */
+    bool refusing;                  /* this resource raises KV_ALARM_AT_LIMIT */
+    kv_resource_holder *holder;     /* the client that holds most; absent if it is unknown or was not requested */
+};
+
+struct kv_resources_res {
+    kv_header header;
+    kv_resource resources<KV_RESOURCES_MAX>;
 };
 
 /* Whether a member votes. */
@@ -1562,5 +1592,6 @@ program KV_PROGRAM {
         kv_stamps_res KV_STAMPS(kv_stamps_args) = 41;
         kv_revision_at_res KV_REVISION_AT(kv_revision_at_args) = 42;
         kv_log_res KV_LOG(kv_log_args) = 43;
+        kv_resources_res KV_RESOURCES(kv_resources_args) = 44;
     } = 1;
 } = 0x20004B56;

@@ -138,6 +138,14 @@ groups:
         annotations:
           summary: "Keys use {{ $value | humanizePercentage }} of their memory limit on {{ $labels.instance }}"
           action: "Delete keys (kv_client du counts them by prefix), or restart the servers one at a time with a larger --key-memory-mib."
+      # The quota and the memory for keys have their own alerts above.
+      - alert: SundialResourceSoonUsed
+        expr: sundial_resource_usage_ratio{resource!~"data|key_memory"} > 0.8
+        for: 10m
+        labels: { severity: look }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.resource }}"
+          action: "Run kv_client status for instructions."
       - alert: SundialDiskSoonFull
         expr: predict_linear(sundial_disk_free_bytes[6h], 24 * 3600) < 0
         for: 30m
@@ -146,7 +154,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           action: "Free some disk space; kv_client du shows what uses the space in the store, including the history."
       - alert: SundialHealthWarning
-        expr: sundial_alarm{alarm=~"disk_low|disk_slow|backlog|behind|unreachable"} == 1
+        expr: sundial_alarm{alarm=~"disk_low|disk_slow|backlog|behind|unreachable|at_limit"} == 1
         for: 2m
         labels: { severity: look }
         annotations:

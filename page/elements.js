@@ -114,3 +114,10 @@ export function forget(id) {
   shown.delete(id);
   postponed.delete(id);
 }
+
+/** @param {readonly string[]} titles @param {readonly (readonly (Node | string)[])[]} rows */
+export function table(titles, rows) {
+  const head = element("tr", {}, ...titles.map((title) => element("th", { scope: "col" }, title)));
+  const body = rows.map((cells) => element("tr", {}, ...cells.map((cell) => element("td", {}, cell))));
+  return element("table", {}, element("thead", {}, head), element("tbody", {}, ...body));
+}

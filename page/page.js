@@ -1,7 +1,8 @@
 import { absoluteUrl, resultOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
-import { count, counted, dateTime, nameOf, size, span, time } from "./words.js";
+import { drawResources } from "./resources.js";
+import { capital, count, counted, dateTime, nameOf, size, span, time } from "./words.js";
 
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").ServerData} ServerData */
@@ -33,6 +34,7 @@ function draw(data) {
   show("totals", totalsOf(data), () => totalsOf(data).flatMap(total));
   show("servers", servers.map(cardKey), () => servers.map((server) => card(server, data)));
   show("events", events, () => events.map(event));
+  drawResources(data);
   drawCharts(data);
 }
 
@@ -191,11 +193,6 @@ function event({ timeMs, server, severity, text }) {
   const when = element("time", { datetime: new Date(timeMs).toISOString() }, dateTime(new Date(timeMs)));
   const who = element("span", { class: "who" }, nameOf(server));
   return element("li", { class: severity }, when, " ", who, " ", element("span", {}, text));
-}
-
-/** @param {string} text */
-function capital(text) {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 async function look() {

@@ -56,3 +56,8 @@ export function dateTime(date) {
 export function nameOf(server) {
   return Number(server) === 0 ? "gateway" : `server ${server}`;
 }
+
+/** @param {string} text */
+export function capital(text) {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

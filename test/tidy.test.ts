@@ -115,7 +115,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "native/members": [...SHARED, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
-    "native/handlers": BELOW_HANDLERS,
+    "native/handlers": [...BELOW_HANDLERS, "front/monitor"],
     "native/process": [...BELOW_HANDLERS, "native/handlers", "snapshot-file", "front/monitor"],
   },
 };

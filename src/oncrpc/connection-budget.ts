@@ -16,6 +16,8 @@ export interface ConnectionBudget {
   hasMemory(): boolean;
   /** Whether this call, or its reply, may skip ahead of the work that is queued on the connection. */
   mayOvertake(call: Uint8Array): boolean;
+  /** Called once, when the connection has closed. Its calls may still be running. */
+  closed?(): void;
 }
 
 /** The resources that one call holds. */

@@ -3,7 +3,7 @@
 import { inspect } from "node:util";
 import type { Shortage } from "../../base/shortage.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
-import type { CertificateEvent } from "../../kv/front/events.ts";
+import type { CertificateEvent, PortEvent } from "../../kv/front/events.ts";
 import type { ThrottleReason } from "../../kv/front/monitor/meters.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { type RaftMember, RaftStanding } from "../../kv/gen/raft.ts";
@@ -12,11 +12,13 @@ import type { ServerEvent } from "../../kv/native/process/events.ts";
 import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
 import { REPLACE_AUTHORITY } from "../../kv/platform/certs/validity.ts";
 import type { Health, HealthCause } from "../../kv/protocol/health.ts";
+import { adviceFor, limitText } from "../../kv/protocol/resource-text.ts";
 
 /** Formats a server event as a log line. */
 export function describeEvent(
   event: Exclude<ServerEvent | EtcdEvent, { kind: "failed" | "removed" | "identified" | "leasesExpired" }>,
 ): string {
+  if (event.kind === "heavyClient" || "resource" in event) return describeLoad(event);
   switch (event.kind) {
     case "listening":
       return `listening on ${[...new Set([event.address, event.advertised])].join(", for others ")}`;
@@ -44,8 +46,6 @@ export function describeEvent(
     case "restoreSourceChanged":
     case "restoreIgnored":
       return describeRestore(event);
-    case "heavyClient":
-      return `throttling ${event.client} to protect other clients: ${THROTTLE_TEXTS[event.reason]}`;
     case "elected":
       return `elected leader in term ${event.term}`;
     case "following":
@@ -333,6 +333,8 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   expectedAt: KvSeverity.KV_WARNING,
   finding: KvSeverity.KV_WARNING,
   fewerConnections: KvSeverity.KV_WARNING,
+  limitReached: KvSeverity.KV_WARNING,
+  largestHolder: KvSeverity.KV_WARNING,
   heavyClient: KvSeverity.KV_WARNING,
   notReadmitted: KvSeverity.KV_WARNING,
   peerLost: KvSeverity.KV_WARNING,
@@ -348,4 +350,17 @@ export function severityOf(event: ServerEvent | EtcdEvent): KvSeverity {
   if (event.kind === "health") return event.cause === "none" ? KvSeverity.KV_INFO : KvSeverity.KV_WARNING;
   if (event.kind === "shortage") return event.of === null ? KvSeverity.KV_INFO : KvSeverity.KV_ERROR;
   return SEVERITIES[event.kind] ?? KvSeverity.KV_INFO;
+}
+
+function describeLoad(event: Extract<PortEvent, { kind: "heavyClient" } | { resource: unknown }>): string {
+  switch (event.kind) {
+    case "heavyClient":
+      return `throttling ${event.client} to protect other clients: ${THROTTLE_TEXTS[event.reason]}`;
+    case "limitReached":
+      return `refusing requests at ${limitText(event.resource)}; ${adviceFor(event.resource)}`;
+    case "largestHolder":
+      return `largest holder at ${limitText(event.resource)}`;
+    case "limitCleared":
+      return `no longer refusing requests at ${limitText(event.resource)}`;
+  }
 }

@@ -92,6 +92,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   server = await startEngine({ ...options, reservedFiles, guards, observation, onEvent }).catch(fail);
   if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
+  server.port.resources.add(() => site?.gauges);
   site?.show(server.port.monitor);
   api?.open(server.port);
   tellServiceManager("READY=1", say);
@@ -113,9 +114,9 @@ function exitAfter(error: unknown, options: EngineOptions, log: ServerLog): neve
   process.exit(SERVER_EXIT_CODES[failure.code]);
 }
 
-/** Logs an event. Throttling events name a client, so they stay out of the recent events that every user can query. */
+/** Logs an event. Some events name a client, so they stay out of the recent events that every user can query. */
 function logEvent(log: ServerLog, event: Parameters<typeof describeEvent>[0]): void {
-  const isPrivate = event.kind === "heavyClient";
+  const isPrivate = event.kind === "heavyClient" || event.kind === "largestHolder";
   log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind, isPrivate });
 }
 

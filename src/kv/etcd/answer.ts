@@ -8,7 +8,7 @@ import type { EtcdCall } from "./etcd-call.ts";
 /** The procedures whose answers have a header and a result with a status. */
 export type RefusableName = Exclude<
   KvName,
-  "null" | "status" | "metrics" | "journal" | "storage" | "roundTrips"
+  "null" | "status" | "metrics" | "journal" | "storage" | "roundTrips" | "resources"
 >;
 
 export type ResultOf<N extends RefusableName> = ResOf<N>["result"];

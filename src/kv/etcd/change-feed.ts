@@ -24,7 +24,8 @@ export class ChangeFeed {
   failure: unknown;
   private readonly parts: WatchParts;
   private readonly kept: EtcdRevision[] = [];
-  private keptBytes = 0;
+  /** The memory of the cached changes. */
+  keptBytes = 0;
   private readonly index = new SpanIndex<FeedListener>();
   /** Calls that wait, with the revision that they wait for. */
   private readonly waiting = new Map<() => void, number>();

@@ -8,6 +8,7 @@
 import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
+import type { WatcherSlots } from "../front/watcher-slots.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
 import type { Clock, Random } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
@@ -15,6 +16,7 @@ import { handlersFrom, type KvContext, type KvHandlers } from "../protocol/handl
 import type { Access } from "../protocol/model/access.ts";
 import { type ArgsOf, PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
+import type { Gauges } from "../protocol/resources.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
 import { EtcdClient, type EtcdOptions } from "./client.ts";
@@ -48,11 +50,11 @@ export interface EtcdEngineOptions {
   readonly lockValidityMs?: number | undefined;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
-  readonly watchersLimit: number;
+  readonly watcherSlots: WatcherSlots;
   readonly clock: Clock;
   readonly random: Random;
   readonly reports: Reports;
-  readonly certificateAlarms: () => number;
+  readonly portAlarms: () => number;
   readonly onEvent: (event: EtcdEvent) => void;
 }
 
@@ -64,13 +66,15 @@ export class EtcdEngine implements KnownRights {
   private readonly parts: ClusterParts & WriterParts;
   private readonly limits: KvLimits;
   private readonly inFlight = { calls: 0, bytes: 0 };
+  /** The number of calls that were refused at each limit of `IN_FLIGHT_MAX`. */
+  private readonly refusals = { calls: 0, bytes: 0 };
 
   constructor(options: EtcdEngineOptions) {
     const { clock, random, limits } = options;
     const etcd = new EtcdClient(options.etcd, clock, options.requestTimeoutMs);
     const basics = partsFor(etcd);
     const forRenewals = { ...basics, reads: new GatheredReads(etcd, basics.rights, "renewal") };
-    const waits = new Waits(options.watchersLimit);
+    const waits = new Waits(options.watcherSlots);
     const watchers = new EtcdWatchers({ ...basics, random }, waits, limits.rangeBytes);
     const leases = new OwnLeases(etcd, random);
     const validity = new LockValidity(forRenewals, leases, options.lockValidityMs);
@@ -109,10 +113,15 @@ export class EtcdEngine implements KnownRights {
     this.kv = {
       ...handlersFrom((name) => this.handlerOf(name as RefusableName, answers)),
       ...reportAnswers(() => this.header, options.reports),
+      // Until the gateway has read the permissions, every caller looks like an administrator.
+      resources: ({ withHolders }) => ({
+        header: this.header,
+        resources: options.reports.resources(withHolders && parts.rights.isKnown),
+      }),
       null: () => {},
       status: async () => {
         const status = await this.health.status();
-        const alarms = status.alarms | options.certificateAlarms();
+        const alarms = status.alarms | options.portAlarms();
         return { header: this.header, status: { ...status, alarms } };
       },
     };
@@ -124,6 +133,19 @@ export class EtcdEngine implements KnownRights {
 
   get header(): KvHeader {
     return gatewayHeader(this.parts.etcd);
+  }
+
+  get gauges(): Gauges {
+    const { inFlight, refusals } = this;
+    return {
+      etcd_requests: () => ({ used: inFlight.calls, limit: IN_FLIGHT_MAX.calls, refusals: refusals.calls }),
+      etcd_request_memory: () => ({
+        used: inFlight.bytes,
+        limit: IN_FLIGHT_MAX.bytes,
+        refusals: refusals.bytes,
+      }),
+      ...this.parts.watchers.gauges,
+    };
   }
 
   /** The metrics that only a gateway has. */
@@ -156,6 +178,14 @@ export class EtcdEngine implements KnownRights {
     this.parts.etcd.close();
   }
 
+  private refuseIfFull(): unknown {
+    const { inFlight, refusals } = this;
+    if (inFlight.calls >= IN_FLIGHT_MAX.calls) refusals.calls += 1;
+    else if (inFlight.bytes > IN_FLIGHT_MAX.bytes) refusals.bytes += 1;
+    else return undefined;
+    return refusal(KvStatus.KV_BUSY);
+  }
+
   private handlerOf<N extends RefusableName>(
     name: N,
     answers: EtcdAnswers<RefusableName>,
@@ -169,8 +199,7 @@ export class EtcdEngine implements KnownRights {
       const call = etcd.newCall();
       const [calls, bytes] = waitMs === undefined ? [1, context.argBytes.length] : [0, 0];
       let result: unknown = problem?.(args, this.limits);
-      if (calls > 0 && (inFlight.calls >= IN_FLIGHT_MAX.calls || inFlight.bytes > IN_FLIGHT_MAX.bytes))
-        result ??= refusal(KvStatus.KV_BUSY);
+      if (calls > 0) result ??= this.refuseIfFull();
       inFlight.calls += calls;
       inFlight.bytes += bytes;
       try {

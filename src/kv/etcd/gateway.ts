@@ -37,15 +37,15 @@ export class EtcdGateway {
       clock: realClock,
       random: realRandom,
       reports: port.monitor,
-      watchersLimit: port.watchersLimit,
-      certificateAlarms: () => port.certificateAlarms,
+      watcherSlots: port.watcherSlots,
+      portAlarms: () => port.alarms,
     });
     const gateway = {
       address: options.advertise,
       read: async () => (await engine.health.read())?.message,
       families: () => engine.families,
     };
-    port.serve({ kv: engine.kv, rights: engine, secrets: engine.secrets, gateway });
+    port.serve({ kv: engine.kv, rights: engine, secrets: engine.secrets, gauges: engine.gauges, gateway });
     this.port = port;
     this.engine = engine;
   }

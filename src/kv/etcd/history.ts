@@ -1,4 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
+import type { ResourceUse } from "../protocol/resources.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { PASS_IDLE_MS, PASSES_MAX, RUNNING_PASSES_MAX } from "./policy.ts";
@@ -39,9 +40,15 @@ export class EtcdHistory {
   private readonly passes = new Set<Pass>();
   /** How long a catch-up watch may wait for a message, even if the calls that use it time out. */
   private patienceMs = 0;
+  private refusals = 0;
 
   constructor(parts: WatchParts) {
     this.parts = parts;
+  }
+
+  get use(): ResourceUse {
+    const running = [...this.passes].filter(({ subscribers }) => subscribers.size > 0);
+    return { used: running.length, limit: RUNNING_PASSES_MAX, refusals: this.refusals };
   }
 
   /**
@@ -122,7 +129,10 @@ export class EtcdHistory {
       .sort((a, b) => a.usedMs - b.usedMs);
     const isBusy = all.length - paused.length >= RUNNING_PASSES_MAX;
     if (nearest !== undefined && (next <= nearest.through + 1 || isBusy)) return nearest;
-    if (isBusy) throw new Refused(KvStatus.KV_BUSY, TOO_MANY);
+    if (isBusy) {
+      this.refusals += 1;
+      throw new Refused(KvStatus.KV_BUSY, TOO_MANY);
+    }
     if (all.length === PASSES_MAX) this.drop(paused[0]!);
     const pass: Pass = {
       withPrevious,

@@ -35,6 +35,11 @@ export class StoredRights {
     return this.access.version !== 0 && this.periodOfLastFetch !== this.currentPeriod();
   }
 
+  /** Whether the permissions have been read since the gateway started, or since etcd was restored. */
+  get isKnown(): boolean {
+    return this.asOf !== 0;
+  }
+
   /** The reads to add to a request. They return the stored permissions only if the cached copy may be outdated. */
   get questions(): RangeRequest[] {
     if (this.isDoubtful) return [{ key: ACCESS_KEY }];

@@ -1,4 +1,4 @@
-import { WatcherSlots } from "../front/watcher-slots.ts";
+import type { WatcherSlots } from "../front/watcher-slots.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { Refused } from "./errors.ts";
@@ -9,9 +9,8 @@ export class Waits {
   private readonly current = new Set<AbortController>();
   private isStopping = false;
 
-  /** @param limit the maximum number of connections with waiting calls */
-  constructor(limit: number) {
-    this.slots = new WatcherSlots(limit);
+  constructor(slots: WatcherSlots) {
+    this.slots = slots;
   }
 
   /**
@@ -20,7 +19,8 @@ export class Waits {
   async run<T>(context: KvContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.isStopping)
       throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; try another gateway");
-    if (!this.slots.enter(context.peer))
+    const leave = this.slots.enter(context);
+    if (leave === undefined)
       throw new Refused(
         KvStatus.KV_BUSY,
         "too many clients are waiting at this gateway; try another gateway",
@@ -33,7 +33,7 @@ export class Waits {
     } finally {
       forget();
       this.current.delete(controller);
-      this.slots.leave(context.peer);
+      leave();
     }
   }
 

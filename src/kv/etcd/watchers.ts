@@ -3,6 +3,7 @@ import { Deadline } from "../platform/deadline.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
+import type { Gauges } from "../protocol/resources.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
@@ -10,7 +11,7 @@ import type { EtcdCall } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
-import { FEED_IDLE_MS, HIDDEN_AFTER_MS } from "./policy.ts";
+import { FEED_IDLE_MS, FEED_KEPT_BYTES, HIDDEN_AFTER_MS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { EtcdReader } from "./reader.ts";
 import type { EtcdRevision, WatchParts } from "./revisions.ts";
@@ -42,6 +43,16 @@ export class EtcdWatchers {
     this.history = new EtcdHistory(parts);
     this.waits = waits;
     this.limitBytes = limitBytes;
+  }
+
+  get gauges(): Gauges {
+    return {
+      etcd_catch_ups: () => this.history.use,
+      etcd_change_cache: () => ({
+        used: [...this.feeds.values()].reduce((sum, { feed }) => sum + feed.keptBytes, 0),
+        limit: Math.max(1, this.feeds.size) * FEED_KEPT_BYTES,
+      }),
+    };
   }
 
   async watch(args: KvWatchArgs, call: EtcdCall, context: KvContext): Promise<ResultOf<"watch">> {

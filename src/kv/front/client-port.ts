@@ -10,28 +10,40 @@ import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
-import { KV_ALARM_TLS_OFF, KV_WATCH_NO_VALUES, type KvEvent, type KvHeader, KvStatus } from "../gen/kv.ts";
+import {
+  KV_ALARM_AT_LIMIT,
+  KV_ALARM_TLS_OFF,
+  KV_WATCH_NO_VALUES,
+  type KvEvent,
+  type KvHeader,
+  type KvResource,
+  KvStatus,
+} from "../gen/kv.ts";
 import type { Clock, Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
 import { nameOf } from "../protocol/procedures.ts";
 import { statusText } from "../protocol/refusal.ts";
+import type { Gauges, ResourceUse } from "../protocol/resources.ts";
 import type { PortEvent } from "./events.ts";
 import { Fairness } from "./fairness/fairness.ts";
 import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
 import type { ProcessHoldings } from "./monitor/families.ts";
+import { heapUse } from "./monitor/heap-use.ts";
 import { Journal } from "./monitor/journal.ts";
 import { Meters } from "./monitor/meters.ts";
 import { Monitor, type MonitoredEngine } from "./monitor/monitor.ts";
+import { ResourceWatch } from "./monitor/resource-watch.ts";
 import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
 import { TimeSpent } from "./monitor/time-spent.ts";
-import { connectionsWithin, openFilesLimit } from "./open-files.ts";
-import { IDLE_TIMEOUT_MS, LONG_POLL_SHARE } from "./policy.ts";
+import { connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
+import { IDLE_TIMEOUT_MS, RESOURCE_CHECK_MS } from "./policy.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
+import { WatcherSlots } from "./watcher-slots.ts";
 
 /** Serves the KV program: a member of Sundial's own cluster, or a gateway to etcd. */
 export interface KvEngine extends MonitoredEngine {
@@ -41,6 +53,8 @@ export interface KvEngine extends MonitoredEngine {
   readonly secrets?: SecretSource | undefined;
   /** The clock from which changes get their times. Default: this machine's clock. */
   readonly clock?: Pick<Clock, "timeOfDayMs"> | null;
+  /** The gauges of the engine's own resources. */
+  readonly gauges?: Gauges | undefined;
 }
 
 /** A server's measurements and recent log lines. Collection starts before the server opens its data. */
@@ -96,13 +110,14 @@ export class ClientPort {
   readonly network: Network;
   readonly monitor: Monitor;
   readonly fairness: Fairness;
-  /** The maximum number of connections that long polls may occupy. */
-  readonly watchersLimit: number;
+  readonly watcherSlots: WatcherSlots;
+  readonly resources: ResourceWatch = new ResourceWatch(realClock, (resource) => this.reportLimit(resource));
   readonly options: PortOptions;
   private readonly rpc: RpcServer;
   private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
   private service: RpcService = kvService(this.engine.kv);
   private hasReportedMissingTls = false;
+  private cancelCheck: (() => void) | undefined;
 
   /** @throws CertificateError */
   constructor(options: PortOptions, { dataFiles, forServers }: EngineNeeds) {
@@ -115,16 +130,7 @@ export class ClientPort {
     if (this.certificates !== undefined) this.certificates.revoked = () => this.engine.rights?.access.revoked;
     const network = tcpNetwork(this.certificates, onConnectionError);
     this.network = observation.meters.network(network);
-    this.monitor = new Monitor({
-      ...observation,
-      engine: () => this.engine,
-      holdings: () => this.holdings(),
-      network: this.network,
-      lapseOf: (shown) => {
-        this.certificates?.see(shown);
-        return this.certificates?.lapseOf(shown);
-      },
-    });
+    this.monitor = this.makeMonitor();
     const openFiles = openFilesLimit();
     const limits = connectionsWithin(
       openFiles,
@@ -133,7 +139,8 @@ export class ClientPort {
     );
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
-    this.watchersLimit = Math.max(1, Math.floor(connections * LONG_POLL_SHARE));
+    this.watcherSlots = WatcherSlots.within(connections);
+    this.resources.add(() => this.gauges(connections));
     const current = following(() => this.service);
     const checked = withRights(current, () => this.rightsInForce(), this.certificates);
     this.fairness = new Fairness({
@@ -209,8 +216,12 @@ export class ClientPort {
     return this.certificates === undefined && this.engine.rights?.access.isOpen === false;
   }
 
-  /** The KV_ALARM_ flags that concern certificates. */
-  get certificateAlarms(): number {
+  /** The KV_ALARM_ flags that concern certificates and resources. */
+  get alarms(): number {
+    return this.certificateAlarms | (this.resources.isAnyRefusing ? KV_ALARM_AT_LIMIT : 0);
+  }
+
+  private get certificateAlarms(): number {
     if (this.lacksTls) return KV_ALARM_TLS_OFF;
     return this.certificates?.alarms ?? 0;
   }
@@ -226,6 +237,7 @@ export class ClientPort {
     if (isLoopbackHost(ip) && !isLoopbackHost(host))
       onEvent({ kind: "ownNameIsLoopback", host, ip, advertised: advertise });
     this.certificates?.watch(this.rpc);
+    this.checkRepeatedly();
   }
 
   /**
@@ -274,7 +286,55 @@ export class ClientPort {
   close(): Promise<void> {
     this.certificates?.stop();
     this.fairness.stop();
+    this.cancelCheck?.();
     return this.rpc.close();
+  }
+
+  private makeMonitor(): Monitor {
+    return new Monitor({
+      ...this.observation,
+      resources: this.resources,
+      engine: () => this.engine,
+      holdings: () => this.holdings(),
+      network: this.network,
+      lapseOf: (shown) => {
+        this.certificates?.see(shown);
+        return this.certificates?.lapseOf(shown);
+      },
+    });
+  }
+
+  private gauges(connectionsLimit: number): Gauges {
+    const { rpc, fairness, engine } = this;
+    return {
+      connections: () => ({
+        ...fairness.connections,
+        limit: connectionsLimit,
+        refusals: rpc.stats.connectionsRefused,
+      }),
+      watchers: () => this.watcherSlots.use,
+      partial_requests: () => bufferUse(rpc.buffers.unfinished),
+      unread_responses: () => bufferUse(rpc.buffers.unread),
+      heap: heapUse,
+      open_files: openFilesUse,
+      ...fairness.gauges,
+      ...engine.rights?.access.gauges,
+      ...engine.gauges,
+    };
+  }
+
+  private checkRepeatedly(): void {
+    this.cancelCheck = realClock.after(RESOURCE_CHECK_MS, () => this.checkRepeatedly());
+    this.resources.check();
+  }
+
+  private reportLimit(resource: KvResource): void {
+    const { onEvent } = this.options;
+    onEvent({
+      kind: resource.refusing ? "limitReached" : "limitCleared",
+      resource: { ...resource, holder: null },
+    });
+    if (resource.refusing && resource.holder !== null) onEvent({ kind: "largestHolder", resource });
   }
 
   private holdings(): ProcessHoldings {
@@ -287,6 +347,11 @@ export class ClientPort {
       expiringClients: this.certificates?.expiringClients ?? [],
     };
   }
+}
+
+/** A connection that was closed to free memory counts as a refusal. */
+function bufferUse(budget: Record<"usedBytes" | "limitBytes" | "givenUp", number>): ResourceUse {
+  return { used: budget.usedBytes, limit: budget.limitBytes, refusals: budget.givenUp };
 }
 
 function notServed(): never {

@@ -1,3 +1,4 @@
+import type { KvResource } from "../gen/kv.ts";
 import type { ThrottleReason } from "./monitor/meters.ts";
 
 /** An event that concerns TLS certificates. See `--certs`. */
@@ -66,4 +67,10 @@ export type PortEvent =
   | { readonly kind: "connectionFailed"; readonly peer: string; readonly error: unknown }
   /** A client is being throttled. It is named by its user, if it has one, and its address. */
   | { readonly kind: "heavyClient"; readonly client: string; readonly reason: ThrottleReason }
+  /** The server keeps refusing work at the limit of a resource. */
+  | { readonly kind: "limitReached"; readonly resource: KvResource }
+  /** Follows `limitReached`, and names the client that holds most of the resource. */
+  | { readonly kind: "largestHolder"; readonly resource: KvResource }
+  /** The refusals that `limitReached` has reported have ended. */
+  | { readonly kind: "limitCleared"; readonly resource: KvResource }
   | CertificateEvent;

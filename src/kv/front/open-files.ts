@@ -1,5 +1,6 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { RAFT_MEMBERS_MAX } from "../gen/raft.ts";
+import type { ResourceUse } from "../protocol/resources.ts";
 
 /** The file descriptors reserved for links to other servers, LMDB, directories, snapshots and Node itself. */
 const OWN_FILES = 96;
@@ -18,6 +19,15 @@ export function openFilesLimit(path: string = "/proc/self/limits"): number {
   } catch {
     // Assume that there is no limit if /proc/self/limits cannot be read, as on systems other than Linux.
     return Number.MAX_SAFE_INTEGER;
+  }
+}
+
+/** Counts the process's open files, including sockets. Returns undefined on systems other than Linux. */
+export function openFilesUse(): ResourceUse | undefined {
+  try {
+    return { used: readdirSync("/proc/self/fd").length, limit: openFilesLimit() };
+  } catch {
+    return undefined;
   }
 }
 

@@ -156,3 +156,16 @@ export const CLUSTER_POLLS_KEPT = 720;
 
 assertPolicy(NOTED_WAIT_MS < SLOW_CALL_MS, "every wait that makes a call slow is recorded");
 assertPolicy(CLUSTER_POLLS_KEPT * CLUSTER_POLL_MS >= 3_600_000, "the kept polls cover an hour");
+
+// Resources
+
+/** How often the counts of refusals are read. */
+export const RESOURCE_CHECK_MS = 1_000;
+/** A server "keeps refusing" once its refusals at one limit span this time. Clients retry through a shorter burst. */
+export const REFUSING_AFTER_MS = 3_000;
+/** The condition ends after this time without a refusal, if the resource has room again. */
+export const REFUSING_ENDS_MS = 5_000;
+/** The same time for a resource that is still near its limit, so that infrequent refusals are reported too. */
+export const REFUSING_ENDS_NEAR_LIMIT_MS = 60_000;
+
+assertPolicy(RESOURCE_CHECK_MS < REFUSING_AFTER_MS, "one burst that two checks see is not reported");

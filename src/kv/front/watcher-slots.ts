@@ -1,28 +1,50 @@
+import type { ResourceUse } from "../protocol/resources.ts";
+import { SharedSlots } from "./fairness/shared-slots.ts";
+import { type ClientIdentity, clientUser, userOrHost } from "./monitor/client-name.ts";
+import { LONG_POLL_SHARE, RESERVED_SHARE } from "./policy.ts";
+
 /**
  * Limits the connections that are used only for waiting. They are never idle, so they are never evicted, and
- * must not use up all connections.
+ * must not use up all connections. A reserve beyond the limit serves the users that have few such connections.
  */
 export class WatcherSlots {
-  private readonly limit: number;
-  /** The number of waiting calls for each caller's address. */
-  private readonly calls = new Map<string, number>();
+  private readonly slots: SharedSlots;
+  private readonly connections = new Map<string, { calls: number; readonly free: () => void }>();
 
-  /** @param limit the maximum number of connections with waiting calls */
-  constructor(limit: number) {
-    this.limit = limit;
+  /** Returns the slots of a server with this connection limit. The reserve never takes the last connection. */
+  static within(connections: number): WatcherSlots {
+    const limit = Math.max(1, Math.floor(connections * LONG_POLL_SHARE));
+    const spare = Math.max(0, connections - limit - 1);
+    return new WatcherSlots(limit, Math.min(spare, Math.ceil(connections * RESERVED_SHARE)));
   }
 
-  /** Registers a waiting call. Returns false if that would exceed the limit on connections with waiting calls. */
-  enter(caller: string): boolean {
-    const calls = this.calls.get(caller) ?? 0;
-    if (calls === 0 && this.calls.size >= this.limit) return false;
-    this.calls.set(caller, calls + 1);
-    return true;
+  /** @param limit the maximum number of connections with waiting calls, apart from the reserve */
+  constructor(limit: number, reserve: number = 0) {
+    this.slots = new SharedSlots(limit, reserve);
   }
 
-  leave(caller: string): void {
-    const calls = this.calls.get(caller)! - 1;
-    if (calls === 0) this.calls.delete(caller);
-    else this.calls.set(caller, calls);
+  get use(): ResourceUse {
+    return this.slots.use;
+  }
+
+  /** Registers a waiting call. Returns a function to call once when it ends, or undefined if the call must be refused. */
+  enter(client: ClientIdentity): (() => void) | undefined {
+    // The connections of a front end have no port number, so only their users distinguish them.
+    const user = clientUser(client);
+    const key = user === "" ? client.peer : `${client.peer} ${user}`;
+    let connection = this.connections.get(key);
+    if (connection === undefined) {
+      const free = this.slots.take(userOrHost(client));
+      if (free === undefined) return undefined;
+      connection = { calls: 0, free };
+      this.connections.set(key, connection);
+    }
+    connection.calls += 1;
+    return () => {
+      connection.calls -= 1;
+      if (connection.calls > 0) return;
+      this.connections.delete(key);
+      connection.free();
+    };
   }
 }

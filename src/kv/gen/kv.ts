@@ -33,7 +33,7 @@
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
  *                        KV_MOVE_LEADER
- *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+ *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
  */
@@ -2924,6 +2924,8 @@ export const KV_ALARM_CERTIFICATE_FILES = 16777216;
 export const KV_ALARM_AUTHORITY = 8388608;
 /** KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS */
 export const KV_ALARM_HISTORY_SHORT = 33554432;
+/** the server keeps refusing work at a limit, which KV_RESOURCES names */
+export const KV_ALARM_AT_LIMIT = 67108864;
 
 /** struct kv_server_status */
 export interface KvServerStatus {
@@ -3297,6 +3299,101 @@ export const kvRoundTripsResCodec: Codec<KvRoundTripsRes> = {
     for (let left = reader.arrayLength(KV_MEMBERS_MAX, 8, "kv_round_trips_res.round_trips"); left > 0; left--)
       roundTrips.push(kvRoundTripCodec.decode(reader));
     return { header, roundTrips };
+  },
+};
+
+/**
+ * KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called
+ * server.
+ * docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot
+ * measure, and
+ * later releases can add names.
+ */
+export const KV_RESOURCES_MAX = 256;
+
+/** struct kv_resources_args */
+export interface KvResourcesArgs {
+  /** name the largest holders; ignored without the admin permission */
+  readonly withHolders: boolean;
+}
+export const kvResourcesArgsCodec: Codec<KvResourcesArgs> = {
+  encode(writer, value) {
+    writer.bool(value.withHolders, "kv_resources_args.with_holders");
+  },
+  decode(reader) {
+    return { withHolders: reader.bool("kv_resources_args.with_holders") };
+  },
+};
+
+/** struct kv_resource_holder */
+export interface KvResourceHolder {
+  /** a user, an address or both, as text for people */
+  readonly name: string;
+  readonly used: number;
+}
+export const kvResourceHolderCodec: Codec<KvResourceHolder> = {
+  encode(writer, value) {
+    writer.string(value.name, KV_TEXT_MAX, "kv_resource_holder.name");
+    writer.uhyperNumber(value.used, "kv_resource_holder.used");
+  },
+  decode(reader) {
+    return {
+      name: reader.string(KV_TEXT_MAX, "kv_resource_holder.name"),
+      used: reader.uhyperNumber("kv_resource_holder.used"),
+    };
+  },
+};
+
+/** struct kv_resource */
+export interface KvResource {
+  readonly name: string;
+  /** a count or bytes; a reserve can let it exceed the limit */
+  readonly used: number;
+  /** absent if the resource has no limit of its own */
+  readonly limit: number | null;
+  /** this resource raises KV_ALARM_AT_LIMIT */
+  readonly refusing: boolean;
+  /** the client that holds most; absent if it is unknown or was not requested */
+  readonly holder: KvResourceHolder | null;
+}
+export const kvResourceCodec: Codec<KvResource> = {
+  encode(writer, value) {
+    writer.string(value.name, KV_TEXT_MAX, "kv_resource.name");
+    writer.uhyperNumber(value.used, "kv_resource.used");
+    writer.bool(value.limit !== null, "kv_resource.limit");
+    if (value.limit !== null) writer.uhyperNumber(value.limit, "kv_resource.limit");
+    writer.bool(value.refusing, "kv_resource.refusing");
+    writer.bool(value.holder !== null, "kv_resource.holder");
+    if (value.holder !== null) kvResourceHolderCodec.encode(writer, value.holder);
+  },
+  decode(reader) {
+    return {
+      name: reader.string(KV_TEXT_MAX, "kv_resource.name"),
+      used: reader.uhyperNumber("kv_resource.used"),
+      limit: reader.bool("kv_resource.limit") ? reader.uhyperNumber("kv_resource.limit") : null,
+      refusing: reader.bool("kv_resource.refusing"),
+      holder: reader.bool("kv_resource.holder") ? kvResourceHolderCodec.decode(reader) : null,
+    };
+  },
+};
+
+/** struct kv_resources_res */
+export interface KvResourcesRes {
+  readonly header: KvHeader;
+  readonly resources: readonly KvResource[];
+}
+export const kvResourcesResCodec: Codec<KvResourcesRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    writer.arrayLength(value.resources, KV_RESOURCES_MAX, "kv_resources_res.resources");
+    for (const item of value.resources) kvResourceCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const header = kvHeaderCodec.decode(reader);
+    const resources: KvResource[] = [];
+    for (let left = reader.arrayLength(KV_RESOURCES_MAX, 24, "kv_resources_res.resources"); left > 0; left--)
+      resources.push(kvResourceCodec.decode(reader));
+    return { header, resources };
   },
 };
 
@@ -5003,6 +5100,15 @@ export const KV_LOG: Procedure<KvLogArgs, KvLogRes> = {
   result: kvLogResCodec,
 };
 
+export const KV_RESOURCES: Procedure<KvResourcesArgs, KvResourcesRes> = {
+  name: "KV_RESOURCES",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 44,
+  args: kvResourcesArgsCodec,
+  result: kvResourcesResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5166,6 +5272,10 @@ export class KvV1Client {
   log(args: KvLogArgs, options?: CallOptions): Promise<KvLogRes> {
     return this.#caller.call(KV_LOG, args, options);
   }
+
+  resources(args: KvResourcesArgs, options?: CallOptions): Promise<KvResourcesRes> {
+    return this.#caller.call(KV_RESOURCES, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5230,6 +5340,7 @@ export interface KvV1Handlers {
   stamps(args: KvStampsArgs, context: CallContext): KvStampsRes | Promise<KvStampsRes>;
   revisionAt(args: KvRevisionAtArgs, context: CallContext): KvRevisionAtRes | Promise<KvRevisionAtRes>;
   log(args: KvLogArgs, context: CallContext): KvLogRes | Promise<KvLogRes>;
+  resources(args: KvResourcesArgs, context: CallContext): KvResourcesRes | Promise<KvResourcesRes>;
 }
 
 /**
@@ -5286,6 +5397,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_STAMPS, "stamps", (args, context) => handlers.stamps!(args, context)),
       dispatch(KV_REVISION_AT, "revisionAt", (args, context) => handlers.revisionAt!(args, context)),
       dispatch(KV_LOG, "log", (args, context) => handlers.log!(args, context)),
+      dispatch(KV_RESOURCES, "resources", (args, context) => handlers.resources!(args, context)),
     ]),
   };
 }

@@ -40,6 +40,7 @@ import {
   KV_PUT,
   KV_RANGE,
   KV_REPLICAS,
+  KV_RESOURCES,
   KV_REVISION_AT,
   KV_ROUND_TRIPS,
   KV_SETTINGS,
@@ -410,6 +411,15 @@ export const PROCEDURES: {
     isRefusable: false,
   },
   roundTrips: { call: KV_ROUND_TRIPS, route: "here", touches: nothing, again: "nothing", cost: costs.none },
+  resources: {
+    call: KV_RESOURCES,
+    route: "here",
+    touches: nothing,
+    again: "nothing",
+    cost: costs.none,
+    withoutAdmin: () => ({ withHolders: false }),
+    isRefusable: false,
+  },
   journal: {
     call: KV_JOURNAL,
     route: "here",

@@ -1,10 +1,14 @@
 /** An amount of memory that several users share. */
 export class ByteBudget {
-  private readonly limitBytes: number;
+  readonly limitBytes: number;
   private takenBytes = 0;
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
+  }
+
+  get usedBytes(): number {
+    return this.takenBytes;
   }
 
   /** Takes `bytes` out of the budget. Returns false, and takes nothing, if less is left. */

@@ -21,6 +21,11 @@ export interface RpcConnection {
   readonly tls: TlsSession | undefined;
   /** False once the connection is closed. */
   readonly isOpen: boolean;
+  /**
+   * Whether a handler has called `keepConnection`.
+   * @internal
+   */
+  readonly isKept?: boolean;
   /** Makes calls to the peer on this connection. */
   readonly caller: RpcCaller & RpcSender;
   /**

@@ -563,6 +563,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.load.release();
     }
     this.owner.onClosed(this);
+    this.budget?.closed?.();
     for (const write of this.deferredReplies.splice(0)) write();
     for (const notify of this.roomWaiters.splice(0)) notify();
     this.reverse?.close();

@@ -261,6 +261,14 @@ export class RpcServer {
   }
 
   /**
+   * The memory budgets for partly received calls and for unread replies.
+   * @internal
+   */
+  get buffers(): Pick<ServerConnectionOwner<RpcConnection>, "unfinished" | "unread"> {
+    return this.owner;
+  }
+
+  /**
    * Replaces the certificate and the trusted CAs for future TLS handshakes, for example after a renewal. Without
    * `crl`, the current revocation lists stay in use. Existing TLS connections are not affected.
    *

@@ -25,7 +25,7 @@ export class UnreadReplies {
    * already, and must reach its client unless other connections need the memory.
    */
   readonly shareLimitBytes: number;
-  private readonly limitBytes: number;
+  readonly limitBytes: number;
   private readonly outputs = new Set<UnreadOutput>();
   private bytes = 0;
   private isRelieving = false;
@@ -33,6 +33,10 @@ export class UnreadReplies {
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
     this.shareLimitBytes = Math.floor(limitBytes * LARGEST_SHARE);
+  }
+
+  get usedBytes(): number {
+    return this.bytes;
   }
 
   add(output: UnreadOutput): void {

@@ -5,6 +5,7 @@ import { timedOut } from "../../../src/kv/etcd/errors.ts";
 import { type EtcdEvent, EtcdHealth } from "../../../src/kv/etcd/health.ts";
 import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
+import { WatcherSlots } from "../../../src/kv/front/watcher-slots.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { callHandler } from "../../../src/kv/protocol/handlers.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
@@ -15,11 +16,11 @@ function engineWithoutEtcd(): EtcdEngine {
     etcd: { urls: [], tls: {}, user: undefined },
     requestTimeoutMs: 1_000,
     limits: { valueBytes: 1_024, rangeBytes: 1_024 },
-    watchersLimit: 1,
+    watcherSlots: new WatcherSlots(1),
     clock: new ProcessClock(new SimulatedClock(), 0),
     random: realRandom,
     reports: NO_REPORTS,
-    certificateAlarms: () => 0,
+    portAlarms: () => 0,
     onEvent: () => {},
   });
 }

@@ -121,7 +121,7 @@ test("a server without TLS reports once that its cluster has permissions", async
   const access = new Access([
     { who: "user:alice", denied: false, may: KV_MAY_ADMINISTER, start: EMPTY, end: EMPTY },
   ]);
-  assert.is(port.certificateAlarms, 0);
+  assert.is(port.alarms, 0);
   const rights = { access, catchUp: async () => true, header: {} as KvHeader };
   port.serve({ kv: handlersFrom(() => () => assert.unreachable()), rights });
   const transport = () => port.transportFor({ peer: "client.test:1", tls: undefined });
@@ -130,7 +130,7 @@ test("a server without TLS reports once that its cluster has permissions", async
     for (const key of ["a", "b"])
       assert.instance(await client.get(key).catch((error: unknown) => error), KvDeniedError);
     assert.is(events.filter((kind) => kind === "certificatesMissing").length, 1);
-    assert.is(port.certificateAlarms, KV_ALARM_TLS_OFF);
+    assert.is(port.alarms, KV_ALARM_TLS_OFF);
   } finally {
     await client.close();
     await port.close();

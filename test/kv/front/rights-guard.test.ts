@@ -74,6 +74,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   journal: undefined,
   storage: undefined,
   roundTrips: undefined,
+  resources: { withHolders: true },
   entries: { span: { start: KEY, end: KEY }, flags: KV_WITH_LEASE_NAMES } as unknown as ArgsOf<"entries">,
   history: { key: KEY, limit: 0, revision: 0, consistency },
   stamps: { keys: [{ key: KEY, revision: 0 }], consistency },
@@ -96,6 +97,7 @@ const OPEN: readonly KvName[] = [
   "journal",
   "storage",
   "roundTrips",
+  "resources",
 ];
 
 const { certificate } = await makeCertificate({ kind: "client", user: "ann", groups: ["dev"] }, 1);

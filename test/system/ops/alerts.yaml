@@ -327,6 +327,16 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialKeyMemorySoonUsed",alertstate="firing"})
         eval_time: 12m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a resource near its limit, unless it has its own alert
+    interval: 1m
+    input_series:
+      - { series: 'sundial_resource_usage_ratio{instance="bad",resource="leases"}', values: "0.81x15" }
+      - { series: 'sundial_resource_usage_ratio{instance="good",resource="leases"}', values: "0.79x15" }
+      - { series: 'sundial_resource_usage_ratio{instance="good",resource="data"}', values: "0.9x15" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialResourceSoonUsed",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - name: a disk that fills within a day, but not within a week
     interval: 1m
     input_series:

@@ -27,7 +27,7 @@
 //     Locks              KV_LOCK, KV_LOCK_WAIT
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
 //                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
-//     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+//     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
 //     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
 
@@ -2857,6 +2857,9 @@ const KV_ALARM_AUTHORITY = 8388608
 // KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS
 const KV_ALARM_HISTORY_SHORT = 33554432
 
+// the server keeps refusing work at a limit, which KV_RESOURCES names
+const KV_ALARM_AT_LIMIT = 67108864
+
 type KvServerStatus struct {
 	// name and version
 	Software string
@@ -3201,6 +3204,87 @@ func ReadKvRoundTripsRes(r *xdr.Reader) (v KvRoundTripsRes) {
 func WriteKvRoundTripsRes(w *xdr.Writer, v KvRoundTripsRes) {
 	WriteKvHeader(w, v.Header)
 	xdr.WriteArray(w, v.RoundTrips, KV_MEMBERS_MAX, WriteKvRoundTrip, "kv_round_trips_res.round_trips")
+}
+
+// KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called server.
+// docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot measure, and
+// later releases can add names.
+const KV_RESOURCES_MAX = 256
+
+type KvResourcesArgs struct {
+	// name the largest holders; ignored without the admin permission
+	WithHolders bool
+}
+
+func ReadKvResourcesArgs(r *xdr.Reader) (v KvResourcesArgs) {
+	v.WithHolders = r.Bool()
+	return v
+}
+
+func WriteKvResourcesArgs(w *xdr.Writer, v KvResourcesArgs) {
+	w.Bool(v.WithHolders)
+}
+
+type KvResourceHolder struct {
+	// a user, an address or both, as text for people
+	Name string
+	Used uint64
+}
+
+func ReadKvResourceHolder(r *xdr.Reader) (v KvResourceHolder) {
+	v.Name = r.Text(KV_TEXT_MAX, "kv_resource_holder.name")
+	v.Used = r.Uint64()
+	return v
+}
+
+func WriteKvResourceHolder(w *xdr.Writer, v KvResourceHolder) {
+	w.Text(v.Name, KV_TEXT_MAX, "kv_resource_holder.name")
+	w.Uint64(v.Used)
+}
+
+type KvResource struct {
+	Name string
+	// a count or bytes; a reserve can let it exceed the limit
+	Used uint64
+	// absent if the resource has no limit of its own
+	Limit *uint64
+	// this resource raises KV_ALARM_AT_LIMIT
+	Refusing bool
+	// the client that holds most; absent if it is unknown or was not requested
+	Holder *KvResourceHolder
+}
+
+func ReadKvResource(r *xdr.Reader) (v KvResource) {
+	v.Name = r.Text(KV_TEXT_MAX, "kv_resource.name")
+	v.Used = r.Uint64()
+	v.Limit = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_resource.limit")
+	v.Refusing = r.Bool()
+	v.Holder = xdr.ReadOptional(r, 12, ReadKvResourceHolder, "kv_resource.holder")
+	return v
+}
+
+func WriteKvResource(w *xdr.Writer, v KvResource) {
+	w.Text(v.Name, KV_TEXT_MAX, "kv_resource.name")
+	w.Uint64(v.Used)
+	xdr.WriteOptional(w, v.Limit, (*xdr.Writer).Uint64)
+	w.Bool(v.Refusing)
+	xdr.WriteOptional(w, v.Holder, WriteKvResourceHolder)
+}
+
+type KvResourcesRes struct {
+	Header    KvHeader
+	Resources []KvResource
+}
+
+func ReadKvResourcesRes(r *xdr.Reader) (v KvResourcesRes) {
+	v.Header = ReadKvHeader(r)
+	v.Resources = xdr.ReadArray(r, KV_RESOURCES_MAX, 24, ReadKvResource, "kv_resources_res.resources")
+	return v
+}
+
+func WriteKvResourcesRes(w *xdr.Writer, v KvResourcesRes) {
+	WriteKvHeader(w, v.Header)
+	xdr.WriteArray(w, v.Resources, KV_RESOURCES_MAX, WriteKvResource, "kv_resources_res.resources")
 }
 
 // Whether a member votes.
@@ -4778,4 +4862,10 @@ func (c KvV1Client) Log(ctx context.Context, args KvLogArgs) (KvLogRes, error) {
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 43, func(w *xdr.Writer) {
 		WriteKvLogArgs(w, args)
 	}, ReadKvLogRes)
+}
+
+func (c KvV1Client) Resources(ctx context.Context, args KvResourcesArgs) (KvResourcesRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 44, func(w *xdr.Writer) {
+		WriteKvResourcesArgs(w, args)
+	}, ReadKvResourcesRes)
 }

@@ -26,7 +26,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Locks              KV_LOCK, KV_LOCK_WAIT
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
-    Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+    Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
 """
@@ -2498,6 +2498,8 @@ KV_ALARM_CERTIFICATE_FILES: Final = 16777216
 KV_ALARM_AUTHORITY: Final = 8388608
 # KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS
 KV_ALARM_HISTORY_SHORT: Final = 33554432
+# the server keeps refusing work at a limit, which KV_RESOURCES names
+KV_ALARM_AT_LIMIT: Final = 67108864
 
 
 @dataclass(slots=True)
@@ -2823,6 +2825,96 @@ def write_kv_round_trips_res(w: xdr.Writer, v: KvRoundTripsRes) -> None:
     write_kv_header(w, v.header)
     for _item_round_trips in w.array(v.round_trips, KV_MEMBERS_MAX, "kv_round_trips_res.round_trips"):
         write_kv_round_trip(w, _item_round_trips)
+
+
+# KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called server.
+# docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot measure, and
+# later releases can add names.
+KV_RESOURCES_MAX: Final = 256
+
+
+@dataclass(slots=True)
+class KvResourcesArgs:
+    # name the largest holders; ignored without the admin permission
+    with_holders: bool
+
+
+def read_kv_resources_args(r: xdr.Reader) -> KvResourcesArgs:
+    return KvResourcesArgs(r.boolean())
+
+
+def write_kv_resources_args(w: xdr.Writer, v: KvResourcesArgs) -> None:
+    w.boolean(v.with_holders)
+
+
+@dataclass(slots=True)
+class KvResourceHolder:
+    # a user, an address or both, as text for people
+    name: str
+    used: int
+
+
+def read_kv_resource_holder(r: xdr.Reader) -> KvResourceHolder:
+    return KvResourceHolder(r.string(KV_TEXT_MAX, "kv_resource_holder.name"), r.uint64())
+
+
+def write_kv_resource_holder(w: xdr.Writer, v: KvResourceHolder) -> None:
+    w.string(v.name, KV_TEXT_MAX, "kv_resource_holder.name")
+    w.uint64(v.used)
+
+
+@dataclass(slots=True)
+class KvResource:
+    name: str
+    # a count or bytes; a reserve can let it exceed the limit
+    used: int
+    # absent if the resource has no limit of its own
+    limit: int | None
+    # this resource raises KV_ALARM_AT_LIMIT
+    refusing: bool
+    # the client that holds most; absent if it is unknown or was not requested
+    holder: KvResourceHolder | None
+
+
+def read_kv_resource(r: xdr.Reader) -> KvResource:
+    return KvResource(
+        r.string(KV_TEXT_MAX, "kv_resource.name"),
+        r.uint64(),
+        r.uint64() if r.boolean() else None,
+        r.boolean(),
+        read_kv_resource_holder(r) if r.boolean() else None,
+    )
+
+
+def write_kv_resource(w: xdr.Writer, v: KvResource) -> None:
+    w.string(v.name, KV_TEXT_MAX, "kv_resource.name")
+    w.uint64(v.used)
+    w.boolean(v.limit is not None)
+    if v.limit is not None:
+        w.uint64(v.limit)
+    w.boolean(v.refusing)
+    w.boolean(v.holder is not None)
+    if v.holder is not None:
+        write_kv_resource_holder(w, v.holder)
+
+
+@dataclass(slots=True)
+class KvResourcesRes:
+    header: KvHeader
+    resources: list[KvResource]
+
+
+def read_kv_resources_res(r: xdr.Reader) -> KvResourcesRes:
+    return KvResourcesRes(
+        read_kv_header(r),
+        [read_kv_resource(r) for _ in range(r.count(KV_RESOURCES_MAX, 24, "kv_resources_res.resources"))],
+    )
+
+
+def write_kv_resources_res(w: xdr.Writer, v: KvResourcesRes) -> None:
+    write_kv_header(w, v.header)
+    for _item_resources in w.array(v.resources, KV_RESOURCES_MAX, "kv_resources_res.resources"):
+        write_kv_resource(w, _item_resources)
 
 
 class KvStanding(IntEnum):
@@ -4218,3 +4310,8 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_log_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 43, w, read_kv_log_res, timeout)
+
+    def resources(self, args: KvResourcesArgs, timeout: float | None = None) -> KvResourcesRes:
+        w = xdr.Writer()
+        write_kv_resources_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 44, w, read_kv_resources_res, timeout)

@@ -28,6 +28,7 @@ import {
   KvRole,
 } from "../../../kv/gen/kv.ts";
 import { healthOf } from "../../../kv/protocol/health.ts";
+import { resourceNamed } from "../../../kv/protocol/resources.ts";
 import type { Table } from "./table.ts";
 
 /** Builds the table of `kv_client status`, with a row for each server's report. */
@@ -97,7 +98,7 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
 
 /** Returns a server's alarms and connectivity problems, for the NOTE column. */
 function notesOf(report: UpReport): string[] {
-  const { header, status } = report;
+  const { header, status, resources = [] } = report;
   const { state } = healthOf(status.alarms);
   const stateNotes = state === "short" ? SHORT_NOTES : {};
   return [
@@ -105,6 +106,9 @@ function notesOf(report: UpReport): string[] {
     ...ALARM_NOTES.filter(([alarm]) => (alarmsOf(report) & alarm) !== 0).map(
       ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : stateNotes[alarm]) ?? note,
     ),
+    ...resources
+      .filter(({ refusing }) => refusing)
+      .map(({ name }) => `at the limit on ${resourceNamed(name).title}`),
     ...unreachableNotes(status.members, header.server),
     ...(isUnformed(report) ? ["not an active cluster member yet"] : []),
     ...(!isUnformed(report) && status.leader === 0 ? ["knows no leader"] : []),
@@ -204,6 +208,7 @@ export function reportJson(report: ServerReport): Record<string, unknown> {
     lockPauseMs: report.lockPauseMs,
     syncedTerm: report.storage?.lastTerm,
     syncedIndex: report.storage?.lastIndex,
+    resources: report.resources,
   };
 }
 

@@ -1,11 +1,13 @@
 import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
 import {
   KV_METRICS,
+  KV_RESOURCES,
   KV_ROUND_TRIPS,
   KV_SETTINGS,
   KV_STATUS,
   KV_STORAGE,
   KvConsistency,
+  type KvResource,
   type KvRoundTrip,
   type KvStorage,
 } from "../../gen/kv.ts";
@@ -35,6 +37,8 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
   readonly storeSizes?: StoreSizes | undefined;
   /** How much longer a gateway grants no locks after a restore of etcd, or undefined if that is not known. */
   readonly lockPauseMs?: number | undefined;
+  /** Undefined if the use of resources is not known, as with servers of release 1.0.0 and earlier. */
+  readonly resources?: readonly KvResource[] | undefined;
 };
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
@@ -163,7 +167,7 @@ async function awaitLookup(
   return false;
 }
 
-/** Like `reportOf`, and adds the data directory, the round-trip times and facts about the store if the server can report them. */
+/** Like `reportOf`, and adds the details of `UpReport` that the server can report. */
 async function reportWithStorage(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
@@ -172,7 +176,14 @@ async function reportWithStorage(
 ): Promise<ServerReport> {
   const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
   if (!report.up) return report;
-  if (isGateway(report)) return withLockPause(report, endpoint, timeoutMs);
+  const [detailed, use] = await Promise.all([
+    (isGateway(report) ? withLockPause : withStorage)(report, endpoint, timeoutMs),
+    endpoint.rpc.call(KV_RESOURCES, { withHolders: true }, { timeoutMs }).catch(() => undefined),
+  ]);
+  return { ...detailed, resources: use?.resources };
+}
+
+async function withStorage(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {
   const consistency = KvConsistency.KV_SERIALIZABLE;
   const [directory, network, settings] = await Promise.all([
     endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined),

@@ -27,6 +27,7 @@ import {
   serious,
 } from "./problems.ts";
 import { recoveryAdvice } from "./recovery-advice.ts";
+import { resourceProblems } from "./resource-problems.ts";
 
 /**
  * Finds the problems of a cluster in the reports of its members.
@@ -54,6 +55,7 @@ export function diagnose(views: readonly MemberView[], cluster?: number): Diagno
           ...differing(members),
           ...strangers(views, id),
         ]),
+    ...up.flatMap(resourceProblems),
   ];
   return concluded(problems, () => healthy(views, members));
 }

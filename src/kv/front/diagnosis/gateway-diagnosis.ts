@@ -21,12 +21,13 @@ import {
   type Problem,
   serious,
 } from "./problems.ts";
+import { resourceProblems } from "./resource-problems.ts";
 
 /** Finds the problems of gateways, and of the etcd cluster behind them. */
 export function diagnoseGateways(views: readonly MemberView[], [first]: readonly UpReport[]): Diagnosis {
   const all = views.flatMap(({ report }) =>
     report.up
-      ? gatewayProblems(report)
+      ? [...gatewayProblems(report), ...resourceProblems(report)]
       : [
           minor(
             0,

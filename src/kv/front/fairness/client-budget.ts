@@ -1,8 +1,8 @@
 import type { ConnectionBudget } from "../../../oncrpc/connection-budget.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
 import { KV_PROGRAM } from "../../gen/kv.ts";
-import { holderOf } from "../../platform/certs/certificate.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
+import { clientName } from "../monitor/client-name.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
 import { RefusalPace } from "./refusal-pace.ts";
@@ -39,6 +39,8 @@ export interface MemoryAccount {
 export interface SharedBudgets {
   readonly turns: TurnBudget;
   report(client: string, reason: ThrottleReason): void;
+  /** Called when a connection has closed. */
+  forget(client: ClientBudget): void;
 }
 
 /** The CPU time and memory that one connection uses. */
@@ -56,12 +58,11 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   /** The size assumed for the next result that holds stored data. */
   expectedResultBytes: number = FIRST_RESULT_BYTES;
   private readonly shared: SharedBudgets;
-  private readonly connection: Pick<RpcConnection, "peer" | "tls">;
+  readonly connection: RpcConnection;
   private readonly share: TurnShare;
-  private user: string | undefined;
   private isOutOfMemory = false;
 
-  constructor(shared: SharedBudgets, connection: Pick<RpcConnection, "peer" | "tls">, resume: () => void) {
+  constructor(shared: SharedBudgets, connection: RpcConnection, resume: () => void) {
     this.shared = shared;
     this.connection = connection;
     this.share = shared.turns.newShare(() => this.report("cpu"), resume);
@@ -104,14 +105,10 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 
   report(reason: ThrottleReason): void {
-    const { peer, tls } = this.connection;
-    this.user ??= tls?.peerCertificate && holderOf(tls.peerCertificate)?.user;
-    this.shared.report(clientName(peer, this.user), reason);
+    this.shared.report(clientName(this.connection), reason);
   }
-}
 
-/** Names a client for throttling reports. The port number is left out, so that all its connections count together. */
-export function clientName(peer: string, user: string | undefined): string {
-  const host = peer.replace(/:\d+$/, "");
-  return user === undefined ? host : `user ${JSON.stringify(user)} at ${host}`;
+  closed(): void {
+    this.shared.forget(this);
+  }
 }

@@ -18,8 +18,10 @@ import { baseCost } from "../../protocol/call-costs.ts";
 import type { KvProcedure } from "../../protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
+import { userOrHost } from "../monitor/client-name.ts";
 import type { Meters, ThrottleReason } from "../monitor/meters.ts";
-import { DELAYED_REFUSALS_SHARE } from "../policy.ts";
+import { DELAYED_REFUSALS_SHARE, WINDOW_BYTES } from "../policy.ts";
 import { ClientBudget, isRenewal } from "./client-budget.ts";
 import { MemoryPool } from "./memory-pool.ts";
 import { Reservation } from "./reservation.ts";
@@ -60,6 +62,8 @@ export class Fairness {
   private readonly stopping = new AbortController();
   private readonly options: FairnessOptions;
   private readonly log: ThrottleLog;
+  private readonly open = new Set<ClientBudget>();
+  private queueRefusals = 0;
 
   constructor(options: FairnessOptions) {
     const { clock, poolBytes = POOL_BYTES, onHeavyClient } = options;
@@ -74,8 +78,46 @@ export class Fairness {
 
   readonly budgetFor: BudgetFactory = (connection, resume) => {
     this.turns.noteConnection();
-    return new ClientBudget(this, connection, resume);
+    const client = new ClientBudget(this, connection, resume);
+    this.open.add(client);
+    return client;
   };
+
+  forget(client: ClientBudget): void {
+    this.open.delete(client);
+  }
+
+  /** The number of open connections, without those of other servers. */
+  get connections(): ResourceUse {
+    return { used: this.clients.length, holders: () => this.holders(() => 1) };
+  }
+
+  get gauges(): Gauges {
+    return {
+      request_memory: () => ({
+        ...this.activePool.use,
+        holders: () => this.holders(({ active }) => active.bytes),
+      }),
+      poll_memory: () => ({
+        ...this.pollingPool.use,
+        holders: () => this.holders(({ polling }) => polling.bytes),
+      }),
+      engine_requests: () => ({
+        used: this.window.usedBytes,
+        limit: WINDOW_BYTES,
+        refusals: this.queueRefusals,
+        holders: () => this.holders(({ engineBytes }) => engineBytes),
+      }),
+    };
+  }
+
+  private get clients(): ClientBudget[] {
+    return [...this.open].filter(({ connection }) => !connection.isKept);
+  }
+
+  private holders(heldBy: (client: ClientBudget) => number): [string, number][] {
+    return this.clients.map((client) => [userOrHost(client.connection), heldBy(client)]);
+  }
 
   /** Sends all delayed refusals now, and later ones at once, so that they do not delay a shutdown. */
   stop(): void {
@@ -117,11 +159,11 @@ export class Fairness {
         return handler(args, context);
       }
       if (isRenewal(message) && call.tryToOvertake()) return handler(args, context);
-      return this.waitForWindow(client, call).then((hasStarted) =>
-        hasStarted || !isRefusable
-          ? client.run(() => handler(args, context))
-          : this.refuse(client, QUEUED_TOO_LONG),
-      );
+      return this.waitForWindow(client, call).then((hasStarted) => {
+        if (hasStarted || !isRefusable) return client.run(() => handler(args, context));
+        this.queueRefusals += 1;
+        return this.refuse(client, QUEUED_TOO_LONG);
+      });
     };
   }
 

@@ -1,3 +1,4 @@
+import type { ResourceUse } from "../../protocol/resources.ts";
 import { POOL_GUARANTEED_BYTES, POOL_RESERVE_SHARE } from "../policy.ts";
 
 /**
@@ -6,16 +7,23 @@ import { POOL_GUARANTEED_BYTES, POOL_RESERVE_SHARE } from "../policy.ts";
  */
 export class MemoryPool {
   usedBytes = 0;
+  private refusals = 0;
   private readonly limitBytes: number;
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
   }
 
-  /** Whether a connection that holds `heldBytes` may take `bytes` more. */
+  get use(): ResourceUse {
+    return { used: this.usedBytes, limit: this.limitBytes, refusals: this.refusals };
+  }
+
+  /** Whether a connection that holds `heldBytes` may take `bytes` more. If not, this counts a refusal. */
   admits(heldBytes: number, bytes: number): boolean {
     const freeBytes = this.limitBytes - this.usedBytes - bytes;
     const reserveBytes = POOL_RESERVE_SHARE * (freeBytes + this.limitBytes / 2);
-    return heldBytes + bytes <= Math.max(freeBytes, reserveBytes, POOL_GUARANTEED_BYTES);
+    if (heldBytes + bytes <= Math.max(freeBytes, reserveBytes, POOL_GUARANTEED_BYTES)) return true;
+    this.refusals += 1;
+    return false;
   }
 }

@@ -25,7 +25,7 @@ export interface QueuedCall {
 export class WorkWindow {
   private readonly clock: Clock;
   private readonly queue = new RoundRobinQueue<WindowUser, QueuedCall>();
-  private usedBytes = 0;
+  usedBytes = 0;
   private lastCaller: WindowUser | undefined;
   private sharedUntilMs = 0;
   private isStartScheduled = false;

@@ -1,4 +1,5 @@
 import type { ClientPort } from "../client-port.ts";
+import { SharedSlots } from "../fairness/shared-slots.ts";
 import { API_REQUESTS_MAX, LONG_POLL_SHARE, RESERVED_SHARE } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { type Caller, Callers } from "./callers.ts";
@@ -16,7 +17,6 @@ import type { HttpRequest } from "./request.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { nameOf, routeTo } from "./routes.ts";
 import type { HttpService } from "./server.ts";
-import { SharedSlots } from "./shared-slots.ts";
 import { reconnectReply } from "./watches.ts";
 
 const LAST_ANSWERS_MS = 1_000;
@@ -44,7 +44,14 @@ export class HttpApi implements HttpService {
   }
 
   open(port: ClientPort): void {
-    this.callers = new Callers(port);
+    const callers = new Callers(port);
+    port.resources.add(() => ({
+      http_requests: () => this.answering.use,
+      http_waits: () => this.waiting.use,
+      http_memory: () => this.budget.use,
+      http_callers: () => ({ used: callers.size }),
+    }));
+    this.callers = callers;
     this.obstacle = undefined;
   }
 
@@ -73,7 +80,7 @@ export class HttpApi implements HttpService {
     const callers = this.callers!;
     this.requests += 1;
     request.onEnd(this.onRequestEnd);
-    const endAnswering = this.answering.take(connection.caller);
+    const endAnswering = this.answering.take(connection.name);
     let releaseConnection: (() => void) | undefined;
     try {
       if (endAnswering === undefined)
@@ -86,12 +93,12 @@ export class HttpApi implements HttpService {
       request.onEnd(caller.retain());
       const idempotencyKey = idempotencyKeyOf(headers);
       const onAccepted = request.expectsContinue ? () => request.response.writeContinue() : undefined;
-      const reading = this.budget.readBody(connection.caller, request.message, route.bodyBytes ?? 0, {
+      const reading = this.budget.readBody(connection.name, request.message, route.bodyBytes ?? 0, {
         onAccepted,
         findEarlyProblem: takesJson(route) ? exceededJsonLimitAtStart : undefined,
       });
       const body = reading instanceof Promise ? await reading : reading;
-      if (body.length > 0) request.onEnd(() => this.budget.release(connection.caller, body.length));
+      if (body.length > 0) request.onEnd(() => this.budget.release(connection.name, body.length));
       releaseConnection = keepConnection(connection);
       const answer = (idempotency?: Idempotency): Promise<Reply> =>
         answerInLane(caller, route, {
@@ -131,7 +138,7 @@ export class HttpApi implements HttpService {
   private beginWait(request: HttpRequest, { waits, compute }: Caller): AbortSignal {
     const { connection } = request;
     const { socket } = connection;
-    const endWaiting = this.waiting.take(connection.caller);
+    const endWaiting = this.waiting.take(connection.name);
     if (endWaiting === undefined)
       throw new Problem(
         "BUSY",

@@ -23,6 +23,7 @@ const LIBRARY_AGE_SECONDS = 86_400;
 const SCRIPTS = [
   "page",
   "charts",
+  "resources",
   "elements",
   "words",
   "keys",

@@ -5,7 +5,6 @@ import { FrontEndClient } from "../../client/front-end-client.ts";
 import { TIMEOUT_MAX_MS } from "../../client/policy.ts";
 import { holderOf } from "../../platform/certs/certificate.ts";
 import type { ClientPort } from "../client-port.ts";
-import { clientName } from "../fairness/client-budget.ts";
 import { REFUSAL_GRACE_MS } from "../policy.ts";
 import { type HttpConnection, requireTrusted } from "./connection.ts";
 import { Problem } from "./problem.ts";
@@ -42,10 +41,6 @@ export interface Caller {
   retain(): () => void;
 }
 
-function logNameOf({ address, tls }: HttpConnection): string {
-  return clientName(formatAddress(address, 0), tls?.peerCertificate && holderOf(tls.peerCertificate)?.user);
-}
-
 export class Callers {
   readonly timeoutMs: number;
   readonly port: ClientPort;
@@ -55,6 +50,10 @@ export class Callers {
   constructor(port: ClientPort) {
     this.port = port;
     this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + REFUSAL_GRACE_MS);
+  }
+
+  get size(): number {
+    return this.known.size;
   }
 
   /** Returns the caller for an open connection. It stays open for the connection's later requests. */
@@ -74,7 +73,7 @@ export class Callers {
 
   /** Counts a refusal in the metrics, and names the caller in the log. */
   reportRefusal(connection: HttpConnection): void {
-    this.port.fairness.report(logNameOf(connection), "refused");
+    this.port.fairness.report(connection.name, "refused");
   }
 
   /** Ends all requests that wait. */
@@ -120,7 +119,7 @@ export class Callers {
       kv.close();
     };
     const user = (certificate && holderOf(certificate)?.user) ?? "";
-    const logName = logNameOf(connection);
+    const logName = connection.name;
     const share = port.fairness.turns.newShare(() => port.fairness.report(logName, "cpu"));
     const concurrency = CONCURRENCY[lane];
     const caller = {

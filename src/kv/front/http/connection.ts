@@ -3,6 +3,7 @@ import { TLSSocket } from "node:tls";
 import { formatAddress } from "../../../oncrpc/address.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import { fingerprintsOf } from "../../platform/certs/chain.ts";
+import { clientName } from "../monitor/client-name.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { Pipeline } from "./pipeline.ts";
 import { Problem } from "./problem.ts";
@@ -18,6 +19,8 @@ export class HttpConnection {
   readonly peer: string;
   /** Identifies the caller. It is the same for all connections from one address with the same certificate chain. */
   readonly caller: string;
+  /** The user and the address, which share one part of each limit. */
+  readonly name: string;
   readonly tls: TlsSession | undefined;
   readonly pipeline: Pipeline = new Pipeline();
   /** The responses that have not been sent completely, oldest first. */
@@ -34,7 +37,8 @@ export class HttpConnection {
     this.peer = peerOf(socket);
     this.tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
     this.caller = `${this.address} ${this.tls?.peerCertificate && fingerprintsOf(this.tls.peerCertificate)}`;
-    this.keep = () => keep(this.peer, this.caller);
+    this.name = clientName(this);
+    this.keep = () => keep(this.peer, this.name);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { ResourceUse } from "../../protocol/resources.ts";
 import { MemoryPool } from "../fairness/memory-pool.ts";
 import { HTTP_FREE_BYTES, HTTP_POOL_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
@@ -21,6 +22,10 @@ export interface BodyHooks {
 export class MemoryBudget {
   private readonly pool = new MemoryPool(HTTP_POOL_BYTES);
   private readonly heldBytes = new Map<string, number>();
+
+  get use(): ResourceUse {
+    return { ...this.pool.use, holders: () => this.heldBytes };
+  }
 
   /**
    * Reserves memory, which must be released later. Returns false if the caller has used up its share.

@@ -1,9 +1,10 @@
 import type { EventEmitter } from "node:events";
+import type { ResourceUse } from "../../protocol/resources.ts";
+import { SharedSlots } from "../fairness/shared-slots.ts";
 import { ACTIVE_CONNECTIONS_SHARE, RESERVED_SHARE } from "../policy.ts";
 import { peerOf, type Socket } from "./connection.ts";
 import { Problem } from "./problem.ts";
 import { closingResponse } from "./reply.ts";
-import { SharedSlots } from "./shared-slots.ts";
 
 export const TOO_MANY_CONNECTIONS =
   "this server has too many HTTP connections; retry later, or try another server";
@@ -21,12 +22,14 @@ export class NewestConnections {
   private readonly idle = new Set<Socket>();
   /** The number of active `keep` calls, for each connection that has ever had one. */
   private readonly keeps = new WeakMap<Socket, number>();
+  private readonly limit: number;
   private readonly slots: SharedSlots;
   /** For each connection that `keep` protects, the function that frees its slot. */
   private readonly freeSlot = new WeakMap<Socket, () => void>();
 
   /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */
   constructor(server: EventEmitter, limit: number, sendsRefusal: boolean) {
+    this.limit = limit;
     this.slots = new SharedSlots(limit * ACTIVE_CONNECTIONS_SHARE, limit * RESERVED_SHARE);
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);
@@ -42,6 +45,11 @@ export class NewestConnections {
       if (sendsRefusal && oldest.bytesWritten === 0 && !this.keeps.has(oldest)) oldest.write(REFUSAL);
       this.forget(oldest.destroy());
     });
+  }
+
+  /** The open connections. Only those with a request in progress count towards a holder, because they cause refusals. */
+  get use(): ResourceUse {
+    return { ...this.slots.use, used: this.open.size, limit: this.limit };
   }
 
   used(peer: string): void {

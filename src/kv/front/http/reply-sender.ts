@@ -38,12 +38,12 @@ export class ReplySender {
     const bytes = request.method === "HEAD" ? 0 : Buffer.byteLength(body);
     if (!this.reserve(connection, bytes))
       return this.send(request, problemReply(isReadOnly ? budgetExceeded() : RESPONSE_DROPPED));
-    request.onEnd(() => this.budget.release(connection.caller, bytes));
+    request.onEnd(() => this.budget.release(connection.name, bytes));
     return writeReply(request, SAFETY, reply, body);
   }
 
   private reserve(connection: HttpConnection, bytes: number): boolean {
-    const isReserved = this.budget.take(connection.caller, bytes);
+    const isReserved = this.budget.take(connection.name, bytes);
     if (!isReserved) this.onRefused(connection);
     return isReserved;
   }
@@ -63,7 +63,7 @@ export class ReplySender {
       const bytes = await events();
       if (bytes === undefined || !this.reserve(connection, bytes.length)) return false;
       await written(request, (done) => response.write(bytes, done));
-      this.budget.release(connection.caller, bytes.length);
+      this.budget.release(connection.name, bytes.length);
       return true;
     };
     try {

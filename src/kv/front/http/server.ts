@@ -10,6 +10,7 @@ import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../../oncrpc/contain.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
+import type { Gauges } from "../../protocol/resources.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { PIPELINE_MAX, SITE_CONNECTIONS_LIMIT } from "../policy.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
@@ -104,6 +105,10 @@ export class HttpServer {
   /** The IP address on which the server listens. */
   get ip(): string {
     return (this.server.address() as { readonly address: string }).address;
+  }
+
+  get gauges(): Gauges {
+    return { http_connections: () => this.newest.use };
   }
 
   /** Stops listening, and resolves when the requests in progress have finished. */

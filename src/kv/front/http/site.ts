@@ -1,6 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
+import type { Gauges } from "../../protocol/resources.ts";
 import { ClusterWatch } from "../monitor/cluster-watch.ts";
 import { expose } from "../monitor/exposition.ts";
 import type { Monitor } from "../monitor/monitor.ts";
@@ -54,6 +55,10 @@ export class Site implements HttpSite {
   /** The IP address on which the site listens. */
   get ip(): string {
     return this.http!.ip;
+  }
+
+  get gauges(): Gauges {
+    return this.http!.gauges;
   }
 
   show(monitor: Monitor): void {

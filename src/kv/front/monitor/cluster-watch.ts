@@ -101,6 +101,7 @@ export class ClusterWatch {
       address: seat.address,
       ...(await monitor.status()),
       storage: monitor.storage,
+      resources: monitor.resources(false),
     } as const;
     return { seat, report, metrics: await monitor.metrics(), lines: monitor.lines };
   }
@@ -112,11 +113,18 @@ export class ClusterWatch {
     const limits = () => distantTimeout(link, CLUSTER_POLL_TIMEOUT_MS);
     try {
       const status = await client.status(limits());
-      // Tolerate failures of the next three calls, because servers of earlier releases lack some of these procedures.
+      // Tolerate failures of the next four calls, because servers of earlier releases lack some of these procedures.
       const storage = client.storage(limits()).catch(() => undefined);
+      const resources = client.resources({ withHolders: false }, limits()).catch(() => undefined);
       const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);
       const lines = client.journal(limits()).then((res) => res.lines, noneOf<KvLine>);
-      const report = { up: true, address, ...status, storage: (await storage)?.storage } as const;
+      const report = {
+        up: true,
+        address,
+        ...status,
+        storage: (await storage)?.storage,
+        resources: (await resources)?.resources,
+      } as const;
       return { seat, report, metrics: await metrics, lines: await lines };
     } catch (cause) {
       const { reason } = failureOfError(cause);

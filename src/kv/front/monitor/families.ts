@@ -1,6 +1,7 @@
 /** Tested in `test/kv/front/monitor/metrics.test.ts`. */
 
 import {
+  KV_ALARM_AT_LIMIT,
   KV_ALARM_AUTHORITY,
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
@@ -113,6 +114,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_OUT_OF_FILES, "out_of_files"],
   [KV_ALARM_UNREACHABLE, "unreachable"],
   [KV_ALARM_BLOCKED, "blocked"],
+  [KV_ALARM_AT_LIMIT, "at_limit"],
 ];
 
 /** The outcomes that count as failed proposals: the write was valid, but the cluster could not complete it. */

@@ -22,6 +22,7 @@ export const MONITORING_PROCEDURES: ReadonlySet<string> = new Set<KvName>([
   "storage",
   "metrics",
   "journal",
+  "resources",
   "members",
 ]);
 

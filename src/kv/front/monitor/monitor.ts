@@ -10,6 +10,7 @@ import {
   KvConsistency,
   type KvLine,
   type KvMetric,
+  type KvResource,
   type KvSeat,
   type KvSettingsRes,
   KvStanding,
@@ -23,6 +24,8 @@ import { type DataHoldings, familiesOf, type ProcessHoldings } from "./families.
 import type { Journal } from "./journal.ts";
 import type { Meters } from "./meters.ts";
 import type { Labels, MetricFamily } from "./metric-family.ts";
+import { resourceFamilies } from "./resource-families.ts";
+import type { ResourceWatch } from "./resource-watch.ts";
 
 /** The answer to KV_STORAGE of a server without a data directory. */
 export const NO_STORAGE: KvStorage = { cluster: 0, lastTerm: 0, lastIndex: 0, obstacle: "" };
@@ -45,6 +48,7 @@ export interface MonitoredEngine {
 export interface MonitorParts {
   readonly meters: Meters;
   readonly journal: Journal;
+  readonly resources: Pick<ResourceWatch, "read">;
   /** Returns the engine that currently serves clients. */
   readonly engine: () => MonitoredEngine;
   readonly holdings: () => ProcessHoldings;
@@ -99,7 +103,8 @@ export class Monitor {
     const members = engine().gateway === undefined ? await this.seats() : undefined;
     const voters = members?.seats.filter(({ standing }) => standing === KvStanding.KV_VOTER).length;
     const common = familiesOf({ meters, status, voters, settings, holdings: { ...holdings(), ...ofData } });
-    return [...common, ...(engine().gateway?.families() ?? [])];
+    const resources = resourceFamilies(this.parts.resources.read(false));
+    return [...common, ...resources, ...(engine().gateway?.families() ?? [])];
   }
 
   /**
@@ -127,6 +132,11 @@ export class Monitor {
         })),
       )
       .slice(0, KV_METRICS_MAX);
+  }
+
+  /** Returns the use of each resource, for KV_RESOURCES. */
+  resources(withHolders: boolean): readonly KvResource[] {
+    return this.parts.resources.read(withHolders);
   }
 
   /** The state of the data directory, for KV_STORAGE. */

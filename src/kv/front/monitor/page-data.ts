@@ -1,8 +1,17 @@
 import { isGateway } from "../../client/admin/server-report.ts";
-import { KV_ALARM_HISTORY_SHORT, type KvMetric, KvRole, KvSeverity, KvStanding } from "../../gen/kv.ts";
+import {
+  KV_ALARM_HISTORY_SHORT,
+  type KvMetric,
+  type KvResource,
+  KvRole,
+  KvSeverity,
+  KvStanding,
+} from "../../gen/kv.ts";
 import { type Health, healthOf } from "../../protocol/health.ts";
+import { type Resource, resourceNamed, usageRatio } from "../../protocol/resources.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
+import { resourceWarnings } from "../diagnosis/resource-problems.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
 import type { Figures } from "./figures.ts";
 
@@ -13,7 +22,10 @@ export interface PageData {
   readonly timeMs: number;
   readonly sentence: string;
   readonly problems: readonly Problem[];
+  /** The limits that are near. */
+  readonly warnings: readonly string[];
   readonly servers: readonly ServerData[];
+  readonly resources: readonly ResourceData[];
   /** The times of `charts`, oldest first. */
   readonly times: readonly number[];
   /** The series by chart and server id. A value is null if the server did not respond or had nothing to measure. */
@@ -41,6 +53,16 @@ export interface ServerData {
   readonly isHistoryShort?: boolean;
   /** Selected metrics, by their names in docs/reference/metrics.md without the prefix `sundial_`. */
   readonly values: Readonly<Record<string, number>>;
+}
+
+export interface ResourceData extends Pick<Resource, "title" | "unit"> {
+  /** The use on each of `PageData.servers`, or null if it is unknown. */
+  readonly uses: readonly (UseData | null)[];
+}
+
+export interface UseData extends Pick<KvResource, "used" | "limit" | "refusing"> {
+  /** The used share of the limit, or undefined if there is no limit to warn of. */
+  readonly ratio: number | undefined;
 }
 
 export interface EventData {
@@ -91,6 +113,8 @@ export function pageData(watch: ClusterWatch, self: number, nowMs: number, since
     self,
     timeMs: nowMs,
     ...diagnose(members),
+    warnings: resourceWarnings(members),
+    resources: resourceData(members),
     servers: members.map((member) => serverData(member, last)),
     times: moments.map(({ timeMs }) => timeMs),
     charts: {
@@ -125,6 +149,25 @@ function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last
     ...(started !== undefined && { startedMs: started * 1_000 }),
     values: { memory_bytes: status.memoryBytes, ...valuesOf(metrics) },
   };
+}
+
+function resourceData(members: readonly ObservedMember[]): ResourceData[] {
+  const lists = members.map(({ report }) => (report.up ? (report.resources ?? []) : []));
+  const names = new Set(lists.flat().map(({ name }) => name));
+  return [...names].map((name) => {
+    const { title, unit } = resourceNamed(name);
+    return {
+      title,
+      unit,
+      uses: lists.map((list) => useData(list.find((resource) => resource.name === name))),
+    };
+  });
+}
+
+function useData(resource: KvResource | undefined): UseData | null {
+  if (resource === undefined) return null;
+  const { used, limit, refusing } = resource;
+  return { used, limit, refusing, ratio: usageRatio(resource) };
 }
 
 function valuesOf(metrics: readonly KvMetric[]): Record<string, number> {

@@ -36,8 +36,8 @@ export interface ServerStatusParts extends HistoryReachParts {
   readonly checks: Pick<SelfChecks, "alarms">;
   readonly followers: Pick<FollowerHealth, "isAnyLagging" | "of">;
   readonly health: Pick<ServerHealth, "alarms">;
-  /** Returns the alarm bits for TLS certificates. Omitted if the server has no certificates. */
-  readonly certificateAlarms?: (() => number) | undefined;
+  /** Returns the alarm bits for TLS certificates and for resources. Default: none. */
+  readonly portAlarms?: (() => number) | undefined;
 }
 
 const KV_ROLES: Readonly<Record<Role, KvRole>> = {
@@ -71,7 +71,7 @@ function alarms(parts: ServerStatusParts): number {
   return (
     parts.checks.alarms |
     (parts.followers.isAnyLagging ? KV_ALARM_VOTER_LAGS : 0) |
-    (parts.certificateAlarms?.() ?? 0) |
+    (parts.portAlarms?.() ?? 0) |
     parts.health.alarms |
     (levels.isWaiting ? KV_ALARM_OLDER_MEMBER : 0) |
     (machine.sessions.isFull(machine.logTimeMs) ? KV_ALARM_SESSIONS_FULL : 0) |

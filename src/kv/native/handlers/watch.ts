@@ -1,6 +1,6 @@
 import { EncodedResult, LateResult } from "../../../oncrpc/late-result.ts";
 import { encodeXdr } from "../../../xdr/index.ts";
-import { WatcherSlots } from "../../front/watcher-slots.ts";
+import type { WatcherSlots } from "../../front/watcher-slots.ts";
 import {
   KV_WATCH_NO_LOCKS,
   KV_WATCH_PREVIOUS,
@@ -44,8 +44,7 @@ export interface WatchAnswerParts extends AnswerHeaderParts, Pick<RouteParts, "h
   readonly waiters: Pick<ChangeWaiters, "wait">;
   readonly clock: Clock;
   readonly random: Pick<Random, "identifier">;
-  /** The maximum number of connections that may have a watch waiting. */
-  readonly watchersLimit: number;
+  readonly watcherSlots: WatcherSlots;
 }
 
 /**
@@ -69,7 +68,6 @@ export interface WatchAnswers extends Pick<KvHandlers, "watch"> {
 
 /** Returns the watch handler, a long poll that waits until there are changes. No state is kept between calls. */
 export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
-  const slots = new WatcherSlots(parts.watchersLimit);
   const pace = new WatchPace(parts.clock);
   const finds = new SearchCache(parts.clock);
   const handlerWith =
@@ -79,14 +77,15 @@ export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
       const refused = (result: Refusal): KvWatchRes => ({ header: answerHeader(parts), result });
       if (args.cluster !== 0 && args.cluster !== parts.membership.clusterId)
         return refused(refusal(KvStatus.KV_OTHER_CLUSTER));
-      if (!slots.enter(context.peer)) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
+      const leave = parts.watcherSlots.enter(context);
+      if (leave === undefined) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
       try {
         const end =
           args.from === 0 ? await findPresent(parts) : await changesFrom(parts, watching, args, context);
         if ("status" in end) return refused(end);
         return new LateResult<KvWatchRes>(() => new EncodedResult(encodedOnce(parts, flags, end)));
       } finally {
-        slots.leave(context.peer);
+        leave();
       }
     };
   return {

@@ -6,6 +6,7 @@ import type { Clock } from "../../platform/ports.ts";
 import { STAMP_LEVEL, statusBelowLevel } from "../../protocol/feature-level.ts";
 import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import type { ResourceUse } from "../../protocol/resources.ts";
 import type { Log } from "../log/log.ts";
 import { DEFAULT_WAITING_BYTES, TRANSFER_WAIT_MS } from "../policy.ts";
 import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
@@ -96,6 +97,7 @@ export class WriteQueue {
   /** Writes are waiting for the next log segment. */
   private awaitsRoom = false;
   private stopped = false;
+  private refusals = 0;
 
   constructor(options: WriteQueueOptions) {
     this.options = options;
@@ -111,6 +113,15 @@ export class WriteQueue {
   get size(): number {
     const inHand = this.waiting.length + this.awaitingLevel.size + this.forwarded.size;
     return inHand + this.proposed.size + this.undecided.length;
+  }
+
+  get use(): ResourceUse {
+    const { waitingBytesLimit = DEFAULT_WAITING_BYTES } = this.options;
+    return { used: this.queuedBytes, limit: waitingBytesLimit, refusals: this.refusals };
+  }
+
+  private get queuedBytes(): number {
+    return this.waitingBytes + this.forwarded.bytes + this.awaitingLevelBytes;
   }
 
   /** On the leader, the size of the writes that are queued or proposed, but not applied yet. */
@@ -142,8 +153,10 @@ export class WriteQueue {
   ): PromiseLike<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = DEFAULT_WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
-    if (this.waitingBytes + this.forwarded.bytes + this.awaitingLevelBytes > waitingBytesLimit)
+    if (this.queuedBytes > waitingBytesLimit) {
+      this.refusals += 1;
       return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
+    }
     const command = encodeCommand(procedure, argBytes, rightsVersion, this.hasStamps ? user : undefined);
     if (command.length > LOG_ENTRY_MAX)
       return Promise.resolve(

@@ -3,6 +3,7 @@
 import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";
+import { WatcherSlots } from "../../front/watcher-slots.ts";
 import type { KvHeader } from "../../gen/kv.ts";
 import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
@@ -10,6 +11,7 @@ import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { Access } from "../../protocol/model/access.ts";
 import type { KvLimits } from "../../protocol/procedures.ts";
+import type { Gauges } from "../../protocol/resources.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
@@ -51,6 +53,7 @@ import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
+import { memberGauges } from "./member-gauges.ts";
 
 export interface MemberOptions {
   readonly membership: Membership;
@@ -77,10 +80,10 @@ export interface MemberOptions {
   readonly snapshotPieceBytes?: number;
   /** Limits the work that reads of past revisions do at a time. The default suits a production server. */
   readonly searchPace?: SearchPace;
-  /** The maximum number of connections that only wait for changes. Default: unlimited. */
-  readonly watchersLimit?: number;
-  /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
-  readonly certificateAlarms?: () => number;
+  /** Limits the connections that only wait for changes. Default: unlimited. */
+  readonly watcherSlots?: WatcherSlots;
+  /** The KV_ALARM_ flags that concern the server's certificates and resources. Default: none. */
+  readonly portAlarms?: () => number;
   /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
   readonly disk?: DiskCondition;
   /** The disk's free space, and how much of it is kept for deletes. */
@@ -228,6 +231,11 @@ export class Member implements KnownRights {
   get secrets(): MemberSecrets {
     const { machine, random } = this.options;
     return new MemberSecrets({ kv: this.kv, machine, reads: this.reads, random });
+  }
+
+  get gauges(): Gauges {
+    const { writes, snapshots, leaseCapacity } = this;
+    return memberGauges({ ...this.options, writes, snapshots, leaseCapacity });
   }
 
   get peerAddresses(): string[] {
@@ -473,7 +481,7 @@ export class Member implements KnownRights {
       replicas: this.replicas,
       waiters: this.waiters,
       random: this.options.random,
-      watchersLimit: this.options.watchersLimit ?? Number.POSITIVE_INFINITY,
+      watcherSlots: this.options.watcherSlots ?? new WatcherSlots(Number.POSITIVE_INFINITY),
       changes: this.changes,
       peers: this.peers,
       detector: this.detector,
@@ -490,7 +498,7 @@ export class Member implements KnownRights {
       followers: this.followers,
       snapshots: this.snapshots,
       health: this.health,
-      certificateAlarms: this.options.certificateAlarms,
+      portAlarms: this.options.portAlarms,
       clock,
       limits,
       requestTimeoutMs,

@@ -179,6 +179,7 @@ export class KvServer {
       rights: this.member,
       clock: this.member,
       secrets: this.member?.secrets,
+      gauges: this.member?.gauges,
       holdings,
       storage,
     });
@@ -357,8 +358,8 @@ export class KvServer {
           kind: "finding",
           message: `the clock came back from more than a day ahead: later times of changes up to revision ${revision} were corrected to ${new Date(timeMs).toISOString()}`,
         }),
-      watchersLimit: port.watchersLimit,
-      certificateAlarms: () => port.certificateAlarms,
+      watcherSlots: port.watcherSlots,
+      portAlarms: () => port.alarms,
       events: {
         onRoleChange: (role, leader, term) => {
           port.observation.meters.follows(leader);

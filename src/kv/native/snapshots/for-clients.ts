@@ -5,6 +5,7 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
+import type { ResourceUse } from "../../protocol/resources.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
 import { revisionOf } from "../../record-format/record-codec.ts";
 import type { Checkpointer } from "../node/background/checkpointer.ts";
@@ -60,6 +61,7 @@ export class ClientSnapshots {
   private readonly explained = new Set<number>();
   /** The number of snapshots that are being opened. */
   private opening = 0;
+  private refusals = 0;
 
   constructor(parts: ClientSnapshotsParts) {
     this.parts = parts;
@@ -73,7 +75,10 @@ export class ClientSnapshots {
   async openNow(isLastGoodEnough: boolean): Promise<KvSnapshotOpenOk | NoSnapshot> {
     this.open.dropIdle();
     for (const id of this.explained) if (!this.open.has(id)) this.explained.delete(id);
-    if (this.open.size + this.opening >= OPEN_SNAPSHOTS_MAX) return TOO_MANY;
+    if (this.open.size + this.opening >= OPEN_SNAPSHOTS_MAX) {
+      this.refusals += 1;
+      return TOO_MANY;
+    }
     this.opening += 1;
     try {
       const { machine, checkpointer, random, requestTimeoutMs } = this.parts;
@@ -99,6 +104,10 @@ export class ClientSnapshots {
     const missing = this.open.use(id, id)?.missing;
     if (missing !== undefined) this.explained.add(id);
     return missing ?? null;
+  }
+
+  get use(): ResourceUse {
+    return { used: this.opening + this.open.activeCount, limit: OPEN_SNAPSHOTS_MAX, refusals: this.refusals };
   }
 
   /** Whether any snapshot is open. Compacted history must not be removed meanwhile, because a client may need it. */

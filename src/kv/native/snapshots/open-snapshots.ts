@@ -24,6 +24,12 @@ export class OpenSnapshots<Reader> {
     return this.open.size;
   }
 
+  /** The number of snapshots that `dropIdle` would keep. */
+  get activeCount(): number {
+    const nowMs = this.clock.nowMs();
+    return [...this.open.values()].filter(({ usedMs }) => nowMs - usedMs < SNAPSHOT_IDLE_MS).length;
+  }
+
   has(reader: Reader): boolean {
     return this.open.has(reader);
   }

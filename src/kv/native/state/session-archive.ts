@@ -1,3 +1,4 @@
+import type { ResourceUse } from "../../protocol/resources.ts";
 import { type IdsByRef, REF_MIN, RefTable } from "../store/index/ref-table.ts";
 import type { Item } from "./section.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "./zero-packing.ts";
@@ -61,6 +62,12 @@ export class SessionArchive implements IdsByRef<string> {
   /** The number of sessions in the archive. */
   get size(): number {
     return this.refs.size;
+  }
+
+  /** The memory of the pages, in bytes. */
+  get use(): ResourceUse {
+    const { pages, pageBytes } = this.limits;
+    return { used: this.pages.length * pageBytes, limit: pages * pageBytes };
   }
 
   get isFull(): boolean {

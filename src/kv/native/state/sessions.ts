@@ -2,6 +2,7 @@ import { KV_SESSION_MIN_MS, KV_SESSION_SIZE, KvStatus } from "../../gen/kv.ts";
 import { violated } from "../../platform/invariant.ts";
 import { ARCHIVE_LEVEL } from "../../protocol/feature-level.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import type { ResourceUse } from "../../protocol/resources.ts";
 import type { ClusterLevel } from "./cluster-level.ts";
 import { ARCHIVED_PER_WRITE_MAX, SESSION_IDLE_LIMIT_MS, SESSION_LIMITS } from "./limits.ts";
 import type { Item, Section } from "./section.ts";
@@ -125,6 +126,15 @@ export class SessionTable implements Section {
 
   get size(): number {
     return this.sessions.size + this.archive.size;
+  }
+
+  /** The number of sessions. Once the cluster has the archive, only the archive's size limits that number. */
+  get use(): ResourceUse {
+    return { used: this.size, limit: this.hasArchive ? undefined : this.limits.sessions };
+  }
+
+  get archiveUse(): ResourceUse {
+    return this.archive.use;
   }
 
   /** Whether there are so many sessions that the archive will be needed soon. */

@@ -13,6 +13,7 @@ import {
 } from "../../gen/kv.ts";
 import { isRevocation, type KeySpan } from "../arguments.ts";
 import { refusal } from "../refusal.ts";
+import type { Gauges } from "../resources.ts";
 import { Allowance } from "./allowance.ts";
 import { carryOut, type Decision, Effect } from "./decision.ts";
 
@@ -68,6 +69,13 @@ export class Access {
     return this.revocations;
   }
 
+  get gauges(): Gauges {
+    return {
+      permissions: () => ({ used: this.rights.length, limit: KV_RIGHTS_MAX }),
+      permission_memory: () => ({ used: encodedBytes(this.rights), limit: BYTES_MAX }),
+    };
+  }
+
   change(args: KvChangeAccessArgs): KvChangeAccessResult {
     return carryOut(this.decide(args));
   }
@@ -85,10 +93,7 @@ export class Access {
       rights.set(name, owned({ ...right, may: right.may | (rights.get(name)?.may ?? 0) }));
     }
     const next = [...rights.values()];
-    if (
-      next.length > KV_RIGHTS_MAX ||
-      encodeXdr(kvAccessOkCodec, { rightsVersion: 0, rights: next }).length > BYTES_MAX
-    )
+    if (next.length > KV_RIGHTS_MAX || encodedBytes(next) > BYTES_MAX)
       return refusal(
         KvStatus.KV_TOO_LARGE,
         "there are too many rights: give them to groups, and to longer spans",
@@ -195,4 +200,8 @@ function hasAdministrator(rights: readonly KvRight[]): boolean {
   const adminRights = rights.filter(({ may }) => (may & KV_MAY_ADMINISTER) !== 0);
   const excluded = new Set(adminRights.filter(({ denied }) => denied).map(({ who }) => who));
   return adminRights.some(({ who }) => !excluded.has(who));
+}
+
+function encodedBytes(rights: readonly KvRight[]): number {
+  return encodeXdr(kvAccessOkCodec, { rightsVersion: 0, rights }).length;
 }

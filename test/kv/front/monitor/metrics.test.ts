@@ -46,6 +46,7 @@ class Bench {
   readonly meters: Meters = new Meters(this.clock);
   readonly monitor: Monitor = new Monitor({
     meters: this.meters,
+    resources: { read: () => [] },
     journal: new Journal(this.clock),
     engine: () => ({ kv: this.service.service, holdings: async () => HOLDINGS }),
     holdings: () => HOLDINGS,

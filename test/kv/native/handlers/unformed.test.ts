@@ -7,6 +7,7 @@ import {
   KV_JOURNAL,
   KV_METRICS,
   KV_PROGRAM,
+  KV_RESOURCES,
   KV_ROUND_TRIPS,
   KV_STORAGE,
   KvRole,
@@ -58,7 +59,11 @@ test("clients are told that there is no cluster yet; what a server knows of itse
   const service = kvService(unformedKvHandlers(3, "c:3"));
   assert.is(service.prog, KV_PROGRAM);
   const header = { cluster: 0, server: 3, term: 0, revision: 0 };
-  const args = { 1: { ...WRITE, value: WRITE.session }, 3: WRITE };
+  const args = {
+    1: { ...WRITE, value: WRITE.session },
+    3: WRITE,
+    [KV_RESOURCES.proc]: { withHolders: false },
+  };
   for (const [number, res] of await answers(service, args)) {
     if (number === 0) assert.is(res, undefined);
     else if (number === 5) {
@@ -68,6 +73,7 @@ test("clients are told that there is no cluster yet; what a server knows of itse
     } else if (number === KV_METRICS.proc) assert.equal(res, { header, metrics: [] });
     else if (number === KV_JOURNAL.proc) assert.equal(res, { header, lines: [] });
     else if (number === KV_ROUND_TRIPS.proc) assert.equal(res, { header, roundTrips: [] });
+    else if (number === KV_RESOURCES.proc) assert.equal(res, { header, resources: [] });
     else if (number === KV_STORAGE.proc) assert.equal(res, { header, storage: NO_STORAGE });
     else {
       const message = "the cluster is not formed yet: the servers have not all found each other";

@@ -1,4 +1,5 @@
 import { realRandom } from "../../../../src/kv/front/real-ports.ts";
+import { WatcherSlots } from "../../../../src/kv/front/watcher-slots.ts";
 import {
   KV_ALARM_DISK_FULL,
   KV_ALARM_MEMORY_FULL,
@@ -141,7 +142,7 @@ export class KvServiceBench {
       limits,
       waiters: this.waiters,
       random: { identifier: () => 2 ** 52 },
-      watchersLimit: 3,
+      watcherSlots: new WatcherSlots(3),
       snapshots: new ClientSnapshots({
         machine: this.machine,
         checkpointer: { reach: () => this.reachCheckpoint() },

@@ -664,6 +664,16 @@ kv_round_trips_res *kv_round_trips_1_svc(void *args, struct svc_req *request)
     return &res;
 }
 
+kv_resources_res *kv_resources_1_svc(kv_resources_args *args, struct svc_req *request)
+{
+    static kv_resources_res res;
+
+    (void)args;
+    (void)request;
+    res.header = header();
+    return &res;
+}
+
 kv_journal_res *kv_journal_1_svc(void *args, struct svc_req *request)
 {
     static kv_journal_res res;

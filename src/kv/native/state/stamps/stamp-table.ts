@@ -32,6 +32,11 @@ export class StampTable implements Section {
     return this.rollingHash;
   }
 
+  /** The size of the pages that no longer grow, which is all but the newest page. */
+  get closedBytes(): number {
+    return this.closed.reduce((sum, { encoded }) => sum + encoded.length, 0);
+  }
+
   /** Adds a group, unless it only continues the last one. */
   append(group: StampGroup): void {
     const { firstRecord, timeMs, author } = group;

@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { SharedSlots } from "../../../../src/kv/front/http/shared-slots.ts";
+import { SharedSlots } from "../../../../src/kv/front/fairness/shared-slots.ts";
 
 test("one caller can take all regular slots, and each further caller half of the remaining reserve", () => {
   const slots = new SharedSlots(20, 8);

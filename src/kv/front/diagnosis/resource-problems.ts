@@ -1,0 +1,56 @@
+import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
+import { KV_ALARM_AT_LIMIT, type KvResource } from "../../gen/kv.ts";
+import { adviceFor, limitText } from "../../protocol/resource-text.ts";
+import { isNearLimit, resourceNamed, usageRatio } from "../../protocol/resources.ts";
+import type { MemberView } from "./cluster-view.ts";
+import { type Problem, serious } from "./problems.ts";
+
+interface ServerResource {
+  readonly report: UpReport;
+  readonly resource: KvResource;
+}
+
+/** Describes the limits at which a server keeps refusing work. */
+export function resourceProblems(report: UpReport): Problem[] {
+  const { header, status, resources } = report;
+  const refuses = `${nameOf(report)} keeps refusing requests at`;
+  if (resources === undefined)
+    return status.alarms & KV_ALARM_AT_LIMIT
+      ? [serious(header.server, `${refuses} a limit`, "see its log")]
+      : [];
+  return resources
+    .filter(({ refusing }) => refusing)
+    .map((resource) => serious(header.server, `${refuses} ${limitText(resource)}`, adviceFor(resource)));
+}
+
+/** Describes the limits that are near, fullest first. These warnings are not problems, and repeat none. */
+export function resourceWarnings(views: readonly MemberView[]): string[] {
+  const all = views.flatMap(({ report }) =>
+    report.up ? (report.resources ?? []).map((resource) => ({ report, resource })) : [],
+  );
+  const near = all
+    .filter(({ resource }) => isNearLimit(resource))
+    .sort((a, b) => usageRatio(b.resource)! - usageRatio(a.resource)!);
+  const reported = new Set(all.filter(isProblem).map(subjectOf));
+  const warnings: string[] = [];
+  for (const entry of near) {
+    if (reported.has(subjectOf(entry))) continue;
+    reported.add(subjectOf(entry));
+    const { report, resource } = entry;
+    warnings.push(`${nameOf(report)} is near ${limitText(resource)}; ${adviceFor(resource)}`);
+  }
+  return warnings;
+}
+
+function isProblem({ report, resource }: ServerResource): boolean {
+  return resource.refusing || (report.status.alarms & (resourceNamed(resource.name).alarm ?? 0)) !== 0;
+}
+
+/** Identifies what a warning is about. A replicated resource is the same subject on all servers. */
+function subjectOf({ report, resource: { name } }: ServerResource): string {
+  return resourceNamed(name).isShared ? name : `${name} ${report.address}`;
+}
+
+function nameOf(report: UpReport): string {
+  return isGateway(report) ? `the gateway ${report.address}` : `server ${report.header.server}`;
+}

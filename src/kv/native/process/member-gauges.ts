@@ -1,0 +1,38 @@
+import { KV_HISTORY_BYTES, KV_QUOTA_BYTES } from "../../gen/kv.ts";
+import type { Gauges } from "../../protocol/resources.ts";
+import type { Log } from "../log/log.ts";
+import type { LeaseCapacity } from "../node/lease-capacity.ts";
+import type { WriteQueue } from "../node/write-queue.ts";
+import type { ClientSnapshots } from "../snapshots/for-clients.ts";
+import { limitOf } from "../state/limits.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+
+export interface MemberGaugeParts {
+  readonly machine: StateMachine;
+  readonly log: Log;
+  readonly writes: WriteQueue;
+  readonly snapshots: ClientSnapshots;
+  readonly leaseCapacity: LeaseCapacity;
+  readonly keyMemoryBytes: () => number;
+  readonly backlogLimitBytes: number;
+}
+
+/** Returns the gauges for the native engine's rows in the table of resources. */
+export function memberGauges(parts: MemberGaugeParts): Gauges {
+  const { machine, log, writes, snapshots, leaseCapacity } = parts;
+  return {
+    data: () => ({ used: machine.store.liveBytes, limit: limitOf(machine, KV_QUOTA_BYTES) }),
+    key_memory: () => ({ used: machine.store.indexBytes, limit: parts.keyMemoryBytes() }),
+    history: () => ({ used: machine.store.historyBytes, limit: limitOf(machine, KV_HISTORY_BYTES) }),
+    stamps: () => ({ used: machine.stamps.table.closedBytes }),
+    leases: () => leaseCapacity.leases,
+    lease_memory: () => leaseCapacity.memory,
+    lock_entries: () => leaseCapacity.lockEntries,
+    sessions: () => machine.sessions.use,
+    session_memory: () => machine.sessions.archiveUse,
+    write_queue: () => writes.use,
+    backlog: () => ({ used: machine.store.uncheckpointedBytes, limit: parts.backlogLimitBytes }),
+    log: () => ({ used: log.sizeBytes }),
+    snapshot_downloads: () => snapshots.use,
+  };
+}

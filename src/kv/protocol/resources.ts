@@ -1,0 +1,218 @@
+/**
+ * The table of resources: everything that clients or time can make grow in a server. The metrics, the alert rule,
+ * `kv_client status`, the status page and the log all derive from it. The owner of a resource supplies its `Gauge`.
+ */
+import {
+  KV_ALARM_MEMORY_FULL,
+  KV_ALARM_OUT_OF_FILES,
+  KV_ALARM_QUOTA_FULL,
+  KV_ALARM_SESSIONS_FULL,
+  type KvResource,
+} from "../gen/kv.ts";
+
+export type ResourceName =
+  | "connections"
+  | "watchers"
+  | "request_memory"
+  | "poll_memory"
+  | "engine_requests"
+  | "partial_requests"
+  | "unread_responses"
+  | "permissions"
+  | "permission_memory"
+  | "heap"
+  | "open_files"
+  | "http_connections"
+  | "http_requests"
+  | "http_waits"
+  | "http_memory"
+  | "http_callers"
+  | "data"
+  | "key_memory"
+  | "history"
+  | "stamps"
+  | "leases"
+  | "lease_memory"
+  | "lock_entries"
+  | "sessions"
+  | "session_memory"
+  | "write_queue"
+  | "backlog"
+  | "log"
+  | "snapshot_downloads"
+  | "etcd_requests"
+  | "etcd_request_memory"
+  | "etcd_catch_ups"
+  | "etcd_change_cache";
+
+/** One row of the table. */
+export interface Resource {
+  /** Completes the phrase "the limit on". */
+  readonly title: string;
+  readonly unit: "count" | "bytes";
+  /** What an operator should do near the limit. */
+  readonly advice?: string;
+  /** Ordinary work reaches the limit, because the server then discards old items or makes callers wait. */
+  readonly isNormallyFull?: true;
+  /** The resource is replicated state, so one warning stands for all servers. */
+  readonly isShared?: true;
+  /** The alarm that reports this limit instead of KV_ALARM_AT_LIMIT. */
+  readonly alarm?: number;
+  /** The gauge is too slow to be read every second, so it cannot report refusals. */
+  readonly isSlowToRead?: true;
+}
+
+/** The current use of a resource. */
+export interface ResourceUse {
+  readonly used: number;
+  /** Undefined or infinite if the resource has no limit of its own. */
+  readonly limit?: number | undefined;
+  /** How often work was refused at the limit since the server started. Undefined if that is not counted. */
+  readonly refusals?: number;
+  /** Returns how much each client holds. A name can occur several times. */
+  readonly holders?: () => Iterable<readonly [name: string, used: number]>;
+}
+
+/** Measures a resource, or returns undefined if it cannot. */
+export type Gauge = () => ResourceUse | undefined;
+export type Gauges = { readonly [Name in ResourceName]?: Gauge };
+
+/** Operators are warned above this share of a limit. `ops/prometheus-rules.yaml` has the same number. */
+export const WARNING_SHARE = 0.8;
+
+const CLOSE_CLIENTS = "close unused clients (kv_client clients lists them), or raise --max-connections";
+const SEND_LESS = "make the busiest clients send fewer requests at a time (kv_client clients lists them)";
+const FEWER_LEASES = "use shorter TTLs, or let keys share a lease";
+const FEWER_SESSIONS = "reuse each client for many writes";
+const FEWER_RULES = "grant permissions to groups and on wider prefixes (kv_client access list)";
+
+export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
+  // Both engines
+  connections: { title: "connections", unit: "count", advice: CLOSE_CLIENTS },
+  watchers: { title: "watching connections", unit: "count", advice: CLOSE_CLIENTS },
+  request_memory: { title: "memory for requests", unit: "bytes", advice: SEND_LESS },
+  poll_memory: {
+    title: "memory for watches and lock waiters",
+    unit: "bytes",
+    advice: "watch prefixes instead of many keys (kv_client clients counts the watches)",
+  },
+  engine_requests: {
+    title: "requests in the storage engine",
+    unit: "bytes",
+    advice: SEND_LESS,
+    isNormallyFull: true,
+  },
+  partial_requests: { title: "partly received requests", unit: "bytes", advice: SEND_LESS },
+  unread_responses: { title: "unread responses", unit: "bytes", advice: SEND_LESS },
+  permissions: { title: "permissions and revocations", unit: "count", advice: FEWER_RULES, isShared: true },
+  permission_memory: {
+    title: "memory for permissions and revocations",
+    unit: "bytes",
+    advice: FEWER_RULES,
+    isShared: true,
+    isSlowToRead: true,
+  },
+  heap: {
+    title: "heap memory",
+    unit: "bytes",
+    advice: "restart the server with more memory, because it exits at this limit",
+    isSlowToRead: true,
+  },
+  open_files: {
+    title: "open files",
+    unit: "count",
+    advice: "raise the limit (ulimit -n)",
+    alarm: KV_ALARM_OUT_OF_FILES,
+    isSlowToRead: true,
+  },
+
+  // HTTP
+  http_connections: { title: "HTTP connections", unit: "count", advice: CLOSE_CLIENTS },
+  http_requests: { title: "HTTP requests in progress", unit: "count", advice: SEND_LESS },
+  http_waits: { title: "HTTP watches and lock waiters", unit: "count", advice: CLOSE_CLIENTS },
+  http_memory: { title: "memory for HTTP bodies", unit: "bytes", advice: SEND_LESS },
+  http_callers: { title: "HTTP callers", unit: "count" },
+
+  // The native engine
+  data: {
+    title: "keys and values",
+    unit: "bytes",
+    advice:
+      "delete keys (kv_client du shows what uses the space), or allow more with kv_client settings quota=…",
+    isShared: true,
+    alarm: KV_ALARM_QUOTA_FULL,
+  },
+  key_memory: {
+    title: "memory for keys",
+    unit: "bytes",
+    advice: "delete keys (kv_client du counts them by prefix), or raise --key-memory-mib",
+    isShared: true,
+    alarm: KV_ALARM_MEMORY_FULL,
+  },
+  history: { title: "history", unit: "bytes", isShared: true, isNormallyFull: true },
+  stamps: { title: "times and authors of changes", unit: "bytes", isShared: true, isSlowToRead: true },
+  leases: { title: "leases", unit: "count", advice: FEWER_LEASES, isShared: true },
+  lease_memory: {
+    title: "memory for leases",
+    unit: "bytes",
+    advice: `${FEWER_LEASES}, or give the servers more memory`,
+    isShared: true,
+  },
+  lock_entries: {
+    title: "lock holders and waiters",
+    unit: "count",
+    advice: "release unused locks and leases (kv_client clients counts the waiters)",
+    isShared: true,
+  },
+  sessions: {
+    title: "sessions",
+    unit: "count",
+    advice: FEWER_SESSIONS,
+    isShared: true,
+    alarm: KV_ALARM_SESSIONS_FULL,
+  },
+  session_memory: {
+    title: "memory for idle sessions",
+    unit: "bytes",
+    advice: FEWER_SESSIONS,
+    isShared: true,
+    alarm: KV_ALARM_SESSIONS_FULL,
+  },
+  write_queue: { title: "queued writes", unit: "bytes", advice: SEND_LESS },
+  backlog: { title: "changes awaiting a checkpoint", unit: "bytes", isNormallyFull: true },
+  log: { title: "log files", unit: "bytes" },
+  snapshot_downloads: { title: "snapshot downloads", unit: "count", advice: "make fewer backups at a time" },
+
+  // The etcd gateway
+  etcd_requests: { title: "requests to etcd", unit: "count", advice: SEND_LESS },
+  etcd_request_memory: { title: "memory for requests to etcd", unit: "bytes", advice: SEND_LESS },
+  etcd_catch_ups: {
+    title: "watches that read etcd's history",
+    unit: "count",
+    advice: "start fewer watches from old revisions at a time",
+    isNormallyFull: true,
+  },
+  etcd_change_cache: { title: "cached changes", unit: "bytes", isNormallyFull: true },
+};
+
+export const RESOURCE_NAMES = Object.keys(RESOURCES) as ResourceName[];
+
+/** Returns the row for a name that a server has reported. The resource of a later release gets a row without warnings. */
+export function resourceNamed(name: string): Resource {
+  if (Object.hasOwn(RESOURCES, name)) return RESOURCES[name as ResourceName];
+  return { title: name, unit: "count", isNormallyFull: true };
+}
+
+/** Returns the used share of the limit, or undefined if there is no limit to warn of. */
+export function usageRatio({
+  name,
+  used,
+  limit,
+}: Pick<KvResource, "name" | "used" | "limit">): number | undefined {
+  if (limit === null || resourceNamed(name).isNormallyFull) return undefined;
+  return limit === 0 ? 1 : used / limit;
+}
+
+export function isNearLimit(resource: Pick<KvResource, "name" | "used" | "limit">): boolean {
+  return (usageRatio(resource) ?? 0) > WARNING_SHARE;
+}
