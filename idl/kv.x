@@ -26,6 +26,7 @@
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *     Clients            KV_CLIENTS (who uses a server)
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
@@ -1115,6 +1116,44 @@ struct kv_resources_res {
     kv_resource resources<KV_RESOURCES_MAX>;
 };
 
+/*
+ * KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It needs the admin
+ * permission, or the certificate of another member. It needs no quorum.
+ */
+const KV_CLIENTS_MAX = 2000;
+
+/* All connections of one user from one address. The rates cover the last 10 to 20 seconds. */
+struct kv_client_use {
+    string user<KV_USER_MAX>;       /* empty without a certificate; cert:SERIAL if the certificate names no user */
+    string address<KV_TEXT_MAX>;    /* without a port */
+    unsigned int rpc_connections;
+    unsigned int http_connections;
+    unsigned int watches;           /* the key ranges in the watch requests that are waiting now */
+    unsigned int lock_waiters;
+    double calls_per_second;
+    double bytes_per_second;        /* requests and responses */
+    unsigned hyper refusals;        /* calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed */
+    unsigned hyper absent_ms;       /* the time since the last connection closed; 0 while there is one */
+    unsigned hyper *certificate_end_ms;     /* the first expiry among the connections, or that of the last one */
+};
+
+struct kv_clients_ok {
+    kv_client_use clients<KV_CLIENTS_MAX>;  /* busiest first */
+    unsigned int omitted;                   /* the number of further clients */
+};
+
+union kv_clients_result switch (kv_status status) {
+case KV_OK:
+    kv_clients_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_clients_res {
+    kv_header header;
+    kv_clients_result result;
+};
+
 /* Whether a member votes. */
 enum kv_standing {
     KV_VOTER = 0,               /* votes, and counts towards the quorum */
@@ -1593,5 +1632,6 @@ program KV_PROGRAM {
         kv_revision_at_res KV_REVISION_AT(kv_revision_at_args) = 42;
         kv_log_res KV_LOG(kv_log_args) = 43;
         kv_resources_res KV_RESOURCES(kv_resources_args) = 44;
+        kv_clients_res KV_CLIENTS(void) = 45;
     } = 1;
 } = 0x20004B56;

@@ -1,5 +1,6 @@
 import { absoluteUrl, resultOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
+import { refreshClients } from "./clients.js";
 import { bar, byId, element, show } from "./elements.js";
 import { drawResources } from "./resources.js";
 import { capital, count, counted, dateTime, nameOf, size, span, time } from "./words.js";
@@ -36,6 +37,7 @@ function draw(data) {
   show("events", events, () => events.map(event));
   drawResources(data);
   drawCharts(data);
+  void refreshClients(data.mayListClients === true);
 }
 
 /** @param {readonly ServerData[]} servers */

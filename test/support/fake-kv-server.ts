@@ -436,6 +436,11 @@ export class FakeKvServer
       },
     };
   };
+  readonly clients: KvV1Handlers["clients"] = () => ({
+    header: this.header,
+    result: { status: KvStatus.KV_OK, ok: { clients: [], omitted: 0 } },
+  });
+
   readonly journal: KvV1Handlers["journal"] = () => ({ header: this.header, lines: [] });
 
   private get header(): KvHeader {

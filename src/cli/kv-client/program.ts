@@ -25,6 +25,7 @@ import { commandIo, processIo } from "./command-io.ts";
 import { addAccess } from "./definitions/access.ts";
 import { addBench } from "./definitions/bench.ts";
 import { addCert } from "./definitions/cert.ts";
+import { addClients } from "./definitions/clients.ts";
 import { addCompact } from "./definitions/compact.ts";
 import { addCompletion } from "./definitions/completion.ts";
 import { addContext } from "./definitions/context.ts";
@@ -66,7 +67,15 @@ const COMMAND_GROUPS = {
   "History and changes:": [addLog, addHistory, addDiff, addWatch],
   "Bulk changes:": [addCp, addExport, addImport, addRollback],
   "Locks, elections and leases:": [addLock, addElect, addLease],
-  "Cluster administration:": [addStatus, addMember, addMoveLeader, addSnapshot, addCompact, addSettings],
+  "Cluster administration:": [
+    addStatus,
+    addClients,
+    addMember,
+    addMoveLeader,
+    addSnapshot,
+    addCompact,
+    addSettings,
+  ],
   "Security:": [addAccess, addWhoami, addCert, addRelay],
   "Tools:": [addShell, addContext, addCompletion, addMount, addBench],
 };

@@ -88,7 +88,7 @@ function parseListenAddress(text: string): HostPort {
  */
 export async function openSite(
   { address, names: given, origins }: HttpSettings,
-  { certs, advertise }: Pick<PortOptions, "certs" | "advertise">,
+  { certs, advertise, observation }: Pick<PortOptions, "certs" | "advertise" | "observation">,
   api: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,
   onDenied: (denial: HttpDenial) => void,
@@ -101,7 +101,17 @@ export async function openSite(
   const names = [...own, ...given].map((name) => name.toLowerCase());
   const onConnection = (): void => rpcPort()?.fairness.turns.noteConnection();
   const site = await Site.open(
-    { address, certificates, api, names, origins, onDenied, onConnection, onError: errorsTo(onEvent) },
+    {
+      address,
+      certificates,
+      api,
+      names,
+      origins,
+      onDenied,
+      onConnection,
+      clients: observation?.clients,
+      onError: errorsTo(onEvent),
+    },
     realClock,
   );
   const { ip } = site;

@@ -58,8 +58,9 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const api = http?.hasApi ? await newApi(options.connectionsLimit, onEvent) : undefined;
   const onDenied = (denial: HttpDenial): void => audit?.deniedOverHttp(denial);
   let server: KvServer | EtcdGateway | undefined;
+  const observed = { ...options, observation };
   const site =
-    http && (await openSite(http, options, api, onEvent, onDenied, () => server?.port).catch(fail));
+    http && (await openSite(http, observed, api, onEvent, onDenied, () => server?.port).catch(fail));
   let news: PeerNews | undefined;
   let isStopping = false;
   const close = async (): Promise<void> => {
@@ -89,7 +90,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
   const reservedFiles = api?.connectionsLimit ?? 0;
   const heapGrowth = await limitHeapGrowth();
-  server = await startEngine({ ...options, reservedFiles, guards, observation, onEvent }).catch(fail);
+  server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
   if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   server.port.resources.add(() => site?.gauges);

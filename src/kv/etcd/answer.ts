@@ -5,10 +5,10 @@ import type { ArgsOf, KvName, ResOf } from "../protocol/procedures.ts";
 import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 
-/** The procedures whose answers have a header and a result with a status. */
+/** The procedures that need etcd. Their answers have a header and a result with a status. */
 export type RefusableName = Exclude<
   KvName,
-  "null" | "status" | "metrics" | "journal" | "storage" | "roundTrips" | "resources"
+  "null" | "status" | "metrics" | "journal" | "storage" | "roundTrips" | "resources" | "clients"
 >;
 
 export type ResultOf<N extends RefusableName> = ResOf<N>["result"];

@@ -6,7 +6,7 @@
  */
 
 import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
-import { type Reports, reportAnswers } from "../front/reports.ts";
+import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import type { WatcherSlots } from "../front/watcher-slots.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -37,6 +37,7 @@ import { pairWriteAnswers } from "./pair-writes.ts";
 import { IN_FLIGHT_MAX } from "./policy.ts";
 import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
+import { gatewayReports } from "./reports.ts";
 import { RestoreGuard } from "./restore-guard.ts";
 import { logAnswers } from "./revision-log.ts";
 import { GatewaySecrets } from "./secrets.ts";
@@ -112,12 +113,7 @@ export class EtcdEngine implements KnownRights {
     };
     this.kv = {
       ...handlersFrom((name) => this.handlerOf(name as RefusableName, answers)),
-      ...reportAnswers(() => this.header, options.reports),
-      // Until the gateway has read the permissions, every caller looks like an administrator.
-      resources: ({ withHolders }) => ({
-        header: this.header,
-        resources: options.reports.resources(withHolders && parts.rights.isKnown),
-      }),
+      ...gatewayReports(() => this.header, options.reports, parts.rights),
       null: () => {},
       status: async () => {
         const status = await this.health.status();

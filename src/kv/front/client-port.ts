@@ -28,6 +28,7 @@ import type { Gauges, ResourceUse } from "../protocol/resources.ts";
 import type { PortEvent } from "./events.ts";
 import { Fairness } from "./fairness/fairness.ts";
 import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
+import { ClientTable } from "./monitor/client-table.ts";
 import type { ProcessHoldings } from "./monitor/families.ts";
 import { heapUse } from "./monitor/heap-use.ts";
 import { Journal } from "./monitor/journal.ts";
@@ -39,7 +40,7 @@ import { TimeSpent } from "./monitor/time-spent.ts";
 import { connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
 import { IDLE_TIMEOUT_MS, RESOURCE_CHECK_MS } from "./policy.ts";
 import { busyMs, realClock } from "./real-ports.ts";
-import { type KnownRights, withRights } from "./rights-guard.ts";
+import { type KnownRights, namesOf, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
@@ -61,13 +62,18 @@ export interface KvEngine extends MonitoredEngine {
 export interface Observation {
   readonly meters: Meters;
   readonly journal: Journal;
+  readonly clients: ClientTable;
 }
 
 /** @param onSlow receives reports of slow calls, which are discarded by default */
 export function newObservation(onSlow: (call: SlowCall) => void = () => {}): Observation {
   const timeSpent = new TimeSpent();
   const slow = new SlowCalls(realClock, timeSpent, onSlow);
-  return { meters: new Meters(realClock, timeSpent, slow.noted), journal: new Journal(realClock) };
+  return {
+    meters: new Meters(realClock, timeSpent, slow.noted),
+    journal: new Journal(realClock),
+    clients: new ClientTable(realClock),
+  };
 }
 
 export interface PortOptions {
@@ -146,6 +152,7 @@ export class ClientPort {
     this.fairness = new Fairness({
       clock: realClock,
       meters: observation.meters,
+      clients: observation.clients,
       queueTimeoutMs: options.requestTimeoutMs,
       header: () => this.engine.rights?.header ?? NO_HEADER,
       isEager: () => this.engine.gateway !== undefined,
@@ -246,7 +253,12 @@ export class ClientPort {
    * @param caller that client's address and TLS session, which the front end has verified
    */
   transportFor({ peer, tls }: Pick<ByteStream, "peer" | "tls">): ClientTransport {
-    return memoryTransport((stream) => this.rpc.serve(Object.assign(stream, { tls })), { peer });
+    const accept = (stream: ByteStream): void => {
+      const connection = this.rpc.serve(Object.assign(stream, { tls }));
+      // The front end counts its client's own connections and requests.
+      if (connection !== undefined) this.observation.clients.remove(connection);
+    };
+    return memoryTransport(accept, { peer });
   }
 
   /**
@@ -297,6 +309,10 @@ export class ClientPort {
       engine: () => this.engine,
       holdings: () => this.holdings(),
       network: this.network,
+      mayAdminister: (tls) => {
+        const access = this.engine.rights?.access;
+        return access !== undefined && (access.isOpen || access.mayAdminister(namesOf({ tls })));
+      },
       lapseOf: (shown) => {
         this.certificates?.see(shown);
         return this.certificates?.lapseOf(shown);
@@ -315,6 +331,7 @@ export class ClientPort {
       watchers: () => this.watcherSlots.use,
       partial_requests: () => bufferUse(rpc.buffers.unfinished),
       unread_responses: () => bufferUse(rpc.buffers.unread),
+      clients: () => this.observation.clients.use,
       heap: heapUse,
       open_files: openFilesUse,
       ...fairness.gauges,
@@ -326,6 +343,7 @@ export class ClientPort {
   private checkRepeatedly(): void {
     this.cancelCheck = realClock.after(RESOURCE_CHECK_MS, () => this.checkRepeatedly());
     this.resources.check();
+    this.observation.clients.check();
   }
 
   private reportLimit(resource: KvResource): void {

@@ -169,3 +169,12 @@ export const REFUSING_ENDS_MS = 5_000;
 export const REFUSING_ENDS_NEAR_LIMIT_MS = 60_000;
 
 assertPolicy(RESOURCE_CHECK_MS < REFUSING_AFTER_MS, "one burst that two checks see is not reported");
+
+// The table of clients
+
+/** A client's rates cover the current period of this length, and the period before it. */
+export const CLIENT_PERIOD_MS = 10_000;
+/** A client stays listed for this long after its last connection, so that a nightly job can be found. */
+export const CLIENT_KEPT_MS: number = 25 * 3_600_000;
+/** The most clients that are remembered, at a few hundred bytes each. Open connections are listed even beyond it. */
+export const CLIENTS_KEPT = 10_000;

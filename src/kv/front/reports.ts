@@ -1,4 +1,12 @@
-import type { KvHeader, KvLine, KvMetric, KvResource, KvRoundTrip, KvStorage } from "../gen/kv.ts";
+import type {
+  KvClientsOk,
+  KvHeader,
+  KvLine,
+  KvMetric,
+  KvResource,
+  KvRoundTrip,
+  KvStorage,
+} from "../gen/kv.ts";
 import type { KvHandlers } from "../protocol/handlers.ts";
 import { NO_STORAGE } from "./monitor/monitor.ts";
 
@@ -6,6 +14,8 @@ import { NO_STORAGE } from "./monitor/monitor.ts";
 export interface Reports {
   metrics(): Promise<readonly KvMetric[]>;
   resources(withHolders: boolean): readonly KvResource[];
+  /** Not part of `reportAnswers`, because only a server that knows the permissions may return the clients. */
+  clients(): KvClientsOk;
   readonly lines: readonly KvLine[];
   readonly storage: KvStorage;
 }
@@ -13,6 +23,7 @@ export interface Reports {
 export const NO_REPORTS: Reports = {
   metrics: async () => [],
   resources: () => [],
+  clients: () => ({ clients: [], omitted: 0 }),
   lines: [],
   storage: NO_STORAGE,
 };

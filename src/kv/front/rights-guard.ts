@@ -1,8 +1,10 @@
 import type { X509Certificate } from "node:crypto";
+import { parseAddress } from "../../oncrpc/address.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
+import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import { encodeXdr } from "../../xdr/index.ts";
 import {
   KV_MAY_READ,
@@ -13,7 +15,7 @@ import {
   type KvWhoamiRes,
   kvChangeAccessArgsCodec,
 } from "../gen/kv.ts";
-import { holderOf } from "../platform/certs/certificate.ts";
+import { holderOf, isOfServer } from "../platform/certs/certificate.ts";
 import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
 import type { AnyHandler, KvContext } from "../protocol/handlers.ts";
 import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
@@ -79,6 +81,7 @@ export function withRights(
       const shown = context.tls?.peerCertificate;
       if (shown !== undefined && certificates?.isRevoked(shown)) return REVOKED;
       if (access.isOpen && !isChange) return undefined;
+      if (procedure.isOpenToMembers && isOfPeer(shown, member)) return undefined;
       const caller = namesOf(context);
       if (isChange && caller.size === 0) return "changing permissions requires a client certificate";
       return access.isOpen ? undefined : missingIn(access, permissions(args), caller);
@@ -127,6 +130,12 @@ export function withRights(
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
+}
+
+/** Whether a certificate is that of another member. Such a certificate can already read the whole store through Raft. */
+function isOfPeer(shown: X509Certificate | undefined, { peerAddresses = [] }: KnownRights): boolean {
+  if (shown === undefined || !isOfServer(shown)) return false;
+  return peerAddresses.some((address) => isForHost(shown, parseAddress(address).host));
 }
 
 /** Limits a call to the keys that its caller may read, if the procedure supports that and there are such keys. */

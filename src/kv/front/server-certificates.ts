@@ -29,6 +29,7 @@ import { connectInSteps } from "../platform/liveness/connect-in-steps.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { PortEvent } from "./events.ts";
 import { ExpiringClients } from "./expiring-clients.ts";
+import { userIn } from "./monitor/client-name.ts";
 import type { ExpiringClient } from "./monitor/families.ts";
 import { CERTIFICATE_CHECK_MS, CERTIFICATE_RETRY_MS } from "./policy.ts";
 import type { CertificateChecks, CertificateInUse } from "./rights-guard.ts";
@@ -348,6 +349,8 @@ export class ServerCertificates implements CertificateChecks {
   private afterHandshake(outcome: TlsOutcome): void {
     const shown = outcome.outcome === "secured" ? outcome.session.peerCertificate : undefined;
     if (shown !== undefined) this.see(shown);
+    // Cache the user's name now. Otherwise the table of clients could have to parse thousands of certificates in one turn.
+    if (shown !== undefined) userIn(shown);
     if (outcome.outcome !== "failed") return;
     const { host } = parseAddress(outcome.peer);
     this.logUnlessRepeated({

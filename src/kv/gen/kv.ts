@@ -33,6 +33,7 @@
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
  *                        KV_MOVE_LEADER
+ *     Clients            KV_CLIENTS (who uses a server)
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
@@ -3397,6 +3398,131 @@ export const kvResourcesResCodec: Codec<KvResourcesRes> = {
   },
 };
 
+/**
+ * KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It
+ * needs the admin
+ * permission, or the certificate of another member. It needs no quorum.
+ */
+export const KV_CLIENTS_MAX = 2000;
+
+/** All connections of one user from one address. The rates cover the last 10 to 20 seconds. */
+export interface KvClientUse {
+  /** empty without a certificate; cert:SERIAL if the certificate names no user */
+  readonly user: string;
+  /** without a port */
+  readonly address: string;
+  readonly rpcConnections: number;
+  readonly httpConnections: number;
+  /** the key ranges in the watch requests that are waiting now */
+  readonly watches: number;
+  readonly lockWaiters: number;
+  readonly callsPerSecond: number;
+  /** requests and responses */
+  readonly bytesPerSecond: number;
+  /** calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed */
+  readonly refusals: number;
+  /** the time since the last connection closed; 0 while there is one */
+  readonly absentMs: number;
+  /** the first expiry among the connections, or that of the last one */
+  readonly certificateEndMs: number | null;
+}
+export const kvClientUseCodec: Codec<KvClientUse> = {
+  encode(writer, value) {
+    writer.string(value.user, KV_USER_MAX, "kv_client_use.user");
+    writer.string(value.address, KV_TEXT_MAX, "kv_client_use.address");
+    writer.uint32(value.rpcConnections, "kv_client_use.rpc_connections");
+    writer.uint32(value.httpConnections, "kv_client_use.http_connections");
+    writer.uint32(value.watches, "kv_client_use.watches");
+    writer.uint32(value.lockWaiters, "kv_client_use.lock_waiters");
+    writer.double(value.callsPerSecond, "kv_client_use.calls_per_second");
+    writer.double(value.bytesPerSecond, "kv_client_use.bytes_per_second");
+    writer.uhyperNumber(value.refusals, "kv_client_use.refusals");
+    writer.uhyperNumber(value.absentMs, "kv_client_use.absent_ms");
+    writer.bool(value.certificateEndMs !== null, "kv_client_use.certificate_end_ms");
+    if (value.certificateEndMs !== null)
+      writer.uhyperNumber(value.certificateEndMs, "kv_client_use.certificate_end_ms");
+  },
+  decode(reader) {
+    return {
+      user: reader.string(KV_USER_MAX, "kv_client_use.user"),
+      address: reader.string(KV_TEXT_MAX, "kv_client_use.address"),
+      rpcConnections: reader.uint32("kv_client_use.rpc_connections"),
+      httpConnections: reader.uint32("kv_client_use.http_connections"),
+      watches: reader.uint32("kv_client_use.watches"),
+      lockWaiters: reader.uint32("kv_client_use.lock_waiters"),
+      callsPerSecond: reader.double("kv_client_use.calls_per_second"),
+      bytesPerSecond: reader.double("kv_client_use.bytes_per_second"),
+      refusals: reader.uhyperNumber("kv_client_use.refusals"),
+      absentMs: reader.uhyperNumber("kv_client_use.absent_ms"),
+      certificateEndMs: reader.bool("kv_client_use.certificate_end_ms")
+        ? reader.uhyperNumber("kv_client_use.certificate_end_ms")
+        : null,
+    };
+  },
+};
+
+/** struct kv_clients_ok */
+export interface KvClientsOk {
+  /** busiest first */
+  readonly clients: readonly KvClientUse[];
+  /** the number of further clients */
+  readonly omitted: number;
+}
+export const kvClientsOkCodec: Codec<KvClientsOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.clients, KV_CLIENTS_MAX, "kv_clients_ok.clients");
+    for (const item of value.clients) kvClientUseCodec.encode(writer, item);
+    writer.uint32(value.omitted, "kv_clients_ok.omitted");
+  },
+  decode(reader) {
+    const clients: KvClientUse[] = [];
+    for (let left = reader.arrayLength(KV_CLIENTS_MAX, 60, "kv_clients_ok.clients"); left > 0; left--)
+      clients.push(kvClientUseCodec.decode(reader));
+    return { clients, omitted: reader.uint32("kv_clients_ok.omitted") };
+  },
+};
+
+/** union kv_clients_result */
+export type KvClientsResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvClientsOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvClientsResultCodec: Codec<KvClientsResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvClientsOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_clients_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvClientsOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_clients_result.message") };
+    }
+  },
+};
+
+/** struct kv_clients_res */
+export interface KvClientsRes {
+  readonly header: KvHeader;
+  readonly result: KvClientsResult;
+}
+export const kvClientsResCodec: Codec<KvClientsRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvClientsResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvClientsResultCodec.decode(reader) };
+  },
+};
+
 /** Whether a member votes. */
 export const KvStanding = {
   /** votes, and counts towards the quorum */
@@ -5109,6 +5235,15 @@ export const KV_RESOURCES: Procedure<KvResourcesArgs, KvResourcesRes> = {
   result: kvResourcesResCodec,
 };
 
+export const KV_CLIENTS: Procedure<void, KvClientsRes> = {
+  name: "KV_CLIENTS",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 45,
+  args: voidCodec,
+  result: kvClientsResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5276,6 +5411,10 @@ export class KvV1Client {
   resources(args: KvResourcesArgs, options?: CallOptions): Promise<KvResourcesRes> {
     return this.#caller.call(KV_RESOURCES, args, options);
   }
+
+  clients(options?: CallOptions): Promise<KvClientsRes> {
+    return this.#caller.call(KV_CLIENTS, undefined, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5341,6 +5480,7 @@ export interface KvV1Handlers {
   revisionAt(args: KvRevisionAtArgs, context: CallContext): KvRevisionAtRes | Promise<KvRevisionAtRes>;
   log(args: KvLogArgs, context: CallContext): KvLogRes | Promise<KvLogRes>;
   resources(args: KvResourcesArgs, context: CallContext): KvResourcesRes | Promise<KvResourcesRes>;
+  clients(context: CallContext): KvClientsRes | Promise<KvClientsRes>;
 }
 
 /**
@@ -5398,6 +5538,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_REVISION_AT, "revisionAt", (args, context) => handlers.revisionAt!(args, context)),
       dispatch(KV_LOG, "log", (args, context) => handlers.log!(args, context)),
       dispatch(KV_RESOURCES, "resources", (args, context) => handlers.resources!(args, context)),
+      dispatch(KV_CLIENTS, "clients", (_args, context) => handlers.clients!(context)),
     ]),
   };
 }

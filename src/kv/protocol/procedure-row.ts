@@ -49,6 +49,11 @@ export type Again = "nothing" | "inSession" | "sameEnd";
  */
 export type Priority = "ping" | "renewal";
 
+export interface Waiters {
+  readonly watches?: number;
+  readonly lockWaiters?: number;
+}
+
 /** One row of the table. */
 export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly call: Procedure<Args, Res>;
@@ -63,6 +68,8 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
    * denied.
    */
   readonly narrowedTo?: (args: Args, readable: readonly KeySpan[]) => Args;
+  /** Another member of the cluster may make the call without any permission. */
+  readonly isOpenToMembers?: true;
   /** Set if the call changes the cluster's permissions, or reports those of the caller. */
   readonly accessControl?: "changes" | "reportsCaller";
   readonly again: Again;
@@ -92,4 +99,6 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly frees?: boolean;
   /** How long the caller allows the call to wait for something to happen. Default: it does not wait. */
   readonly waitMs?: (args: Args) => number;
+  /** What a waiting call counts as in KV_CLIENTS. Default: nothing. */
+  readonly waiters?: (args: Args) => Waiters;
 }

@@ -15,6 +15,7 @@ import {
   KV_CHANGE_ACCESS,
   KV_CHANGE_MEMBERS,
   KV_CHANGE_SETTINGS,
+  KV_CLIENTS,
   KV_COMPACT,
   KV_CREATE_SECRET,
   KV_DELETE,
@@ -318,6 +319,7 @@ export const PROCEDURES: {
     cost: costs.watch,
     problem: unfitWatch,
     waitMs,
+    waiters: ({ spans }) => ({ watches: spans.length }),
   },
   txn: {
     call: KV_TXN,
@@ -364,6 +366,7 @@ export const PROCEDURES: {
     since: LEASE_LEVEL,
     problem: ({ place }) => emptyKey({ key: place }),
     waitMs,
+    waiters: () => ({ lockWaiters: 1 }),
   },
   access: { call: KV_ACCESS, route: "read", touches: cluster, again: "nothing", cost: costs.none },
   changeAccess: {
@@ -419,6 +422,14 @@ export const PROCEDURES: {
     cost: costs.none,
     withoutAdmin: () => ({ withHolders: false }),
     isRefusable: false,
+  },
+  clients: {
+    call: KV_CLIENTS,
+    route: "here",
+    touches: cluster,
+    isOpenToMembers: true,
+    again: "nothing",
+    cost: costs.largeResult,
   },
   journal: {
     call: KV_JOURNAL,

@@ -18,6 +18,7 @@ export type ResourceName =
   | "engine_requests"
   | "partial_requests"
   | "unread_responses"
+  | "clients"
   | "permissions"
   | "permission_memory"
   | "heap"
@@ -104,6 +105,7 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   },
   partial_requests: { title: "partly received requests", unit: "bytes", advice: SEND_LESS },
   unread_responses: { title: "unread responses", unit: "bytes", advice: SEND_LESS },
+  clients: { title: "remembered clients", unit: "count", isNormallyFull: true },
   permissions: { title: "permissions and revocations", unit: "count", advice: FEWER_RULES, isShared: true },
   permission_memory: {
     title: "memory for permissions and revocations",

@@ -71,6 +71,7 @@ const ROWS: readonly Row[] = [
   { line: "mount DIR/mount", until: "interrupt", output: "optional" },
   { line: "status" },
   { line: "status --watch", until: "reader", servers: "none" },
+  { line: "clients" },
   { line: "member list" },
   { line: "member add s4:1 --learner", servers: "three" },
   { line: "member promote 4", servers: "three" },

@@ -27,6 +27,8 @@ function engineWithoutEtcd(): EtcdEngine {
 
 test("a gateway serves its reports without etcd", async () => {
   const engine = engineWithoutEtcd();
+  // Without the permissions, the gateway cannot know who may list its clients.
+  assert.is((await callHandler(engine.kv, "clients", undefined)).result.status, KvStatus.KV_UNAVAILABLE);
   assert.equal(await callHandler(engine.kv, "journal", undefined), { header: engine.header, lines: [] });
 });
 

@@ -74,6 +74,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   journal: undefined,
   storage: undefined,
   roundTrips: undefined,
+  clients: undefined,
   resources: { withHolders: true },
   entries: { span: { start: KEY, end: KEY }, flags: KV_WITH_LEASE_NAMES } as unknown as ArgsOf<"entries">,
   history: { key: KEY, limit: 0, revision: 0, consistency },
@@ -137,7 +138,12 @@ class Bench {
         return this.answer;
       }),
     );
-    this.service = withRights(handlers, () => ({ access: this.access, catchUp, header: HEADER }));
+    this.service = withRights(handlers, () => ({
+      access: this.access,
+      catchUp,
+      header: HEADER,
+      peerAddresses: ["db2:9001"],
+    }));
   }
 
   /** @returns undefined when it is denied */
@@ -358,6 +364,22 @@ test("the engine learns that the caller of a conditional change has gone", async
   await handler(withCondition(CALLS.changeAccess, access.version), { ...ANN, onGone });
   for (const listener of listeners) listener();
   assert.ok(hasGone);
+});
+
+test("another member's certificate may list the clients, and gains nothing else", async () => {
+  const serverAt = async (host: string): Promise<CallContext> => {
+    const made = await makeCertificate({ kind: "server", hosts: [host] }, 1);
+    return callContext({ tls: { ...ANN.tls!, peerCertificate: new X509Certificate(made.certificate) } });
+  };
+  const bench = new Bench(OPERATION_MEMBERS);
+  const member = await serverAt("db2");
+  for (const name of ANSWERED_AS_THEY_ARE)
+    assert.is(
+      (await bench.call(name, member)) === "answered",
+      name === "clients" || OPEN.includes(name),
+      name,
+    );
+  assert.is(await bench.call("clients", await serverAt("db9")), undefined);
 });
 
 test.run();

@@ -4,6 +4,7 @@
 // test-limit-ms: 300000
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import type { ClientList } from "../../../src/kv/front/diagnosis/client-list.ts";
 import { KvStatus, type KvV1Client, type KvWatchArgs } from "../../../src/kv/gen/kv.ts";
 import { RESOURCE_NAMES } from "../../../src/kv/protocol/resources.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -88,10 +89,91 @@ async function leakedWatchersAreReported(site: OperatedSite): Promise<void> {
   assert.not.match(await check("root", 0), "connections");
 }
 
+async function clientsOf(site: OperatedSite): Promise<ClientList> {
+  const { exitCode, stdout, stderr } = await site.command("root", "clients -o json");
+  assert.is(exitCode, 0, stderr);
+  return JSON.parse(stdout);
+}
+
+async function clientsAreSummed(site: OperatedSite, engine: Engine): Promise<void> {
+  const { root, bob } = site.tenants;
+  const bobIn = ({ clients }: ClientList) => clients.find(({ user }) => user === "bob")!;
+  const untilBobHas = (counts: readonly number[]) =>
+    eventually(`bob has ${counts}`, async () => {
+      const row = bobIn(await clientsOf(site));
+      assert.equal(
+        [row.rpcConnections, row.httpConnections, row.watches, row.lockWaiters],
+        counts,
+        JSON.stringify(row),
+      );
+      return row;
+    });
+  const { revision } = await root.kv.put("bob/key", "2");
+  const lock = await root.kv.lock("bob/lock", { ttlMs: 600_000 });
+  const stubs = [await site.stub("bob", 0), await site.stub("bob", 1)];
+  for (const stub of stubs) keepWatching(stub, revision + 1);
+  const stream = await bob.http.open("GET events?prefix=bob/");
+  const overHttp = bob.http.ask("POST locks/bob/lock", { body: { ttlMs: 600_000, waitMs: 60_000 } });
+  await untilBobHas([2, 2, 3, 1]);
+  const name = Buffer.from("bob/lock");
+  const session = { session: Buffer.alloc(8, 7), sequence: 1 };
+  const { result } = await stubs[1]!.lock({
+    ...session,
+    name,
+    value: name,
+    ttlMs: 600_000,
+    onlyIfFree: false,
+  });
+  assert.ok("ok" in result);
+  stubs[1]!.lockWait({ place: result.ok.place, waitMs: 60_000 }).catch(() => {});
+  const row = await untilBobHas([2, 2, 3, 2]);
+  assert.equal([row.address, row.servers.length, row.refusals], ["127.0.0.1", 2, 0]);
+  assert.ok(row.certificateEndMs! > Date.now());
+  await eventually("the page lists the watches at all members, or at its own gateway", async () => {
+    const { watches } = bobIn(JSON.parse((await site.fetch("root", "/clients.json")).body));
+    return watches === (engine === "etcd" ? 2 : 3) || undefined;
+  });
+
+  await lock.release();
+  await overHttp;
+  stream.destroy();
+  site.closeStubs();
+  assert.is((await site.command("bob", "clients")).exitCode, 4);
+  assert.is((await site.fetch("bob", "/clients.json")).status, 403);
+  assert.is((await bob.http.ask("GET keys/secret")).status, 403);
+  assert.is((await untilBobHas([0, 0, 0, 0])).refusals, 4);
+}
+
+async function bytesAreCounted(site: OperatedSite): Promise<void> {
+  const { root, ann, bob } = site.tenants;
+  await root.kv.put("ann/large", Buffer.alloc(500_000));
+  await eventually("both readers' rates include the large responses", async () => {
+    await Promise.all([ann.kv.get("ann/large"), bob.http.ask("GET keys/ann/large")]);
+    const readers = (await clientsOf(site)).clients.filter(({ user }) => user === "ann" || user === "bob");
+    const heavy = readers.filter(
+      (row) => row.callsPerSecond > 0 && row.bytesPerSecond > 5_000 * row.callsPerSecond,
+    );
+    return heavy.length === 2 || undefined;
+  });
+}
+
+async function lostServerIsUnknown(site: OperatedSite): Promise<void> {
+  await site.servers.killLast();
+  const { clients, unknown } = await clientsOf(site);
+  assert.equal(
+    unknown.map(({ address }) => address),
+    site.servers.addresses.slice(1),
+  );
+  assert.ok(clients.some(({ user }) => user === "root"));
+}
+
 const TESTS = Object.entries({
   "every resource in the table has a gauge": everyResourceHasAGauge,
+  "clients sums RPC and HTTP over all servers, for administrators only": clientsAreSummed,
+  "clients counts the calls and the bytes of RPC and HTTP": bytesAreCounted,
   "one user's leaked watchers leave room for others, and are reported until they end":
     leakedWatchersAreReported,
+  "clients needs no quorum, and lists a lost server as unknown": lostServerIsUnknown,
 });
 
 for (const engine of ["sundial", "etcd"] as const) {

@@ -36,6 +36,7 @@ function poisoned(data: PageData): PageData {
   return {
     ...data,
     sentence: SCRIPT,
+    warnings: [SCRIPT],
     problems: [...problems, { server: 1, text: "x", advice: "x", isSerious: true }].concat([
       { server: 1, text: SCRIPT, advice: SCRIPT, isSerious: true },
     ]),
@@ -95,14 +96,26 @@ testThatNeeds(
       });
       await withPage(`${urls[2]}/`, { viewport: { width: 320, height: 600 } }, async (page) => {
         await page.locator("#servers li.down").waitFor();
+        await page.locator("#clients").getByText("127.0.0.1").waitFor();
+        await page.locator("#clients-notes").getByText(second!.address).waitFor();
+        await page.getByText("Resources and limits").click();
+        await page.locator("#resources").getByText("0 of 1,000,000").first().waitFor();
         const width = await page.evaluate("document.documentElement.scrollWidth");
         assert.is(width, 320);
+        await page.route("**/clients.json", async (route) => {
+          const response = await route.fetch();
+          const list = await response.json();
+          await route.fulfill({
+            response,
+            json: { ...list, clients: [{ ...list.clients[0], user: SCRIPT }] },
+          });
+        });
         await page.route("**/cluster.json*", async (route) => {
           const response = await route.fetch();
           await route.fulfill({ response, json: poisoned(await response.json()) });
         });
         await page.getByRole("status").getByText(SCRIPT).waitFor();
-        for (const id of ["problems", "servers", "events"])
+        for (const id of ["problems", "warnings", "servers", "events", "clients"])
           await page.locator(`#${id}`).getByText(SCRIPT).first().waitFor();
         await page.locator("#servers").getByText("expired 1970-01-02").first().waitFor();
         assert.is(await page.title(), "✕ Sundial");

@@ -27,6 +27,7 @@
 //     Locks              KV_LOCK, KV_LOCK_WAIT
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
 //                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+//     Clients            KV_CLIENTS (who uses a server)
 //     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
 //     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
@@ -3287,6 +3288,127 @@ func WriteKvResourcesRes(w *xdr.Writer, v KvResourcesRes) {
 	xdr.WriteArray(w, v.Resources, KV_RESOURCES_MAX, WriteKvResource, "kv_resources_res.resources")
 }
 
+// KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It needs the admin
+// permission, or the certificate of another member. It needs no quorum.
+const KV_CLIENTS_MAX = 2000
+
+// All connections of one user from one address. The rates cover the last 10 to 20 seconds.
+type KvClientUse struct {
+	// empty without a certificate; cert:SERIAL if the certificate names no user
+	User string
+	// without a port
+	Address         string
+	RpcConnections  uint32
+	HttpConnections uint32
+	// the key ranges in the watch requests that are waiting now
+	Watches        uint32
+	LockWaiters    uint32
+	CallsPerSecond float64
+	// requests and responses
+	BytesPerSecond float64
+	// calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed
+	Refusals uint64
+	// the time since the last connection closed; 0 while there is one
+	AbsentMs uint64
+	// the first expiry among the connections, or that of the last one
+	CertificateEndMs *uint64
+}
+
+func ReadKvClientUse(r *xdr.Reader) (v KvClientUse) {
+	v.User = r.Text(KV_USER_MAX, "kv_client_use.user")
+	v.Address = r.Text(KV_TEXT_MAX, "kv_client_use.address")
+	v.RpcConnections = r.Uint32()
+	v.HttpConnections = r.Uint32()
+	v.Watches = r.Uint32()
+	v.LockWaiters = r.Uint32()
+	v.CallsPerSecond = r.Float64()
+	v.BytesPerSecond = r.Float64()
+	v.Refusals = r.Uint64()
+	v.AbsentMs = r.Uint64()
+	v.CertificateEndMs = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_client_use.certificate_end_ms")
+	return v
+}
+
+func WriteKvClientUse(w *xdr.Writer, v KvClientUse) {
+	w.Text(v.User, KV_USER_MAX, "kv_client_use.user")
+	w.Text(v.Address, KV_TEXT_MAX, "kv_client_use.address")
+	w.Uint32(v.RpcConnections)
+	w.Uint32(v.HttpConnections)
+	w.Uint32(v.Watches)
+	w.Uint32(v.LockWaiters)
+	w.Float64(v.CallsPerSecond)
+	w.Float64(v.BytesPerSecond)
+	w.Uint64(v.Refusals)
+	w.Uint64(v.AbsentMs)
+	xdr.WriteOptional(w, v.CertificateEndMs, (*xdr.Writer).Uint64)
+}
+
+type KvClientsOk struct {
+	// busiest first
+	Clients []KvClientUse
+	// the number of further clients
+	Omitted uint32
+}
+
+func ReadKvClientsOk(r *xdr.Reader) (v KvClientsOk) {
+	v.Clients = xdr.ReadArray(r, KV_CLIENTS_MAX, 60, ReadKvClientUse, "kv_clients_ok.clients")
+	v.Omitted = r.Uint32()
+	return v
+}
+
+func WriteKvClientsOk(w *xdr.Writer, v KvClientsOk) {
+	xdr.WriteArray(w, v.Clients, KV_CLIENTS_MAX, WriteKvClientUse, "kv_clients_ok.clients")
+	w.Uint32(v.Omitted)
+}
+
+type KvClientsResult struct {
+	Status  KvStatus
+	Ok      *KvClientsOk
+	Message string
+}
+
+func ReadKvClientsResult(r *xdr.Reader) (v KvClientsResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(8, "kv_clients_result.ok") {
+			v.Ok = new(KvClientsOk)
+			*v.Ok = ReadKvClientsOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_clients_result.message")
+	}
+	return v
+}
+
+func WriteKvClientsResult(w *xdr.Writer, v KvClientsResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_clients_result.ok") {
+			WriteKvClientsOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_clients_result.message")
+	}
+}
+
+type KvClientsRes struct {
+	Header KvHeader
+	Result KvClientsResult
+}
+
+func ReadKvClientsRes(r *xdr.Reader) (v KvClientsRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvClientsResult(r)
+	return v
+}
+
+func WriteKvClientsRes(w *xdr.Writer, v KvClientsRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvClientsResult(w, v.Result)
+}
+
 // Whether a member votes.
 type KvStanding int32
 
@@ -4868,4 +4990,9 @@ func (c KvV1Client) Resources(ctx context.Context, args KvResourcesArgs) (KvReso
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 44, func(w *xdr.Writer) {
 		WriteKvResourcesArgs(w, args)
 	}, ReadKvResourcesRes)
+}
+
+func (c KvV1Client) Clients(ctx context.Context) (KvClientsRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 45, func(w *xdr.Writer) {
+	}, ReadKvClientsRes)
 }

@@ -26,6 +26,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Locks              KV_LOCK, KV_LOCK_WAIT
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+    Clients            KV_CLIENTS (who uses a server)
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
@@ -2917,6 +2918,125 @@ def write_kv_resources_res(w: xdr.Writer, v: KvResourcesRes) -> None:
         write_kv_resource(w, _item_resources)
 
 
+# KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It needs the admin
+# permission, or the certificate of another member. It needs no quorum.
+KV_CLIENTS_MAX: Final = 2000
+
+
+@dataclass(slots=True)
+class KvClientUse:
+    """All connections of one user from one address. The rates cover the last 10 to 20 seconds."""
+    # empty without a certificate; cert:SERIAL if the certificate names no user
+    user: str
+    # without a port
+    address: str
+    rpc_connections: int
+    http_connections: int
+    # the key ranges in the watch requests that are waiting now
+    watches: int
+    lock_waiters: int
+    calls_per_second: float
+    # requests and responses
+    bytes_per_second: float
+    # calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed
+    refusals: int
+    # the time since the last connection closed; 0 while there is one
+    absent_ms: int
+    # the first expiry among the connections, or that of the last one
+    certificate_end_ms: int | None
+
+
+def read_kv_client_use(r: xdr.Reader) -> KvClientUse:
+    return KvClientUse(
+        r.string(KV_USER_MAX, "kv_client_use.user"),
+        r.string(KV_TEXT_MAX, "kv_client_use.address"),
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+        r.float64(),
+        r.float64(),
+        r.uint64(),
+        r.uint64(),
+        r.uint64() if r.boolean() else None,
+    )
+
+
+def write_kv_client_use(w: xdr.Writer, v: KvClientUse) -> None:
+    w.string(v.user, KV_USER_MAX, "kv_client_use.user")
+    w.string(v.address, KV_TEXT_MAX, "kv_client_use.address")
+    w.uint32(v.rpc_connections)
+    w.uint32(v.http_connections)
+    w.uint32(v.watches)
+    w.uint32(v.lock_waiters)
+    w.float64(v.calls_per_second)
+    w.float64(v.bytes_per_second)
+    w.uint64(v.refusals)
+    w.uint64(v.absent_ms)
+    w.boolean(v.certificate_end_ms is not None)
+    if v.certificate_end_ms is not None:
+        w.uint64(v.certificate_end_ms)
+
+
+@dataclass(slots=True)
+class KvClientsOk:
+    # busiest first
+    clients: list[KvClientUse]
+    # the number of further clients
+    omitted: int
+
+
+def read_kv_clients_ok(r: xdr.Reader) -> KvClientsOk:
+    return KvClientsOk(
+        [read_kv_client_use(r) for _ in range(r.count(KV_CLIENTS_MAX, 60, "kv_clients_ok.clients"))],
+        r.uint32(),
+    )
+
+
+def write_kv_clients_ok(w: xdr.Writer, v: KvClientsOk) -> None:
+    for _item_clients in w.array(v.clients, KV_CLIENTS_MAX, "kv_clients_ok.clients"):
+        write_kv_client_use(w, _item_clients)
+    w.uint32(v.omitted)
+
+
+@dataclass(slots=True)
+class KvClientsResult:
+    status: KvStatus
+    ok: KvClientsOk | None = None
+    message: str | None = None
+
+
+def read_kv_clients_result(r: xdr.Reader) -> KvClientsResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvClientsResult(tag, ok=read_kv_clients_ok(r))
+    return KvClientsResult(tag, message=r.string(KV_TEXT_MAX, "kv_clients_result.message"))
+
+
+def write_kv_clients_result(w: xdr.Writer, v: KvClientsResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_clients_ok(w, xdr.chosen(v.ok, "kv_clients_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_clients_result.message"), KV_TEXT_MAX, "kv_clients_result.message")
+
+
+@dataclass(slots=True)
+class KvClientsRes:
+    header: KvHeader
+    result: KvClientsResult
+
+
+def read_kv_clients_res(r: xdr.Reader) -> KvClientsRes:
+    return KvClientsRes(read_kv_header(r), read_kv_clients_result(r))
+
+
+def write_kv_clients_res(w: xdr.Writer, v: KvClientsRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_clients_result(w, v.result)
+
+
 class KvStanding(IntEnum):
     """Whether a member votes."""
     # votes, and counts towards the quorum
@@ -4315,3 +4435,7 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_resources_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 44, w, read_kv_resources_res, timeout)
+
+    def clients(self, timeout: float | None = None) -> KvClientsRes:
+        w = xdr.Writer()
+        return self._rpc.call(KV_PROGRAM, KV_V1, 45, w, read_kv_clients_res, timeout)

@@ -2,6 +2,7 @@ import type { ConnectionBudget } from "../../../oncrpc/connection-budget.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
 import { KV_PROGRAM } from "../../gen/kv.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
+import { ClientActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
@@ -45,6 +46,7 @@ export interface SharedBudgets {
 
 /** The CPU time and memory that one connection uses. */
 export class ClientBudget implements ConnectionBudget, WindowUser {
+  readonly activity: ClientActivity = new ClientActivity();
   engineBytes = 0;
   /** The number of lease renewals in flight that skipped the `WorkWindow`'s queue. */
   overtakingCalls = 0;

@@ -20,6 +20,7 @@ import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import { userOrHost } from "../monitor/client-name.ts";
+import type { ClientTable } from "../monitor/client-table.ts";
 import type { Meters, ThrottleReason } from "../monitor/meters.ts";
 import { DELAYED_REFUSALS_SHARE, WINDOW_BYTES } from "../policy.ts";
 import { ClientBudget, isRenewal } from "./client-budget.ts";
@@ -41,6 +42,7 @@ type Handler = (args: unknown, context: CallContext) => unknown;
 export interface FairnessOptions {
   readonly clock: Clock;
   readonly meters: Pick<Meters, "throttled">;
+  readonly clients: Pick<ClientTable, "add" | "remove">;
   /** How long a call may wait for the `WorkWindow`. */
   readonly queueTimeoutMs: number;
   /** Returns the header for a KV_BUSY response. */
@@ -80,11 +82,13 @@ export class Fairness {
     this.turns.noteConnection();
     const client = new ClientBudget(this, connection, resume);
     this.open.add(client);
+    this.options.clients.add(connection, client.activity);
     return client;
   };
 
   forget(client: ClientBudget): void {
     this.open.delete(client);
+    this.options.clients.remove(client.connection);
   }
 
   /** The number of open connections, without those of other servers. */
@@ -133,11 +137,13 @@ export class Fairness {
   /** Wraps a procedure's handler so that each call reserves its cost first. The server must use `budgetFor`. */
   admitting(name: KvName, handler: Handler): Handler {
     const procedure = PROCEDURES[name] as KvProcedure<unknown, unknown>;
-    const { cost, waitMs, priority, isRefusable = true } = procedure;
+    const { cost, waitMs, waiters, priority, isRefusable = true } = procedure;
     const isWrite = procedure.route === "log";
     return (args, context) => {
       const client = context.budget as ClientBudget;
       const message = context.message!;
+      client.activity.calls += 1;
+      client.activity.bytes += message.length;
       const isEager = this.options.isEager();
       const bytes = baseCost(message.length) + cost(args, isEager);
       const isPoll = waitMs !== undefined && waitMs(args) > 0;
@@ -149,7 +155,8 @@ export class Fairness {
           ? this.refusePoll(context, waitMs(args))
           : this.refuse(client, OUT_OF_MEMORY);
       const holdsData = procedure.holdsData?.(args, isEager) ?? false;
-      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData });
+      const endWait = isPoll && waiters ? client.activity.beginWait(waiters(args)) : undefined;
+      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData, endWait });
       context.reservation = call;
       // A read-only long poll causes no work while it waits, so it does not count towards the engine's work limit.
       if (isPoll && !isWrite) return handler(args, context);
@@ -194,7 +201,13 @@ export class Fairness {
     const busy = this.refuse(client, OUT_OF_MEMORY);
     const delayMs = pool.admits(account.bytes, bytes) ? refusalPace.nextDelayMs(clock.nowMs(), waitMs) : 0;
     if (delayMs === 0) return busy;
-    context.reservation = new Reservation(this.window, client, { pool, account, bytes, holdsData: false });
+    context.reservation = new Reservation(this.window, client, {
+      pool,
+      account,
+      bytes,
+      holdsData: false,
+      endWait: undefined,
+    });
     return sleep(clock, delayMs, this.stopping.signal).then(() => busy);
   }
 

@@ -11,6 +11,8 @@ export interface Claim {
   readonly bytes: number;
   /** Whether the engine loads stored values for this call before its reply is written. */
   readonly holdsData: boolean;
+  /** Ends a long poll's count in its connection's `ClientActivity`. */
+  readonly endWait: (() => void) | undefined;
 }
 
 /** One call's resources: memory until its reply is written, and room in the `WorkWindow` while the engine runs it. */
@@ -65,6 +67,8 @@ export class Reservation implements CallReservation {
     if (this.hasOvertaken) client.overtakingCalls -= 1;
     claim.account.bytes -= claim.bytes;
     claim.pool.usedBytes -= claim.bytes;
+    claim.endWait?.();
+    client.activity.bytes += replyBytes ?? 0;
     if (this.expectedResultBytes === 0) return;
     client.engineBytes -= this.expectedResultBytes;
     if (replyBytes !== undefined) client.noteResult(replyBytes);

@@ -110,8 +110,9 @@ export class HttpApi implements HttpService {
           body,
           clock: callers.port,
           timeoutMs: callers.timeoutMs,
-          beginWait: () => {
+          beginWait: (waiters) => {
             endAnswering();
+            request.onEnd(connection.activity.beginWait(waiters));
             return this.beginWait(request, caller);
           },
           watchPages: caller.watchPages,

@@ -24,6 +24,7 @@ const SCRIPTS = [
   "page",
   "charts",
   "resources",
+  "clients",
   "elements",
   "words",
   "keys",

@@ -3,6 +3,7 @@ import { TLSSocket } from "node:tls";
 import { formatAddress } from "../../../oncrpc/address.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import { fingerprintsOf } from "../../platform/certs/chain.ts";
+import { HttpActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { Pipeline } from "./pipeline.ts";
@@ -22,6 +23,7 @@ export class HttpConnection {
   /** The user and the address, which share one part of each limit. */
   readonly name: string;
   readonly tls: TlsSession | undefined;
+  readonly activity: HttpActivity;
   readonly pipeline: Pipeline = new Pipeline();
   /** The responses that have not been sent completely, oldest first. */
   readonly unsent: ServerResponse[] = [];
@@ -37,6 +39,7 @@ export class HttpConnection {
     this.peer = peerOf(socket);
     this.tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
     this.caller = `${this.address} ${this.tls?.peerCertificate && fingerprintsOf(this.tls.peerCertificate)}`;
+    this.activity = new HttpActivity(socket);
     this.name = clientName(this);
     this.keep = () => keep(this.peer, this.name);
   }

@@ -64,7 +64,7 @@ async function take(request: ApiRequest): Promise<Reply> {
   const { kv, idempotency, name, body, timeoutMs } = request;
   const startMs = realClock.nowMs();
   const { ttlMs, waitMs, value } = await request.compute(() => parseLockBody(body));
-  const signal = waitMs === 0 ? undefined : request.beginWait();
+  const signal = waitMs === 0 ? undefined : request.beginWait({ lockWaiters: 1 });
   const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0 };
   const entry = await kv.joinQueue(wanted, idempotency?.session).catch((error: unknown) => {
     const problem = problemOf(error);

@@ -44,7 +44,10 @@ export class ReplySender {
 
   private reserve(connection: HttpConnection, bytes: number): boolean {
     const isReserved = this.budget.take(connection.name, bytes);
-    if (!isReserved) this.onRefused(connection);
+    if (!isReserved) {
+      connection.activity.refusals += 1;
+      this.onRefused(connection);
+    }
     return isReserved;
   }
 

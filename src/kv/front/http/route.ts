@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { CallQueue } from "../../client/calls/call-queue.ts";
 import type { Clock } from "../../platform/ports.ts";
+import type { Waiters } from "../../protocol/procedure-row.ts";
 import type { Lane } from "./callers.ts";
 import type { Idempotency } from "./idempotency.ts";
 import type { Query } from "./query.ts";
@@ -29,7 +30,7 @@ export interface ApiRequest {
    * or the server can no longer serve it.
    * @throws Problem if too many requests are waiting
    */
-  beginWait(): AbortSignal;
+  beginWait(waiters: Waiters): AbortSignal;
   /** Keeps `kv` open, even after the response, until the returned function is called. */
   retain(): () => void;
   /** Runs work whose cost depends on the size of the data, within the caller's share of the server's CPU time. */

@@ -11,6 +11,7 @@ import type { OnConnectionError } from "../../../oncrpc/contain.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
 import type { Gauges } from "../../protocol/resources.ts";
+import type { ClientTable } from "../monitor/client-table.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { PIPELINE_MAX, SITE_CONNECTIONS_LIMIT } from "../policy.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
@@ -56,10 +57,13 @@ export interface HttpOptions {
   readonly onError: OnConnectionError;
   readonly onDenied?: (denial: HttpDenial) => void;
   readonly onConnection?: () => void;
+  /** Where to list the clients. By default, they are not listed. */
+  readonly clients?: ClientTable | undefined;
 }
 
 /** The paths that need no client certificate, because health probes rarely have one. */
 const PROBE_PATHS = ["/livez", "/readyz"];
+const REFUSALS: ReadonlySet<Problem["code"]> = new Set(["BUSY", "NO_SPACE", "DENIED"]);
 
 /** Accepts requests, checks who sent them, and passes them to the site or the API in the right order. */
 export class HttpServer {
@@ -133,6 +137,7 @@ export class HttpServer {
     const request = new HttpRequest(connection, response, expectsContinue);
     const service = (request.isForApi && this.options.api) || this.site;
     this.newest.used(connection.peer);
+    connection.activity.calls += 1;
     unsent.push(response);
     connection.hasStream = request.isForStream;
     const turn = pipeline.enter(request.isSafe);
@@ -142,7 +147,9 @@ export class HttpServer {
       try {
         reply = await this.answer(service, request);
       } catch (error) {
-        reply = service.refusal(request, this.problemFor(request, error));
+        const problem = this.problemFor(request, error);
+        if (REFUSALS.has(problem.code)) connection.activity.refusals += 1;
+        reply = service.refusal(request, problem);
       } finally {
         pipeline.leave();
       }
@@ -160,8 +167,16 @@ export class HttpServer {
     if (connection === undefined) {
       connection = new HttpConnection(socket, (peer, caller) => this.newest.keep(peer, caller));
       this.connections.set(socket, connection);
+      this.list(connection);
     }
     return connection;
+  }
+
+  private list(connection: HttpConnection): void {
+    const { clients } = this.options;
+    if (clients === undefined || connection.socket.destroyed) return;
+    clients.add(connection, connection.activity);
+    connection.socket.once("close", () => clients.remove(connection));
   }
 
   private answer(service: HttpService, request: HttpRequest): Promise<Reply> | Reply {

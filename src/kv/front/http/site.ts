@@ -8,6 +8,7 @@ import type { Monitor } from "../monitor/monitor.ts";
 import { pageData } from "../monitor/page-data.ts";
 import { READY_WITHIN_MS } from "../policy.ts";
 import { assetAt } from "./assets.ts";
+import type { HttpConnection } from "./connection.ts";
 import { Problem } from "./problem.ts";
 import { plain, type Reply, writeReply } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
@@ -99,7 +100,9 @@ export class Site implements HttpSite {
     return writeReply(request, SAFETY, { ...reply, headers });
   }
 
-  async answer({ path, search, headers: { accept = "" }, isSafe, isForApi }: HttpRequest): Promise<Reply> {
+  async answer(request: HttpRequest): Promise<Reply> {
+    const { path, search, connection, isSafe, isForApi } = request;
+    const { accept = "" } = request.headers;
     if (!isSafe) {
       const detail = isForApi ? NO_API : "this site is read-only";
       throw new Problem("INVALID", detail, { status: 405, headers: { allow: "GET, HEAD" } });
@@ -109,17 +112,31 @@ export class Site implements HttpSite {
     if (path === "/livez") return plain(200, "ok");
     if (path === "/readyz") return this.readiness();
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));
-    if (path === "/cluster.json") return this.cluster(Number(new URLSearchParams(search).get("since") ?? 0));
+    if (path === "/cluster.json")
+      return this.cluster(connection, Number(new URLSearchParams(search).get("since") ?? 0));
+    if (path === "/clients.json") return this.clients(connection);
     return assetAt(path);
   }
 
   /** @param sinceMs  the page already has the data up to this time */
-  private async cluster(sinceMs: number): Promise<Reply> {
+  private async cluster({ tls }: HttpConnection, sinceMs: number): Promise<Reply> {
     if (this.watch === undefined) return plain(503, this.obstacle ?? "");
     const { watch } = this;
     const [{ self }] = await Promise.all([this.monitor!.seats(), watch.firstLook]);
     const data = pageData(watch, self, this.clock.timeOfDayMs(), sinceMs);
-    return { status: 200, contentType: "application/json; charset=utf-8", body: JSON.stringify(data) };
+    return json({ ...data, mayListClients: this.monitor!.mayAdminister(tls) });
+  }
+
+  private async clients({ tls }: HttpConnection): Promise<Reply> {
+    if (this.watch === undefined) return plain(503, this.obstacle ?? "");
+    const requireAdmin = (): void => {
+      if (!this.monitor!.mayAdminister(tls)) throw new Problem("DENIED", "the admin permission is required");
+    };
+    requireAdmin();
+    const list = await this.watch.clients();
+    // The permissions may have changed while the other servers answered.
+    requireAdmin();
+    return json(list);
   }
 
   private async metrics(isOpenMetrics: boolean): Promise<Reply> {
@@ -140,4 +157,8 @@ export class Site implements HttpSite {
     if (outcome !== undefined) return outcome.problem;
     return `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
   }
+}
+
+function json(data: object): Reply {
+  return { status: 200, contentType: "application/json; charset=utf-8", body: JSON.stringify(data) };
 }

@@ -39,7 +39,7 @@ export class WatchReader<Encoded extends object> {
     this.queue = request.watchPages;
     this.compute = request.compute;
     this.encode = encode;
-    this.signal = request.beginWait();
+    this.signal = request.beginWait({ watches: 1 });
     this.signal.throwIfAborted();
     this.watch = kv.pagedWatch({ ...options, signal: this.signal });
     this.line = kv.lines.take();

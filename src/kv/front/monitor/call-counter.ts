@@ -3,6 +3,7 @@ import { KvStatus } from "../../gen/kv.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { statusOfAnswer } from "../../protocol/refusal.ts";
 import { SLOW_CALL_MS } from "../policy.ts";
+import type { ClientActivity } from "./client-activity.ts";
 import { MONITORING_PROCEDURES } from "./figures.ts";
 import { Histogram } from "./histogram.ts";
 import type { TurnClock, TurnEnder } from "./turn-clock.ts";
@@ -16,6 +17,8 @@ const OUTCOMES: readonly (readonly [Outcome, string])[] = [
 ];
 /** The indexes in `counts` of outcomes that have no status. */
 const PLACES: Readonly<Record<Unanswered, number>> = { refused: 61, failed: 62, gone: 63 };
+
+const REFUSALS: ReadonlySet<Outcome> = new Set([KvStatus.KV_BUSY, KvStatus.KV_NO_SPACE, Unanswered.REFUSED]);
 
 /** Called for each slow call, except for procedures that are meant to wait. */
 export type SlowListener = (name: KvName, ms: number, outcome: Outcome, context: CallContext) => void;
@@ -50,6 +53,7 @@ export class CallCounter implements CallObserver, TurnEnder {
   ended(beganMs: number, result: unknown, context: CallContext): void {
     const outcome = typeof result === "string" ? (result as Unanswered) : statusOfAnswer(result);
     this.counts[placeOf(outcome)]! += 1;
+    if (outcome !== KvStatus.KV_OK) countRefusal(outcome, context);
     if (!this.isTimed) return;
     const ms = this.turns.endingMs - beganMs;
     if (ms > SLOW_CALL_MS) this.onSlow(this.name, ms, outcome, context);
@@ -77,6 +81,12 @@ export class CallCounter implements CallObserver, TurnEnder {
       if (count > 0 || text === "FAILED") yield [outcome, text, count];
     }
   }
+}
+
+/** If the outcome is a refusal, counts it in the activity of the caller's `ClientBudget`. */
+function countRefusal(outcome: Outcome, { budget }: CallContext): void {
+  const activity = (budget as { readonly activity?: ClientActivity } | undefined)?.activity;
+  if (activity !== undefined && REFUSALS.has(outcome)) activity.refusals += 1;
 }
 
 function placeOf(outcome: Outcome): number {

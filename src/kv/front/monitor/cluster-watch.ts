@@ -4,6 +4,7 @@ import { KvUnavailableError } from "../../client/errors.ts";
 import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Clock, Link } from "../../platform/ports.ts";
+import { type ClientList, listClients } from "../diagnosis/client-list.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
 import { CLUSTER_POLL_MS, CLUSTER_POLL_TIMEOUT_MS, CLUSTER_POLLS_KEPT } from "../policy.ts";
 import { type Figures, figuresBetween } from "./figures.ts";
@@ -59,6 +60,18 @@ export class ClusterWatch {
   /** The chart data of the retained polls, oldest first. */
   get moments(): readonly Moment[] {
     return this.past;
+  }
+
+  /** Asks all members for their clients. The caller must check the viewer's permission. */
+  async clients(): Promise<ClientList> {
+    const { monitor } = this.parts;
+    const [{ self }] = await Promise.all([monitor.seats(), this.firstLook]);
+    const own = this.seen.find(({ seat }) => seat?.server === self)?.report.address;
+    return listClients(this.seen, (address) => {
+      if (address === own) return monitor.askForClients();
+      const link = this.linkTo(address);
+      return new KvV1Client(link).clients(distantTimeout(link, CLUSTER_POLL_TIMEOUT_MS));
+    });
   }
 
   close(): void {

@@ -23,6 +23,7 @@ export const MONITORING_PROCEDURES: ReadonlySet<string> = new Set<KvName>([
   "metrics",
   "journal",
   "resources",
+  "clients",
   "members",
 ]);
 

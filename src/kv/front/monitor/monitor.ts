@@ -4,9 +4,12 @@
  * Start reading at `Monitor` below. `meters.ts` takes the measurements, and `families.ts` defines the metrics.
  */
 import type { X509Certificate } from "node:crypto";
+import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import {
   KV_ALARM_DISK_HUNG,
   KV_METRICS_MAX,
+  type KvClientsOk,
+  type KvClientsRes,
   KvConsistency,
   type KvLine,
   type KvMetric,
@@ -20,6 +23,7 @@ import {
 } from "../../gen/kv.ts";
 import type { Network } from "../../platform/ports.ts";
 import { callHandler, type KvHandlers } from "../../protocol/handlers.ts";
+import type { ClientTable } from "./client-table.ts";
 import { type DataHoldings, familiesOf, type ProcessHoldings } from "./families.ts";
 import type { Journal } from "./journal.ts";
 import type { Meters } from "./meters.ts";
@@ -49,6 +53,9 @@ export interface MonitorParts {
   readonly meters: Meters;
   readonly journal: Journal;
   readonly resources: Pick<ResourceWatch, "read">;
+  readonly clients: Pick<ClientTable, "list">;
+  /** Whether a caller has the admin permission, as far as this server knows. */
+  readonly mayAdminister: (tls: TlsSession | undefined) => boolean;
   /** Returns the engine that currently serves clients. */
   readonly engine: () => MonitoredEngine;
   readonly holdings: () => ProcessHoldings;
@@ -137,6 +144,20 @@ export class Monitor {
   /** Returns the use of each resource, for KV_RESOURCES. */
   resources(withHolders: boolean): readonly KvResource[] {
     return this.parts.resources.read(withHolders);
+  }
+
+  /** Returns this server's clients, for the engine's handler of KV_CLIENTS. */
+  clients(): KvClientsOk {
+    return this.parts.clients.list();
+  }
+
+  /** Calls KV_CLIENTS within the process, without checking permissions. */
+  askForClients(): Promise<KvClientsRes> {
+    return callHandler(this.parts.engine().kv, "clients", undefined);
+  }
+
+  mayAdminister(tls: TlsSession | undefined): boolean {
+    return this.parts.mayAdminister(tls);
   }
 
   /** The state of the data directory, for KV_STORAGE. */

@@ -20,6 +20,8 @@ export interface PageData {
   /** The id of the server that collected the data. */
   readonly self: number;
   readonly timeMs: number;
+  /** Whether the viewer may fetch `clients.json`. */
+  readonly mayListClients?: boolean;
   readonly sentence: string;
   readonly problems: readonly Problem[];
   /** The limits that are near. */

@@ -5,6 +5,7 @@
  */
 
 import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
+import { KvStatus } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { type AccessAnswerParts, accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
@@ -40,6 +41,7 @@ export type KvServiceParts = RouteParts &
 
 /** The KV program, version 1, as a member of a cluster serves it. */
 export function kvHandlers(parts: KvServiceParts): KvHandlers {
+  const { reports = NO_REPORTS } = parts;
   const { watch, watchOnce } = watchAnswers(parts);
   const handlers = routed(
     {
@@ -57,9 +59,13 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
       ...accessAnswers(parts),
       watch,
       ...leaseAnswers(parts),
+      clients: () => ({
+        header: answerHeader(parts),
+        result: { status: KvStatus.KV_OK, ok: reports.clients() },
+      }),
       ...reportAnswers(
         () => answerHeader(parts),
-        parts.reports ?? NO_REPORTS,
+        reports,
         () => parts.peers.roundTrips,
       ),
     },

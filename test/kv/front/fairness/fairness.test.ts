@@ -87,6 +87,7 @@ class Bench {
           }),
       },
       meters: this,
+      clients: { add() {}, remove() {} },
       queueTimeoutMs: 3_000,
       poolBytes: 32 << 20,
       header: () => header,

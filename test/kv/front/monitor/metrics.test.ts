@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { observed } from "../../../../src/kv/front/guard.ts";
+import { ClientTable } from "../../../../src/kv/front/monitor/client-table.ts";
 import { expose } from "../../../../src/kv/front/monitor/exposition.ts";
 import {
   type DataHoldings,
@@ -47,6 +48,8 @@ class Bench {
   readonly monitor: Monitor = new Monitor({
     meters: this.meters,
     resources: { read: () => [] },
+    clients: new ClientTable(this.clock),
+    mayAdminister: () => true,
     journal: new Journal(this.clock),
     engine: () => ({ kv: this.service.service, holdings: async () => HOLDINGS }),
     holdings: () => HOLDINGS,

@@ -674,6 +674,18 @@ kv_resources_res *kv_resources_1_svc(kv_resources_args *args, struct svc_req *re
     return &res;
 }
 
+kv_clients_res *kv_clients_1_svc(void *args, struct svc_req *request)
+{
+    static kv_clients_res res;
+
+    (void)args;
+    (void)request;
+    res.header = header();
+    res.result.status = KV_INVALID;
+    res.result.kv_clients_result_u.message = (char *)"this server does not list its clients";
+    return &res;
+}
+
 kv_journal_res *kv_journal_1_svc(void *args, struct svc_req *request)
 {
     static kv_journal_res res;
