@@ -3,6 +3,13 @@
  * program. Bad requests and damaged files have errors of their own, and must not be able to trigger it.
  */
 
+let applyingIndex = 0;
+
+/** Sets the index of the log entry that is being applied, or 0 afterwards, so that a failed assertion can name it. */
+export function noteApplying(index: number): void {
+  applyingIndex = index;
+}
+
 /** An assertion has failed. The state in memory can no longer be trusted, so the server must stop. */
 export class InvariantError extends Error {
   override readonly name: string = "InvariantError";
@@ -11,7 +18,8 @@ export class InvariantError extends Error {
 
   constructor(rule: string, facts: Facts) {
     const values = Object.entries(facts).map(([name, value]) => `${name}=${value}`);
-    super(`invariant violated: ${rule} (${values.join(", ")})`);
+    const entry = applyingIndex === 0 ? "" : ` while applying log entry ${applyingIndex}`;
+    super(`invariant violated: ${rule} (${values.join(", ")})${entry}`);
     this.rule = rule;
   }
 }

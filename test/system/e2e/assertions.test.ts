@@ -1,9 +1,11 @@
 /** A failed assertion ends a real server and names its rule, whichever `catch` block surrounds it. */
+
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvPutRes, KvStatus, KvV1Client, KvWhen } from "../../../src/kv/gen/kv.ts";
 import { RpcError } from "../../../src/oncrpc/errors.ts";
+import { run } from "../../support/child-programs.ts";
 import { failureOf } from "../../support/failure.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 import { type RealCluster, withServers } from "../../support/real-cluster.ts";
@@ -97,5 +99,43 @@ test("an assertion that fails during a shutdown is reported", () =>
       await requireExit(server, "a rule of close");
     }),
   ));
+
+for (const bug of ["assertion", "exception"])
+  test(`--salvage --accept-loss keeps everything before an entry that fails with an ${bug}`, () =>
+    withServers({ size: 1 }, async (cluster) => {
+      const { dataDir } = cluster.server(1);
+      let index = "";
+      await withBug(cluster, bug, async ({ server, put }) => {
+        await put("first", 1);
+        await put("second", 2);
+        await failureOf(put("poison", 3));
+        const { code, stderr } = await server.ended();
+        assert.is(code, EXIT_INTERNAL);
+        index = /is poison.* while applying log entry (\d+)/.exec(stderr)![1]!;
+      });
+      const file = `${dataDir}.backup`;
+      const program = [
+        "env",
+        `BUG=${bug}`,
+        process.execPath,
+        ...loaderFlags(PROGRAM),
+        fileURLToPath(PROGRAM),
+      ];
+      const salvage = [...program, `--data-dir=${dataDir}`, `--salvage=${file}`];
+      const refused = await run(salvage);
+      assert.is(refused.code, EXIT_INTERNAL);
+      assert.match(refused.stderr, `log entry ${index}; --salvage with --accept-loss keeps`);
+
+      const { code, stderr } = await run([...salvage, "--accept-loss"]);
+      assert.is(code, 0, stderr);
+      assert.match(stderr, new RegExp(`up to revision 2, and lacks entr(y|ies) ${index} .*\\(1 KV_PUT`));
+
+      cluster
+        .variant(cluster.server(1), { dataDir: `${dataDir}-restored`, flags: [`--restore=${file}`] })
+        .start();
+      const kv = cluster.client({ timeoutMs: PATIENCE_MS });
+      const pairs = await Promise.all(["first", "second", "poison"].map((key) => kv.get(key)));
+      assert.equal(pairs.map(Boolean), [true, true, false]);
+    }));
 
 test.run();

@@ -20,10 +20,24 @@ function failIn(prototype: object, method: string): void {
   });
 }
 
+/** Fails in the middle of applying a put of the key "poison", when the store has already changed. */
+function failAfterPoison(fail: () => never): void {
+  const { putAt } = MvccStore.prototype;
+  MvccStore.prototype.putAt = function (at, value) {
+    const result = putAt.call(this, at, value);
+    return Buffer.from(at.key).toString() === "poison" ? fail() : result;
+  };
+}
+
 const BUGS: Readonly<Record<string, () => void>> = {
   retry() {
     SessionTable.prototype.admit = () => APPLY;
   },
+  assertion: () => failAfterPoison(() => violated("no key is poison", { number: 7 })),
+  exception: () =>
+    failAfterPoison(() => {
+      throw new TypeError("a key is poison");
+    }),
   evaluation: () => failIn(MvccStore.prototype, "ageAt"),
   read: () => failIn(MvccStore.prototype, "peek"),
   measurement: () => failIn(Log.prototype, "capacityWith"),

@@ -1,7 +1,9 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stepByStep } from "../../../base/steps.ts";
+import type { LogIndex } from "../../../raft/index.ts";
 import { nextTurn, realRandom } from "../../front/real-ports.ts";
+import { InvariantError } from "../../platform/invariant.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import { snapshotFileAt } from "../../snapshot-file/file-on-disk.ts";
@@ -10,12 +12,14 @@ import { LogDamagedError } from "../log/errors.ts";
 import { Log } from "../log/log.ts";
 import { foundingCluster } from "../members/cluster.ts";
 import { type DirectoryIdentity, readIdentity } from "../members/identity.ts";
+import { EntryError } from "../state/entry-error.ts";
 import { openingStateMachine } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
 import { copyDataDirectory, IDENTITY_FILE, LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
+import { describeLostEntries } from "./lost-entries.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk } from "./real-disk.ts";
 import type { Survivor } from "./restore.ts";
@@ -48,6 +52,12 @@ export interface SurvivorSummary {
 /** The state that was recovered from a copy of a data directory. */
 interface Recovered extends Pick<SurvivorSummary, "warnings"> {
   readonly machine: StateMachine;
+}
+
+/** A log entry that a bug prevents from being applied. */
+interface FailedEntry {
+  readonly index: LogIndex;
+  readonly error: Error;
 }
 
 /** Cleanup steps, which run in reverse order. */
@@ -97,7 +107,8 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
  * only read, and its server may be running.
  * @param scratch a directory for a temporary copy, which is removed afterwards
  * @param save is called a second time if the store turns out to be damaged while it is read
- * @param acceptLoss use the store alone if the log is damaged or missing, and continue without a valid identity file
+ * @param acceptLoss use the store alone if the log is damaged or missing, stop before an entry that cannot be applied,
+ *   and continue without a valid identity file
  * @throws KvServerError, and the errors of `openState`
  */
 export async function salvage(
@@ -116,7 +127,8 @@ export async function salvage(
     await copyDataDirectory(directory, scratch);
     await rm(join(scratch, STORE_FILE), { force: true });
     const summary = await salvageCopy(directory, scratch, save, acceptLoss).catch((retryError: unknown) => {
-      throw retryError instanceof KvServerError || isLogUnusable(retryError) ? error : retryError;
+      const lacksLog = retryError instanceof KvServerError && retryError.code !== "INTERNAL";
+      throw lacksLog || isLogUnusable(retryError) ? error : retryError;
     });
     const warning = `the store in ${directory} is damaged, so the data was rebuilt from the log`;
     return { ...summary, warnings: [warning, ...summary.warnings] };
@@ -138,7 +150,7 @@ async function salvageCopy(
   const undo: Undo = [];
   try {
     const identity = await recoverIdentity(directory, scratch, acceptLoss);
-    const { machine, warnings } = await recoverAll(directory, scratch, identity, undo).catch(
+    const { machine, warnings } = await recoverAll(directory, scratch, identity, acceptLoss, undo).catch(
       (error: unknown) => {
         if (acceptLoss && isLogUnusable(error)) return recoverStore(directory, scratch, undo);
         throw error;
@@ -197,6 +209,7 @@ async function recoverAll(
   directory: string,
   scratch: string,
   identity: DirectoryIdentity,
+  acceptLoss: boolean,
   undo: Undo,
 ): Promise<Recovered> {
   const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));
@@ -213,11 +226,34 @@ async function recoverAll(
     () => state.log.close(),
     () => state.records.close(),
   );
-  await applyAll(state);
-  const { machine, hasLostEnd, log } = state;
-  if (hasLostEnd || identity.former !== undefined) return { machine, warnings: [lostEndWarning(directory)] };
-  const { tornBytes } = log.recovered;
-  return { machine, warnings: tornBytes > 0 ? [tornEndWarning(directory, tornBytes)] : [] };
+  const { machine, warnings } = await applyLog(state, acceptLoss);
+  const { tornBytes } = state.log.recovered;
+  if (state.hasLostEnd || identity.former !== undefined)
+    return { machine, warnings: [...warnings, lostEndWarning(directory)] };
+  return {
+    machine,
+    warnings: tornBytes > 0 ? [...warnings, tornEndWarning(directory, tornBytes)] : warnings,
+  };
+}
+
+/** Applies the whole log or, with `acceptLoss`, all entries before the first that fails. */
+async function applyLog({ log, records, machine }: OpenState, acceptLoss: boolean): Promise<Recovered> {
+  const failed = await applyThrough(log, machine, log.lastIndex);
+  if (failed === undefined) return { machine, warnings: [] };
+  const { index, error } = failed;
+  const lost = await describeLostEntries(log, index);
+  if (!acceptLoss)
+    throw new KvServerError(
+      "INTERNAL",
+      `${error.message}; --salvage with --accept-loss keeps everything before that entry, and loses ${lost}`,
+      error,
+    );
+  // The entry may be partly applied, so start again from the last checkpoint.
+  const earlier = await stepByStep(openingStateMachine(records), nextTurn);
+  const failedAgain = await applyThrough(log, earlier, index - 1);
+  if (failedAgain !== undefined) throw failedAgain.error;
+  const warning = `${error.message}; the result has everything up to revision ${earlier.revision}, and lacks ${lost}`;
+  return { machine: earlier, warnings: [warning] };
 }
 
 async function recoverStore(directory: string, scratch: string, undo: Undo): Promise<Recovered> {
@@ -242,24 +278,35 @@ function requireKnownLevel({ featureLevel }: StateMachine): void {
     );
 }
 
-async function applyAll({ log, machine }: OpenState): Promise<void> {
+/** Applies the log up to `lastIndex`, and writes a checkpoint. If an entry fails, `machine` is unusable. */
+async function applyThrough(
+  log: Log,
+  machine: StateMachine,
+  lastIndex: LogIndex,
+): Promise<FailedEntry | undefined> {
   const { store } = machine;
   const checkpoint = (): Promise<void> => {
     const { appliedIndex, appliedTerm, logTimeMs, sections } = machine;
     return store.checkpoint({ logId: log.id, appliedIndex, appliedTerm, logTimeMs }, sections.takeChanges());
   };
-  while (machine.appliedIndex < log.lastIndex) {
-    for (const run of await log.entriesFrom(machine.appliedIndex + 1, log.lastIndex, PIECE_BYTES))
+  while (machine.appliedIndex < lastIndex) {
+    for (const run of await log.entriesFrom(machine.appliedIndex + 1, lastIndex, PIECE_BYTES))
       for (
         let index = run.firstIndex;
         index <= run.lastIndex && machine.featureLevel <= FEATURE_LEVEL;
         index++
       )
-        machine.apply(run, index);
+        try {
+          machine.apply(run, index);
+        } catch (error) {
+          if (error instanceof InvariantError || error instanceof EntryError) return { index, error };
+          throw error;
+        }
     requireKnownLevel(machine);
     if (store.uncheckpointedBytes >= CHECKPOINT_BYTES) await checkpoint();
   }
   if (machine.appliedIndex > 0) await checkpoint();
+  return undefined;
 }
 
 function* snapshotChunks(snapshot: OutgoingSnapshot, cluster: number): Generator<Uint8Array> {

@@ -7,7 +7,7 @@
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../../raft/index.ts";
 import { decodeXdr, uint32Codec } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
-import { InvariantError, violated } from "../../platform/invariant.ts";
+import { InvariantError, noteApplying, violated } from "../../platform/invariant.ts";
 import { hasSession } from "../../protocol/arguments.ts";
 import { COMPACTION_LEVEL } from "../../protocol/feature-level.ts";
 import { type Access, RIGHTS_CHANGED } from "../../protocol/model/access.ts";
@@ -19,6 +19,7 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 import type { ClusterSecret } from "./cluster-secret.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { type Command, CommandDecoder, commandArgs } from "./command.ts";
+import { EntryError } from "./entry-error.ts";
 import type { LeaseTable } from "./leases.ts";
 import { RecentStates } from "./recent-states.ts";
 import type { Sections } from "./sections.ts";
@@ -141,9 +142,20 @@ export class StateMachine {
   /**
    * Applies the entry that follows the last one. Returns the result of its write; null for an entry without a
    * write.
-   * @throws only when the disk, the memory or an assertion fails; the server cannot continue then
+   * @throws InvariantError or EntryError for a bug, or an error of the disk or memory; the server cannot continue then
    */
   apply(entries: EntryRun, index: LogIndex): WriteResult | null {
+    noteApplying(index);
+    try {
+      return this.applyEntry(entries, index);
+    } catch (error) {
+      throw error instanceof InvariantError || isLocalFailure(error) ? error : new EntryError(index, error);
+    } finally {
+      noteApplying(0);
+    }
+  }
+
+  private applyEntry(entries: EntryRun, index: LogIndex): WriteResult | null {
     const term = entries.termAt(index);
     this.assertIsNext(index, term);
     const kind = entries.kindAt(index);
