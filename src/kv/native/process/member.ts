@@ -384,6 +384,10 @@ export class Member implements KnownRights {
       backlogLimitBytes,
       room: this.room,
       ...keeping,
+      closeIdleSnapshots: () => {
+        source.closeIdle();
+        this.snapshots.closeIdle();
+      },
       onFailure,
     });
   }

@@ -147,6 +147,9 @@ export class SnapshotFetcher {
     } catch (error) {
       retryMs = this.failed(from, error);
     }
+    // Only the records are of use to another attempt, which may never come. `abandon` refers to the last piece.
+    this.incoming?.dropStateItems();
+    this.abandon = () => {};
     this.notBeforeMs = this.parts.clock.nowMs() + retryMs;
   }
 
@@ -232,7 +235,6 @@ export class SnapshotFetcher {
     incoming: IncomingSnapshot,
   ): Promise<FetchedSnapshot["stateItems"] | null> {
     const pieces: [string, Item][][] = [];
-    incoming.dropStateItems();
     while (incoming.stateItemCount < offer.stateItems) {
       const piece = await this.unlessAbandoned(
         peer.readSnapshot(offer.id, offer.revision + 1, incoming.stateItemCount),

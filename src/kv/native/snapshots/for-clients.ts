@@ -101,6 +101,11 @@ export class ClientSnapshots {
     return missing ?? null;
   }
 
+  /** Frees the snapshots that their clients have abandoned. */
+  closeIdle(): void {
+    this.open.dropIdle();
+  }
+
   /** Whether any snapshot is open. Compacted history must not be removed meanwhile, because a client may need it. */
   get areOpen(): boolean {
     this.open.dropIdle();

@@ -100,6 +100,11 @@ export class SnapshotSource {
   }
 
   /** @param asked  the requested position, which grows as long as the receiver makes progress */
+  /** Frees the snapshots that are no longer being read. */
+  closeIdle(): void {
+    this.open.dropIdle();
+  }
+
   private noteProgress(server: ServerId, asked: number): void {
     if (asked > (this.progress.get(server)?.asked ?? -1))
       this.progress.set(server, { asked, atMs: this.parts.clock.nowMs() });

@@ -145,7 +145,7 @@ export class IncomingSnapshot {
     });
   }
 
-  /** Discards the state items received so far, because the transfer continues from a different checkpoint. */
+  /** Discards the state items received so far, because the transfer may continue from a different checkpoint. */
   dropStateItems(): void {
     this.stateItems.clear();
     this.stateItemsSum = 0;

@@ -379,6 +379,32 @@ test("lost, late and doubled messages, and both ends cut off now and then, do no
   }
 });
 
+test("a server frees the snapshots that nobody reads, also if it has nothing to compact or discard", async () => {
+  const { cluster } = await Bench.start({ logRetainBytes: 1 << 30 });
+  const { node } = cluster.leader!;
+  await cluster.complete(node["snapshots"].openNow(false), "a backup begins");
+  await cluster.complete(node["source"].openFor(cluster.followers()[0]!.id), "a transfer begins");
+  const openCount = (): number => node["snapshots"]["open"].size + node["source"]["open"].size;
+  assert.is(openCount(), 2);
+  await cluster.until(() => openCount() === 0, "both are closed", 40_000);
+});
+
+test("a receiver frees the sessions and leases of a snapshot that it does not install", async () => {
+  const bench = await Bench.start();
+  const { cluster } = bench;
+  const receiver = cluster.followers()[0]!;
+  await bench.leaveBehind(receiver);
+  await cluster.startServer(receiver);
+  const fetcher = receiver.node["fetcher"];
+  let received = 0;
+  receiver.node["installer"].install = async ({ incoming }) => {
+    received = incoming.stateItemCount;
+    return false;
+  };
+  await cluster.until(() => received > 0 && !fetcher.isRunning, "the transfer has ended");
+  assert.is(fetcher["incoming"]!.stateItemCount, 0);
+});
+
 test("a receiver whose disk is full says so, goes on following, and takes the snapshot when there is room", async () => {
   const bench = await Bench.start();
   const { cluster } = bench;

@@ -36,6 +36,8 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly backlogLimitBytes: number;
   /** Reports the index after which members that are fetching a snapshot will need the log. */
   readonly source: { retainedIndex(): LogIndex };
+  /** Frees unused snapshots, each of which holds a copy of all sessions and leases. */
+  readonly closeIdleSnapshots?: () => void;
   /** Reports whether disk space will soon run out. By default, it never does. */
   readonly room?: Pick<DiskRoom, "isTight">;
   /** Called with the duration of each completed checkpoint. */
@@ -105,6 +107,7 @@ export class Checkpointer {
   poll(discardIndex: LogIndex): void {
     if (this.isSuspended) return;
     this.discard(discardIndex);
+    this.parts.closeIdleSnapshots?.();
     this.parts.images?.poll();
     this.reclaiming.updatePace();
     this.logWait.poll();
