@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|http|log|moving|clients|asyncio|startup|embedded|failover|scale|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|http|log|moving|clients|asyncio|startup|embedded|failover|scale|leases|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -22,6 +22,7 @@ import { Workspace } from "./harness/workspace.ts";
 import { http } from "./http.ts";
 import { jobs } from "./jobs.ts";
 import { json } from "./json.ts";
+import { leases } from "./leases.ts";
 import { log } from "./log.ts";
 import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
@@ -47,6 +48,7 @@ const PARTS: readonly Part[] = [
   embedded,
   failover,
   scale,
+  leases,
   nfs,
 ];
 

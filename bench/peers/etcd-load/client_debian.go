@@ -20,6 +20,7 @@ type (
 var (
 	newClient         = clientv3.New
 	withPrefix        = clientv3.WithPrefix
+	withLease         = clientv3.WithLease
 	withRange         = clientv3.WithRange
 	withKeysOnly      = clientv3.WithKeysOnly
 	withCreatedNotify = clientv3.WithCreatedNotify

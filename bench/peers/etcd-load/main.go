@@ -9,6 +9,7 @@
 //	etcd-load work   --endpoints=… JSON
 //	etcd-load fairness --endpoints=… JSON
 //	etcd-load jobs   --endpoints=… JSON
+//	etcd-load leases --endpoints=… JSON
 //
 // It is built like etcd's own "benchmark" tool: connections with one endpoint each, shared by clients with one call
 // at a time each. Puts go through the keys in turn, gets take them at random, as "kv_client bench" does it. All but
@@ -50,6 +51,7 @@ var commands = map[string]command{
 	"work":     runWork,
 	"fairness": runFairness,
 	"jobs":     runJobs,
+	"leases":   runLeases,
 }
 
 func parse(name string, args []string) (settings, error) {
@@ -73,7 +75,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be put, get, check, leader, backup, probe, work, fairness or jobs")
+		return fmt.Errorf("the first argument must be put, get, check, leader, backup, probe, work, fairness, jobs or leases")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {

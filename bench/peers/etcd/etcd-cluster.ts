@@ -89,8 +89,8 @@ export class EtcdCluster implements KvCluster {
     await this.run("backup", { endpoints: this.members[server]!.endpoint, file });
   }
 
-  /** The client for `runWork`, `prepareClient` or a `JobsPlan`. */
-  worker(address: string, command: "work" | "fairness" | "jobs" = "work"): string[] {
+  /** The client for `runWork`, `prepareClient`, a `JobsPlan` or a `LeasesPlan`. */
+  worker(address: string, command: "work" | "fairness" | "jobs" | "leases" = "work"): string[] {
     return [this.loadProgram, command, `--endpoints=${address}`];
   }
 

@@ -1,0 +1,103 @@
+import type { Comparison } from "./harness/comparison.ts";
+import type { KvCluster } from "./harness/kv-cluster.ts";
+import type { ExpiryResult, LeasesPlan } from "./harness/leases-plan.ts";
+import { cpuMicroseconds, ownMemoryBytes } from "./harness/machine.ts";
+import type { Part, PartContext, PartReport } from "./harness/part.ts";
+import { sleep } from "./harness/poll.ts";
+import { runForJson } from "./harness/run-program.ts";
+import { buildWorkers, workerArgs } from "./harness/workers.ts";
+import { prepareEtcd } from "./peers/etcd/etcd.ts";
+import { prepareSundial } from "./sundial/sundial.ts";
+
+const KEY_COUNTS = [100_000, 1_000_000];
+const QUICK_KEY_COUNTS = [2_000];
+/** The time that is allowed for the load. It must be known in advance, because it determines the TTLs. */
+const LOAD_MS = 20_000;
+const LOAD_MS_PER_KEY = 0.5;
+const IDLE_MS = 20_000;
+const QUICK_IDLE_MS = 1_000;
+/** The time for the quiet client to start and connect. */
+const CONNECT_MS = 5_000;
+const MIB = 2 ** 20;
+
+const ROWS = {
+  memory: { name: "memory", unit: "MiB" },
+  idleCpu: { name: "idle CPU time", unit: "ms/s" },
+  p99: { name: "p99 during the expiry", unit: "ms" },
+  rate: { name: "expiry rate", unit: "keys/s" },
+} as const;
+type Figures = Record<keyof typeof ROWS, number>;
+
+/** The cost of many keys with a TTL, while they wait and when they all expire, beside etcd. */
+export const leases: Part = {
+  name: "leases",
+  run: async (context: PartContext): Promise<PartReport> => {
+    const { workspace, quick, only, progress } = context;
+    const sundial = await prepareSundial(workspace);
+    await buildWorkers(workspace);
+    const etcd = await prepareEtcd(workspace);
+    const hasEtcd = typeof etcd !== "string";
+    const comparisons: Comparison[] = [];
+    const counts = quick
+      ? QUICK_KEY_COUNTS
+      : KEY_COUNTS.filter((keys) => only?.includes(String(keys)) ?? true);
+    for (const keys of counts) {
+      progress(`leases, ${keys} keys: Sundial`);
+      const own = await measure(context, keys, await sundial.start(), (address) => [
+        process.execPath,
+        ...workerArgs("leases", [address]),
+      ]);
+      let peer: Figures | undefined;
+      if (hasEtcd) {
+        progress(`leases, ${keys} keys: ${etcd.name}`);
+        const cluster = await etcd.start();
+        peer = await measure(context, keys, cluster, (address) => cluster.worker(address, "leases"));
+      }
+      for (const row of Object.keys(ROWS) as (keyof Figures)[])
+        comparisons.push({
+          benchmark: `${keys.toLocaleString("en-US")} expiring keys: ${ROWS[row].name}`,
+          unit: ROWS[row].unit,
+          sundial: [own[row]],
+          peer: peer === undefined ? [] : [peer[row]],
+          peerName: hasEtcd ? etcd.name : "etcd",
+        });
+    }
+    return { comparisons, measured: hasEtcd ? [etcd.measured] : [], missing: hasEtcd ? [] : [etcd] };
+  },
+};
+
+/** Takes all figures on a new cluster, and stops it. `client` returns the command line of the system's client. */
+async function measure(
+  { workspace, quick }: PartContext,
+  keys: number,
+  cluster: KvCluster,
+  client: (address: string) => readonly string[],
+): Promise<Figures> {
+  const idleMs = quick ? QUICK_IDLE_MS : IDLE_MS;
+  const idleFromMs = Date.now() + LOAD_MS + keys * LOAD_MS_PER_KEY;
+  const expiryMs = idleFromMs + idleMs + CONNECT_MS;
+  const leader = await cluster.leader();
+  const [command, ...args] = client(cluster.addresses.split(",")[leader]!);
+  const run = <Result>(step: LeasesPlan["step"]): Promise<Result> => {
+    const plan: LeasesPlan = { step, keys, writers: 256, expiryMs, intervalMs: 10, limitMs: 60_000 };
+    return runForJson(workspace, command!, [...args, JSON.stringify(plan)]);
+  };
+  try {
+    await run("load");
+    if (Date.now() > idleFromMs) throw new Error(`writing ${keys} keys took too long for their TTL`);
+    const memory = Math.max(...cluster.pids.map(ownMemoryBytes)) / MIB;
+
+    await sleep(idleFromMs - Date.now());
+    const cpuBefore = cpuMicroseconds(cluster.pids);
+    await sleep(idleMs);
+    const idleCpu = (cpuMicroseconds(cluster.pids) - cpuBefore) / idleMs;
+
+    const { latenciesMs, expiredPerSecond: rate } = await run<ExpiryResult>("expiry");
+    if ((await cluster.leader()) !== leader)
+      throw new Error("the leader has changed, which postpones the expiry");
+    const p99 = latenciesMs.toSorted((a, b) => a - b)[Math.ceil(0.99 * latenciesMs.length) - 1]!;
+    return { memory, idleCpu, p99, rate };
+  } finally {
+    await cluster.stop();
+  }
+}
