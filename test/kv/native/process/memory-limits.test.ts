@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { memoryLimits } from "../../../../src/kv/native/process/memory-limits.ts";
+import { ATTACHED_KEY_MEMORY_BYTES, LEASE_MEMORY_BYTES } from "../../../../src/kv/native/policy.ts";
+import { leaseLimitBytes, memoryLimits } from "../../../../src/kv/native/process/memory-limits.ts";
 
 const MIB = 2 ** 20;
 
@@ -19,6 +20,15 @@ test("the backlog and the cache shrink with the memory, and stop growing at 2 Gi
 
 test("a decimal container limit gives a size that the cache accepts", () => {
   assert.is(memoryLimits(700_000_001).cacheBytes % 1_024, 0);
+});
+
+test("a million expiring keys of 100 bytes fit into 512 MiB", () => {
+  assert.ok(leaseLimitBytes(512 * MIB, 1e6 * 150) > 1e6 * (LEASE_MEMORY_BYTES + ATTACHED_KEY_MEMORY_BYTES));
+});
+
+test("leases get the memory that keys leave, but at least a sixteenth", () => {
+  const limitsMib = [0, 256, 400].map((keysMib) => leaseLimitBytes(512 * MIB, keysMib * MIB) / MIB);
+  assert.equal(limitsMib, [320, 64, 32]);
 });
 
 test.run();
