@@ -93,7 +93,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
   if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
-  server.port.resources.add(() => site?.gauges);
+  server.port.resources.add(site?.gauges);
   site?.show(server.port.monitor);
   api?.open(server.port);
   tellServiceManager("READY=1", say);

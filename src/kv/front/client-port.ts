@@ -146,7 +146,6 @@ export class ClientPort {
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watcherSlots = WatcherSlots.within(connections);
-    this.resources.add(() => this.gauges(connections));
     const current = following(() => this.service);
     const checked = withRights(current, () => this.rightsInForce(), this.certificates);
     this.fairness = new Fairness({
@@ -184,6 +183,7 @@ export class ClientPort {
       onConnectionError,
       onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
     });
+    this.resources.add(this.gauges(connections));
   }
 
   /** The listening address, or undefined if the port is not listening. */
@@ -204,6 +204,7 @@ export class ClientPort {
   /** Routes all further calls to this engine, including calls on existing connections. */
   serve(engine: KvEngine): void {
     this.engine = engine;
+    this.resources.add(engine.gauges);
     this.service = kvService(engine.kv);
   }
 
@@ -321,7 +322,7 @@ export class ClientPort {
   }
 
   private gauges(connectionsLimit: number): Gauges {
-    const { rpc, fairness, engine } = this;
+    const { rpc, fairness } = this;
     return {
       connections: () => ({
         ...fairness.connections,
@@ -332,11 +333,11 @@ export class ClientPort {
       partial_requests: () => bufferUse(rpc.buffers.unfinished),
       unread_responses: () => bufferUse(rpc.buffers.unread),
       clients: () => this.observation.clients.use,
+      permissions: () => this.engine.rights?.access.use,
+      permission_memory: () => this.engine.rights?.access.memoryUse,
       heap: heapUse,
       open_files: openFilesUse,
       ...fairness.gauges,
-      ...engine.rights?.access.gauges,
-      ...engine.gauges,
     };
   }
 

@@ -45,12 +45,12 @@ export class HttpApi implements HttpService {
 
   open(port: ClientPort): void {
     const callers = new Callers(port);
-    port.resources.add(() => ({
+    port.resources.add({
       http_requests: () => this.answering.use,
       http_waits: () => this.waiting.use,
       http_memory: () => this.budget.use,
       http_callers: () => ({ used: callers.size }),
-    }));
+    });
     this.callers = callers;
     this.obstacle = undefined;
   }

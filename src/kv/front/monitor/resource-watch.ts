@@ -19,11 +19,13 @@ interface Episode {
   readonly lastMs: number;
 }
 
+const CHECKED = RESOURCE_NAMES.filter((name) => !RESOURCES[name].isSlowToRead);
+
 /** Reads a server's gauges, and decides at which limits the server keeps refusing work. */
 export class ResourceWatch {
   private readonly clock: Pick<Clock, "nowMs">;
   private readonly onChange: (resource: KvResource) => void;
-  private readonly sources: (() => Gauges | undefined)[] = [];
+  private readonly gauges: Gauges = {};
   private readonly seenRefusals = new Map<ResourceName, number>();
   private readonly episodes = new Map<ResourceName, Episode>();
 
@@ -33,9 +35,8 @@ export class ResourceWatch {
     this.onChange = onChange;
   }
 
-  /** Adds gauges. `source` is called for each reading, because a server replaces its engine when it joins a cluster. */
-  add(source: () => Gauges | undefined): void {
-    this.sources.push(source);
+  add(gauges: Gauges | undefined): void {
+    Object.assign(this.gauges, gauges);
   }
 
   get isAnyRefusing(): boolean {
@@ -44,12 +45,17 @@ export class ResourceWatch {
 
   /** Returns the resources that this server has, in the order of the table. */
   read(withHolders: boolean): ResourceReading[] {
-    return this.measure(RESOURCE_NAMES).map(([name, use]) => this.readingOf(name, use, withHolders));
+    return RESOURCE_NAMES.flatMap((name) => {
+      const use = this.gauges[name]?.();
+      return use === undefined ? [] : [this.readingOf(name, use, withHolders)];
+    });
   }
 
   /** Looks for new refusals. Call it every `RESOURCE_CHECK_MS`. */
   check(): void {
-    for (const [name, use] of this.measure(RESOURCE_NAMES.filter((name) => !RESOURCES[name].isSlowToRead))) {
+    for (const name of CHECKED) {
+      const use = this.gauges[name]?.();
+      if (!use?.refusals) continue;
       const wasRefusing = isLasting(this.episodes.get(name));
       this.updateEpisode(name, use);
       if (isLasting(this.episodes.get(name)) !== wasRefusing) this.onChange(this.readingOf(name, use, true));
@@ -68,14 +74,6 @@ export class ResourceWatch {
       if (quietMs >= (isNear ? REFUSING_ENDS_NEAR_LIMIT_MS : REFUSING_ENDS_MS)) this.episodes.delete(name);
     }
     this.seenRefusals.set(name, refusals);
-  }
-
-  private measure(names: readonly ResourceName[]): (readonly [ResourceName, ResourceUse])[] {
-    const gauges: Gauges = Object.assign({}, ...this.sources.map((source) => source()));
-    return names.flatMap((name) => {
-      const use = gauges[name]?.();
-      return use === undefined ? [] : [[name, use] as const];
-    });
   }
 
   private readingOf(name: ResourceName, use: ResourceUse, withHolder: boolean): ResourceReading {

@@ -13,7 +13,7 @@ import {
 } from "../../gen/kv.ts";
 import { isRevocation, type KeySpan } from "../arguments.ts";
 import { refusal } from "../refusal.ts";
-import type { Gauges } from "../resources.ts";
+import type { ResourceUse } from "../resources.ts";
 import { Allowance } from "./allowance.ts";
 import { carryOut, type Decision, Effect } from "./decision.ts";
 
@@ -69,11 +69,12 @@ export class Access {
     return this.revocations;
   }
 
-  get gauges(): Gauges {
-    return {
-      permissions: () => ({ used: this.rights.length, limit: KV_RIGHTS_MAX }),
-      permission_memory: () => ({ used: encodedBytes(this.rights), limit: BYTES_MAX }),
-    };
+  get use(): ResourceUse {
+    return { used: this.rights.length, limit: KV_RIGHTS_MAX };
+  }
+
+  get memoryUse(): ResourceUse {
+    return { used: encodedBytes(this.rights), limit: BYTES_MAX };
   }
 
   change(args: KvChangeAccessArgs): KvChangeAccessResult {

@@ -14,7 +14,7 @@ class Bench {
   );
 
   constructor() {
-    this.watch.add(() => ({ leases: () => this.leases }));
+    this.watch.add({ leases: () => this.leases });
   }
 
   pass(seconds: number, refusalsPerSecond = 0): void {
@@ -65,18 +65,18 @@ test("the largest holder is summed over its connections, and is named only on re
     ["bob", 3],
     ["ann", 2],
   ] as const;
-  watch.add(() => ({ connections: () => ({ used: 7, holders: () => held }) }));
+  watch.add({ connections: () => ({ used: 7, holders: () => held }) });
   assert.equal(watch.read(true)[0]!.holder, { name: "ann", used: 4 });
   assert.is(watch.read(false)[0]!.holder, null);
 });
 
 test("the ratio for the alert omits resources that are unlimited, unknown or normally full", () => {
   const { watch } = new Bench();
-  watch.add(() => ({
+  watch.add({
     data: () => ({ used: 5, limit: Number.POSITIVE_INFINITY }),
     history: () => ({ used: 9, limit: 9 }),
     open_files: () => undefined,
-  }));
+  });
   const ratios = resourceFamilies(watch.read(false)).find(
     ({ name }) => name === "sundial_resource_usage_ratio",
   );
