@@ -106,13 +106,13 @@ export class ClientSnapshots {
     return missing ?? null;
   }
 
+  get use(): ResourceUse {
+    return { used: this.opening + this.open.size, limit: OPEN_SNAPSHOTS_MAX, refusals: this.refusals };
+  }
+
   /** Frees the snapshots that their clients have abandoned. */
   closeIdle(): void {
     this.open.dropIdle();
-  }
-
-  get use(): ResourceUse {
-    return { used: this.opening + this.open.activeCount, limit: OPEN_SNAPSHOTS_MAX, refusals: this.refusals };
   }
 
   /** Whether any snapshot is open. Compacted history must not be removed meanwhile, because a client may need it. */
