@@ -50,6 +50,7 @@ export class OpenSnapshots<Reader> {
   }
 
   dropIdle(): void {
+    if (this.open.size === 0) return;
     const nowMs = this.clock.nowMs();
     for (const [reader, { usedMs }] of this.open)
       if (nowMs - usedMs >= SNAPSHOT_IDLE_MS) this.open.delete(reader);

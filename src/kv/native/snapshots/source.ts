@@ -99,12 +99,12 @@ export class SnapshotSource {
       : { records: snapshot.recordsFrom(Math.max(1, fromRevision), PIECE_ITEMS, pieceBytes), stateItems: [] };
   }
 
-  /** @param asked  the requested position, which grows as long as the receiver makes progress */
   /** Frees the snapshots that are no longer being read. */
   closeIdle(): void {
     this.open.dropIdle();
   }
 
+  /** @param asked  the requested position, which grows as long as the receiver makes progress */
   private noteProgress(server: ServerId, asked: number): void {
     if (asked > (this.progress.get(server)?.asked ?? -1))
       this.progress.set(server, { asked, atMs: this.parts.clock.nowMs() });

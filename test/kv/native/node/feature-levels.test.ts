@@ -7,6 +7,7 @@ import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import { FeatureLevels } from "../../../../src/kv/native/node/feature-levels.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
+import { FEATURE_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { EntryKind, type ProposeResult } from "../../../../src/raft/index.ts";
 import { applyEntry } from "../../../support/entries.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
@@ -28,7 +29,7 @@ class Bench {
   outcome: ProposeResult = { outcome: "accepted", firstIndex: 1, term: 1 };
   readonly levels: FeatureLevels;
 
-  constructor() {
+  constructor(level: number = 3) {
     const bench = this;
     this.levels = new FeatureLevels({
       raft: {
@@ -56,7 +57,7 @@ class Bench {
       },
       clock: new ProcessClock(this.clock, 0),
       wake: () => {},
-      level: 3,
+      level,
     });
   }
 
@@ -114,6 +115,14 @@ test("servers that do not understand it are named, and nothing is put into the l
   assert.equal(bench.proposed, []);
   bench.all(3);
   assert.is(bench.levels.isWaiting, false);
+});
+
+test("at the level of a new cluster, a member of unknown version is not reported as older", () => {
+  const bench = new Bench(FEATURE_LEVEL);
+  bench.machine.sections.featureLevel.raise(STAMP_LEVEL);
+  assert.not(bench.levels.isWaiting);
+  bench.versions.set(3, { software: "sundial 1.0.0", level: STAMP_LEVEL });
+  assert.ok(bench.levels.isWaiting);
 });
 
 test("a follower looks at the leader's version alone, which knows those of all", async () => {
