@@ -4,21 +4,17 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
-import { RELEASED } from "../released/release.ts";
-import { ALLOWED_CHANGES, CHANGED_RELEASE } from "./allowed-changes.ts";
+import { BASELINE } from "../released/release.ts";
+import { ALLOWED_CHANGES } from "./allowed-changes.ts";
 import { TASK_DIFFERENCES, TEST_EDITS } from "./differences.ts";
 import { objectionTo } from "./justification.ts";
 
-test("the list is written for the latest release", () => {
-  assert.is(CHANGED_RELEASE, RELEASED.at(-1)!.version);
-});
-
 test("the upgrade notes from the release consist of the rows of the changes that were made", () => {
   const notes = readFileSync(join(ROOT, "docs/reference/upgrade-notes.md"), "utf8");
-  const section = notes.split(/^## /m).find((text) => text.startsWith(`From release ${CHANGED_RELEASE}\n`));
+  const section = notes.split(/^## /m).find((text) => text.startsWith(`From release ${BASELINE.version}\n`));
   const rows = Object.values(ALLOWED_CHANGES).flatMap(({ row }) => (row ? [`| ${row.join(" | ")} |`] : []));
   const table = ["| If your program | It now | Change |", "|---|---|---|", ...rows];
-  assert.equal(section?.trim().split("\n").slice(2), table);
+  assert.equal(section?.trim().split("\n").slice(2), rows.length === 0 ? undefined : table);
 });
 
 test("each difference cites a change that was made, or is outside the promise", () => {

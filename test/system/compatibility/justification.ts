@@ -35,6 +35,8 @@ export function objectionTo(
   allowed: Readonly<Record<string, AllowedChange>>,
 ): string | undefined {
   const { cites } = difference;
+  if (difference.step !== undefined && (cites === "addition" || cites === "wording of a message"))
+    return `a task cannot cite "${cites}"`;
   if (Object.hasOwn(SHAPES, cites))
     return SHAPES[cites as Uncovered](difference) ? undefined : `the edit is more than "${cites}"`;
   if (!Object.hasOwn(allowed, cites)) return `"${cites}" is not an allowed change`;

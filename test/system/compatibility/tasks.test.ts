@@ -10,7 +10,7 @@ import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { ETCD_LACK } from "../../support/real-etcd.ts";
-import { CHANGED_RELEASE } from "./allowed-changes.ts";
+import { BASELINE } from "../released/release.ts";
 import { BUILD, RELEASE } from "./compared.ts";
 import { TASK_DIFFERENCES } from "./differences.ts";
 import { type Engine, runTasks, type StepResult } from "./tasks/run-tasks.ts";
@@ -33,7 +33,7 @@ function invalidCertificates(): Record<string, string> {
 
 /** The release's result, with the allowed changes made to it. */
 function expectedResult({ step, result }: StepResult): string {
-  if (RELEASE.version !== CHANGED_RELEASE) return result;
+  if (RELEASE !== BASELINE) return result;
   return TASK_DIFFERENCES.filter((difference) => difference.step === step).reduce(
     (text, { released, today }) => {
       assert.ok(text.includes(released), `differences.ts expects ${released} from: ${step}\n${text}`);

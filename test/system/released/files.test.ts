@@ -49,6 +49,22 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
       }),
     );
 
+  if (release.has(join("files", "plain.jsonl")))
+    testThatNeeds(lack, `a plain export of ${release.version} is imported without its lock`, () =>
+      withCluster({ size: 1 }, async (cluster) => {
+        const file = join(files, "plain.jsonl");
+        assert.match(readFileSync(file, "utf8"), expected.lock!);
+        const { exitCode, stderr } = await runKvClient(cluster, [
+          "--timeout=60s",
+          "import",
+          "--with-expiring",
+          file,
+        ]);
+        assert.is(exitCode, 0, stderr);
+        assert.equal(await valuesOf(cluster.client()), { ...expected.permanent, ...expected.expiring });
+      }),
+    );
+
   for (const part of ["part.jsonl", "part"].filter((name) => release.has(join("files", name))))
     testThatNeeds(lack, `the prefix and exclusions that ${release.version} recorded in ${part} apply`, () =>
       withCluster({ size: 1 }, async (cluster) => {

@@ -17,9 +17,10 @@ export async function withGateway(
   etcd: RealEtcd,
   executable: string,
   body: (kv: KvClient) => Promise<void>,
+  moreFlags: readonly string[] = [],
 ): Promise<void> {
   const flags = [`--certs=${await certsOf("localhost")}`, "--request-timeout-ms=60000", ...HTTP_FLAGS];
-  const { address, program } = await etcd.gateway(flags, {}, executable);
+  const { address, program } = await etcd.gateway([...flags, ...moreFlags], {}, executable);
   const transport = certificates(await certsOf("admin"));
   const kv = new KvClient({ servers: [address], timeoutMs: 60_000, transport });
   try {

@@ -41,6 +41,8 @@ async function requireRestoreNoticed(etcd: RealEtcd, truth: GatewayTruth): Promi
   });
   // Only the record knows the id of the original cluster.
   assert.match(etcd.said, "a cluster with another id");
+  // This gateway has no flag for long locks, so the length of the pause comes from the release's record.
+  assert.match(etcd.said, `no lock is granted for ${(truth.lockValidityMs ?? 60_000) / 1_000} seconds`);
 }
 
 const lack = enterNamespaces() ?? ETCD_LACK;

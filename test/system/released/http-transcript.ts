@@ -17,6 +17,8 @@ export interface HttpExchange {
 
 const PORT = 9101;
 const COMPARED_HEADERS = /^(content-type|etag|sundial-.*)$/;
+/** These bodies describe the moment. The compatibility tasks compare the names of the metrics. */
+const VARYING_BODIES = /\/(metrics|cluster\.json)$/;
 /** Only the type of these fields is compared: they are random, depend on the time, or are messages for people. */
 const VARYING_FIELDS = new Set([
   "id",
@@ -64,6 +66,7 @@ async function bodyOf(response: Response, parse: (json: string) => unknown): Pro
   const type = response.headers.get("content-type") ?? "";
   if (type.includes("event-stream")) return eventsUntilReady(response, parse);
   const text = await response.text();
+  if (VARYING_BODIES.test(response.url)) return text !== "";
   if (type.includes("yaml")) return /^openapi: 3/m.test(text);
   return type.includes("json") ? parse(text) : text;
 }

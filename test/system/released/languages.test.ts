@@ -56,6 +56,12 @@ async function requireRecipes(client: Driver): Promise<void> {
   await client.says("namespace r/ → -", "get a → 1");
 }
 
+/** Uses the options that 1.0.0 added. Without `shared`, the second registration would be refused. */
+async function requireSharedRegistration(client: Driver): Promise<void> {
+  await client.says("wait-for-cluster → -", "cache a → -", "cached a → 1", "shared → -");
+  await client.says("register web/2 us 600000 → -", "register web/2 us 600000 → -", "get web/2 → us");
+}
+
 async function requireWorking(
   release: Release,
   command: readonly string[],
@@ -79,6 +85,7 @@ async function requireWorking(
       await cluster.client().compact(3);
       await client.says("get a 1 → error COMPACTED");
       if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client);
+      if (!release.version.startsWith("0.")) await requireSharedRegistration(client);
     } finally {
       client.signal("SIGKILL");
     }

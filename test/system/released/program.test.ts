@@ -23,18 +23,13 @@ import { ROOT, run } from "../../support/child-programs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { compileProject } from "./compile-project.ts";
-import { exportsOf } from "./declarations.ts";
-import { RELEASED, type Release } from "./release.ts";
-
-/** The program of a release has the files of all releases up to it. */
-function upTo(release: Release): Release[] {
-  return RELEASED.slice(0, RELEASED.indexOf(release) + 1);
-}
+import { uncoveredNames } from "./keep/coverage.ts";
+import { programsUpTo, RELEASED, type Release } from "./release.ts";
 
 /** A project as the release's users have it, but with another package. */
 async function projectOf(release: Release, installed: string): Promise<string> {
   const directory = scratchDirectory();
-  for (const { kept, version } of upTo(release)) {
+  for (const { kept, version } of programsUpTo(release)) {
     for (const name of readdirSync(join(kept, "program")))
       copyFileSync(join(kept, "program", name), join(directory, name), constants.COPYFILE_EXCL);
     renameSync(join(directory, "main.ts"), join(directory, `main-${version}.ts`));
@@ -69,19 +64,7 @@ async function requireCodecs(project: string): Promise<void> {
 
 for (const release of RELEASED) {
   test(`the program for ${release.version} uses every name that it exports`, async () => {
-    const texts = upTo(release)
-      .map(({ kept }) => join(kept, "program"))
-      .flatMap((program) => readdirSync(program).map((name) => readFileSync(join(program, name), "utf8")));
-    const used = new Set(texts.join("\n").match(/\w+/g));
-    const dist = join(await release.package(), "dist");
-    const exported = (await release.entries()).flatMap(([, folder]) => [
-      ...exportsOf(join(dist, folder, "index.d.ts")).keys(),
-    ]);
-    assert.ok(exported.length > 100);
-    assert.equal(
-      exported.filter((name) => !used.has(name)),
-      [],
-    );
+    assert.equal(await uncoveredNames(release), []);
   });
 
   test(`a program for ${release.version} compiles with today's package, and runs`, async () => {
@@ -90,7 +73,7 @@ for (const release of RELEASED) {
     assert.is(await compileProject(project, { exactOptionalPropertyTypes: true, emit: true }), "");
     await requireCodecs(project);
     await withCluster({ size: 1 }, async ({ addresses }) => {
-      for (const { version } of upTo(release)) {
+      for (const { version } of programsUpTo(release)) {
         const { code, stdout, stderr } = await run([
           process.execPath,
           join(project, `main-${version}.js`),

@@ -11,7 +11,11 @@ import type { Exchange } from "./transcript.ts";
 import type { BrokenTruth, Truth } from "./truth.ts";
 
 const RELEASES = join(ROOT, "test", "system", "released");
-export const VERSION_NAME: RegExp = /^\d+\.\d+\.\d+$/;
+
+/** The commit of each release, oldest first. */
+export const COMMITS: Readonly<Record<string, string>> = JSON.parse(
+  readFileSync(join(RELEASES, "releases.json"), "utf8"),
+);
 
 /** What a program can import of a package. */
 const ENTRIES = {
@@ -147,9 +151,16 @@ function requireInstalled(name: string): void {
   if (!existsSync(installed)) throw new Error(`${name} is not installed here, and a release needs it`);
 }
 
-export const RELEASED: readonly Release[] = readdirSync(RELEASES)
-  .filter((name) => VERSION_NAME.test(name))
-  .map((version) => new Release(version));
+export const RELEASED: readonly Release[] = Object.keys(COMMITS).map((version) => new Release(version));
+
+/** The latest release, with which every change is compared. */
+export const BASELINE: Release = RELEASED.at(-1)!;
+
+/** The releases whose `program/` folders make up the program of a release, oldest first. */
+export function programsUpTo(release: Release): Release[] {
+  const earlier = RELEASED.includes(release) ? RELEASED.slice(0, RELEASED.indexOf(release)) : RELEASED;
+  return [...earlier, release].filter((one) => one.has("program"));
+}
 
 /** The latest release, and the earlier one whose turn it is. */
 export const RELEASES_IN_TURN: readonly Release[] = [...inTurn(RELEASED.slice(0, -1)), RELEASED.at(-1)!];

@@ -67,6 +67,8 @@ export interface GatewayTruth {
   readonly secretGrant: SecretGrant;
   /** The value and revision of the epoch record. */
   readonly epoch: object;
+  /** The value of `--etcd-lock-validity-ms`, which a record holds (from 1.0.0). */
+  readonly lockValidityMs?: number;
 }
 
 export interface ReplacedValue {

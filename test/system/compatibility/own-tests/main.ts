@@ -8,7 +8,8 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
-import { ALLOWED_CHANGES, CHANGED_RELEASE } from "../allowed-changes.ts";
+import { BASELINE } from "../../released/release.ts";
+import { ALLOWED_CHANGES } from "../allowed-changes.ts";
 import { BUILD, RELEASE, RELEASE_COMMIT } from "../compared.ts";
 import { TEST_EDITS, type TestEdit } from "../differences.ts";
 import { objectionTo } from "../justification.ts";
@@ -47,7 +48,7 @@ async function main(args: readonly string[]): Promise<number> {
   console.log(
     `${chosen.length} of the ${tests.length} public test files of ${RELEASE.version}, against ${BUILD}`,
   );
-  if (RELEASE.version === CHANGED_RELEASE) for (const edit of TEST_EDITS) applyEdit(tree, edit);
+  if (RELEASE === BASELINE) for (const edit of TEST_EDITS) applyEdit(tree, edit);
   const runner = ["--import", "tsx", "test/run.ts", ...chosen];
   return spawnSync(process.execPath, runner, { cwd: tree, stdio: "inherit" }).status ?? 1;
 }

@@ -163,10 +163,36 @@ kv_server --id=1 --port=9040 --host=0.0.0.0
 kv_server --id=1 --port=9040 --certs="$EXPIRED_CERTS"
 kv_server --id=1 --port=9040 --certs="$FUTURE_CERTS"
 
+## Contexts, completion and the mount (native)
+kv_client context set spare --server=db2:9001 && kv_client context use spare && kv_client context list -o json
+kv_client context remove spare && kv_client context list
+(source <(kv_client completion bash) && complete -p kv_client >/dev/null)
+mkdir keys && { kv_client mount keys --prefix app/ --port 9070 -o json >mount.json & } && until_ok test -s mount.json
+shape <mount.json; kill $! && wait $!
+
+## Permissions, revocation and the relay (native)
+kv_client cert client bob >/dev/null && kv_client cert show -o json | shape
+kv_server --id=1 --port=9060 --data-dir=secure --certs=certs/localhost --request-timeout-ms=30000 >>servers.log 2>&1 &
+as() { SUNDIAL_SERVERS=localhost:9060 SUNDIAL_CERTS="certs/$1" "${@:2}"; } && until_ok as ann kv_client put app/a 1
+as ann kv_client access grant user:ann admin
+as ann kv_client access grant user:bob read app/ user:bob write app/bob/
+as ann kv_client access deny user:bob read app/secret && as ann kv_client access list
+as bob kv_client get app/secret
+as ann kv_client access revoke user:bob write app/bob/ && as bob kv_client whoami
+as bob kv_client relay --listen unix:relay.sock >>servers.log 2>&1 &
+until_ok test -S relay.sock && kv_client --server unix:relay.sock get app/a
+as ann kv_client cert revoke certs/bob -o json | shape
+as bob kv_client get app/a
+
+## Long locks (etcd)
+start_etcd 9280 && serve 9080 --engine=etcd --etcd=127.0.0.1:9280 --etcd-lock-validity-ms=600000 --request-timeout-ms=30000
+curl -s -d '{"ttlMs": 3600000}' localhost:9180/v1/locks/long | jq -c '[.held, (.validMs / 60000 | ceil)]'
+etcdctl --endpoints=127.0.0.1:9280 get --prefix __sundial/validity/
+
 ## Options and their defaults (native)
 for program in kv_server kv_client rpcgen-ts rpcbind-ts rpcinfo-ts rpcjson-ts nfsd-ts; do
   echo "{\"$program\": $($program --help | options)}"; done | jq -sc add
-for command in put get del range ls count incr log history diff watch cp mv export import rollback lock elect status mount bench \
+for command in put get del range ls count du incr log history diff watch cp mv export import rollback lock elect status mount bench \
   observe 'snapshot save' 'snapshot backup' 'member add' 'lease renew' 'cert ca' 'cert server' 'cert client' relay; do
   echo "{\"$command\": $(kv_client $command --help | options)}"; done | jq -sc add
 jq -c '{engines, bin}' node_modules/sundial-kv/package.json

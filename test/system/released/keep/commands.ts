@@ -28,6 +28,9 @@ range --hex
 range --prefix=other/
 range --prefix=other/ --revision=6 --keys-only
 range a z --limit=1
+du
+du other/ --depth=0
+du o --separator=h --depth=2 --output=json
 snapshot save backup.sundial
 snapshot status backup.sundial
 snapshot status backup.sundial --output=json
@@ -149,6 +152,8 @@ snapshot save latest.sundial --without-history
 snapshot backup backups --keep=1 --metrics-file=backup.prom
 settings time-and-author=on
 lock cron --wait=0 --min-hold=10ms --leave-background -- true
+diff --prefix app/ 7 --without-locks
+status --check --output=json
 put mykey
 put mykey value --if-revision=x
 frobnicate

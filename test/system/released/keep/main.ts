@@ -1,69 +1,79 @@
-/**
- * Keeps a release for the tests, from the file that `npm pack` made of it: `npm run keep-release -- VERSION FILE.tgz`.
- * See ../README.md.
- */
-import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+/** `npm run baseline -- COMMIT` records the release at a commit, and makes it the baseline. See ../README.md. */
+import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT, run } from "../../../support/child-programs.ts";
-import { enterNamespaces } from "../../../support/namespaces.ts";
-import { seatsFrom9001, withCluster } from "../../../support/real-cluster.ts";
+import { fileURLToPath } from "node:url";
+import { ROOT } from "../../../support/child-programs.ts";
+import { succeed } from "../../../support/languages.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { extract } from "../../compatibility/own-tests/git.ts";
 import { pack } from "../archive.ts";
-import { Release, VERSION_NAME } from "../release.ts";
-import { converse } from "../transcript.ts";
+import { BASELINE, Release } from "../release.ts";
 import { COMMANDS } from "./commands.ts";
-import { recordBroken } from "./record-broken.ts";
-import { recordData } from "./record-data.ts";
-import { recordFiles } from "./record-files.ts";
-import { recordGateway } from "./record-gateway.ts";
-import { recordHttp } from "./record-http.ts";
-import { recordUpgraded, recordUsed } from "./record-used.ts";
+import { uncoveredCommands, uncoveredNames, uncoveredRoutes } from "./coverage.ts";
+import { moveBaseline } from "./move-baseline.ts";
+import { REQUESTS } from "./record-http.ts";
 
-/** What nobody runs. */
+/** The parts of a package that no test runs. */
 const NOT_KEPT = ["./docs", "./examples", "./README.md", "./CHANGELOG.md"];
-
-const DRIVERS = join(ROOT, "test", "system", "clients", "drivers");
 const BIOME = join(ROOT, "node_modules", ".bin", "biome");
 
-async function keepPackage(release: Release, tarball: string): Promise<void> {
-  const directory = scratchDirectory();
-  const { code, stderr } = await run(["tar", "-xzf", tarball, "-C", directory]);
-  if (code !== 0) throw new Error(`${tarball} is no package: ${stderr}`);
-  rmSync(join(release.kept, "data"), { recursive: true, force: true });
-  mkdirSync(join(release.kept, "data"), { recursive: true });
-  await pack(join(directory, "package"), join(release.kept, "package.tar.br"), NOT_KEPT);
+async function keepPackage(release: Release, source: string): Promise<void> {
+  const packed = scratchDirectory();
+  await succeed(["npm", "ci", "--include=dev", "--no-audit", "--no-fund"], { cwd: source });
+  await succeed(["npm", "pack", "--ignore-scripts", `--pack-destination=${packed}`], { cwd: source });
+  await succeed(["tar", "-xzf", `sundial-kv-${release.version}.tgz`], { cwd: packed });
+  mkdirSync(release.kept, { recursive: true });
+  await pack(join(packed, "package"), join(release.kept, "package.tar.br"), NOT_KEPT);
 }
 
-/** What its `kv_client` says to its own servers. */
-async function recordTranscript(release: Release): Promise<void> {
-  const executable = await release.program("kv_server");
-  const kvClient = await release.program("kv_client");
-  await withCluster({ executable, seats: seatsFrom9001() }, async (cluster) => {
-    const exchanges = await converse(cluster, kvClient, COMMANDS);
-    writeFileSync(release.transcriptFile, JSON.stringify(exchanges));
-  });
+function keepDrivers(release: Release, source: string): void {
+  const drivers = join(source, "test", "system", "clients", "drivers");
+  for (const name of readdirSync(drivers).filter((file) => /\.(py|go)$/.test(file)))
+    cpSync(join(drivers, name), join(release.kept, "drivers", name));
 }
 
-async function main([version = "", tarball, ...rest]: readonly string[]): Promise<void> {
-  if (!VERSION_NAME.test(version) || tarball === undefined || rest.length > 0)
-    throw new Error("usage: npm run keep-release -- VERSION FILE.tgz");
+async function requireCoverage(release: Release): Promise<void> {
+  const gaps = {
+    "keep/commands.ts": await uncoveredCommands(release, COMMANDS),
+    "keep/record-http.ts": await uncoveredRoutes(release, REQUESTS),
+    [`${release.version}/program/main.ts`]: await uncoveredNames(release),
+  };
+  const lines = Object.entries(gaps)
+    .filter(([, names]) => names.length > 0)
+    .map(([file, names]) => `  add to test/system/released/${file}: ${names.join(", ")}`);
+  if (lines.length > 0)
+    throw new Error(`parts of ${release.version} have no recording:\n${lines.join("\n")}`);
+}
+
+async function main([revision, ...rest]: readonly string[]): Promise<void> {
+  if (revision === undefined || revision.startsWith("-") || rest.length > 0)
+    throw new Error("usage: npm run baseline -- COMMIT");
+  const commit = (
+    await succeed(["git", "rev-parse", "--verify", `${revision}^{commit}`], { cwd: ROOT })
+  ).trim();
+  const source = scratchDirectory();
+  extract(commit, [], source);
+  const version: string = JSON.parse(readFileSync(join(source, "package.json"), "utf8")).version;
+  if (version.localeCompare(BASELINE.version, "en", { numeric: true }) <= 0)
+    throw new Error(
+      `${revision} has the version ${version}; it must be later than the baseline, ${BASELINE.version}`,
+    );
+
   const release = new Release(version);
-  await keepPackage(release, tarball);
-  await recordData(release, join(release.kept, "data"));
-  await recordUsed(release, join(release.kept, "data"));
-  await recordUpgraded(release, join(release.kept, "data"));
-  await recordGateway(release);
-  await recordBroken(release);
-  await recordTranscript(release);
-  await recordFiles(release);
-  await recordHttp(release);
-  for (const name of readdirSync(DRIVERS).filter((file) => /\.(py|go)$/.test(file)))
-    cpSync(join(DRIVERS, name), join(release.kept, "drivers", name));
-  const { code, stdout } = await run([BIOME, "format", "--write", release.kept]);
-  if (code !== 0) throw new Error(stdout);
-  console.log(`${release.version} is kept in ${release.kept}`);
+  console.log(`building ${version}`);
+  await keepPackage(release, source);
+  keepDrivers(release, source);
+  await requireCoverage(release);
+  console.log(`recording ${version}`);
+  const recorder = fileURLToPath(new URL("./record.ts", import.meta.url));
+  await succeed([process.execPath, "--import", "tsx", recorder, version], { cwd: ROOT });
+  await succeed([BIOME, "format", "--write", release.kept], { cwd: ROOT });
+  // This comes last, so that the tests never see an incomplete recording.
+  moveBaseline(ROOT, version, commit);
+  console.log(`${version} is the baseline; review and commit the changes`);
 }
 
-const lack = enterNamespaces();
-if (lack !== undefined) throw new Error(lack);
-await main(process.argv.slice(2));
+await main(process.argv.slice(2)).catch((error: Error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});

@@ -35,6 +35,7 @@ export async function recordFiles(release: Release): Promise<void> {
     for (const [key, value] of Object.entries(EXPIRING)) await kv.put(key, value, { ttlMs: 3_600_000 });
     lock = toText((await kv.lock("jobs/nightly", { ttlMs: 3_600_000 })).place);
     await kvClient(`--server=${cluster.addresses.join()}`, "export", join(into, "export.jsonl"));
+    await kvClient(`--server=${cluster.addresses.join()}`, "export", "--plain", join(into, "plain.jsonl"));
     const part = [`--server=${cluster.addresses.join()}`, "export", "--prefix=cfg/", "--exclude=number"];
     await kvClient(...part, join(into, "part.jsonl"));
     await kvClient(...part, `--dir=${join(into, "part")}`);

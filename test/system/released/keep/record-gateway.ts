@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER } from "../../../../src/kv/gen/kv.ts";
+import type { KvClient } from "../../../../src/kv/index.ts";
 import { RealEtcd } from "../../../support/real-etcd.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
@@ -10,6 +11,7 @@ import type { Release } from "../release.ts";
 import { grantWithSecret } from "../secret-grant.ts";
 import { type GatewayTruth, pairsOf, rightsOf, toBytes, toText } from "../truth.ts";
 
+const LOCK_VALIDITY_MS = 600_000;
 const ADMIN = {
   who: "user:admin",
   denied: false,
@@ -25,7 +27,7 @@ export async function recordGateway(release: Release): Promise<void> {
   const etcd = await RealEtcd.start();
   try {
     await useDataDirectory(etcd, directory);
-    await withGateway(etcd, await release.program("kv_server"), async (kv) => {
+    const record = async (kv: KvClient): Promise<void> => {
       await kv.access.change({ granted: [ADMIN] });
       await kv.put("permanent", "value");
       await kv.put("expiring", "value", { ttlMs: KV_LEASE_MAX_MS });
@@ -40,10 +42,14 @@ export async function recordGateway(release: Release): Promise<void> {
         holder: toText(place),
         secretGrant,
         epoch,
+        lockValidityMs: LOCK_VALIDITY_MS,
       };
       writeFileSync(join(into, "etcd.json"), JSON.stringify(truth));
       await etcd.kill(0);
-    });
+    };
+    await withGateway(etcd, await release.program("kv_server"), record, [
+      `--etcd-lock-validity-ms=${LOCK_VALIDITY_MS}`,
+    ]);
   } finally {
     await etcd.stop();
   }

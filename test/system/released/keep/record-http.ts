@@ -7,7 +7,7 @@ const SALE = `{"if": [{"key": "seat", "exists": false}], "then": [
 {"op": "put", "key": "seat", "value": "Ann"}, {"op": "add", "key": "sold"}, {"op": "putNumbered", "key": "q/", "value": "job"},
 {"op": "get", "key": "seat"}, {"op": "range", "prefix": "cfg/"}, {"op": "delete", "key": "cfg/b/c"}]}`;
 
-const REQUESTS: readonly HttpRequest[] = [
+export const REQUESTS: readonly HttpRequest[] = [
   ["PUT /v1/keys/cfg/a", "one"],
   ["PUT /v1/keys/cfg/a", "two", { "If-Match": '"1"' }],
   ["PUT /v1/keys/cfg/a", "three", { "If-Match": '"1"' }],
@@ -76,10 +76,13 @@ const REQUESTS: readonly HttpRequest[] = [
   ["GET /v1/keys?prefix=held/"],
   ["GET /v1/keys?prefix=held/&withoutLocks"],
   ["POST /v1/txn", '{"then": [{"op": "delete", "prefix": "held/", "withoutLocks": true}]}'],
+  ["GET /v1/log?prefix=undo/&since=5"],
   ["GET /v1/whoami"],
   ["GET /v1/openapi.yaml"],
   ["GET /livez"],
   ["GET /readyz"],
+  ["GET /metrics"],
+  ["GET /cluster.json"],
 ];
 
 export async function recordHttp(release: Release): Promise<void> {
