@@ -4,14 +4,17 @@
  *     rpcgen -C kv.x
  *     cc $(pkg-config --cflags libtirpc) kv-client.c kv_clnt.c kv_xdr.c $(pkg-config --libs libtirpc) -o kv-client
  *
- *     kv-client localhost 9001 put mykey "Hello World"
- *     kv-client localhost 9001 get mykey
- *     kv-client localhost 9001 range a z          the keys from a up to z, z itself not among them
- *     kv-client localhost 9001 ls user/ user0     the same as ls shows files: what is below user/a/ is one line
- *     kv-client localhost 9001 del mykey
- *     kv-client one,two,three 9001 get mykey      several servers: each is asked in turn until one answers
- *     kv-client localhost 9001,9002,9003 get mykey
- *     kv-client unix /run/sundial.sock get mykey  by way of kv_client relay
+ *     ./kv-client localhost 9001 put mykey "Hello World"
+ *     ./kv-client localhost 9001 get mykey
+ *     ./kv-client localhost 9001 range a z
+ *     ./kv-client localhost 9001 ls user/ user0
+ *     ./kv-client localhost 9001 del mykey
+ *     ./kv-client one,two,three 9001 get mykey
+ *     ./kv-client localhost 9001,9002,9003 get mykey
+ *     ./kv-client unix /run/sundial.sock get mykey
+ *
+ * `range` excludes its end. `ls` prints one line for all keys below user/a/. Several servers are tried in turn until one
+ * responds. The Unix socket belongs to `kv_client relay`.
  *
  * Exit code: 0 done, 1 no such key, 2 wrong usage, 3 failed. A write that has failed was not carried out, unless
  * the message says that it may have been.

@@ -108,10 +108,10 @@ testThatNeeds(BROWSER_LACK, "on a desktop, the sidebar, the tabs and the dark mo
 
 testThatNeeds(BROWSER_LACK, "the copy button of a shell session copies only the commands", () =>
   withPage(ORIGIN, { ...DESKTOP, permissions: ["clipboard-read", "clipboard-write"] }, async (page) => {
-    await visit(page, "/");
+    await visit(page, "/docs/guides/mount.html");
     assert.is(
-      await copyBlock(page, "$ npx tsx hello.mts\nHello from TypeScript"),
-      "npx tsx hello.mts\ncurl -s localhost:9101/v1/keys/mykey",
+      await copyBlock(page, "$ cat /mnt/app/db/host\nalpha"),
+      "kv_client put app/db/host alpha\ncat /mnt/app/db/host\ndiff -r /mnt/app/.at/41 /mnt/app",
     );
     // This block names no language.
     await visit(page, "/docs/operations/backup.html");
