@@ -11,31 +11,31 @@
  * Which files share a process, and which begin first, is said in `support/runner/jobs.ts`; what a file may ask for in comments,
  * in `support/runner/test-file.ts`.
  *
- * `--all` also runs the cases whose turn is at other commits (`support/day.ts`).
+ * `--all` runs every variant (`support/variants.ts`), with new seeds (`support/seeds.ts`).
  *
  * `--changed` runs only what a change can reach: since this branch left `main`, or since REVISION, with all that is not
  * committed (`support/runner/changed.ts`).
  */
 
 import { spawnSync } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { Bundles } from "./support/bundle.ts";
 import { ROOT } from "./support/child-programs.ts";
-import { DAY } from "./support/day.ts";
-import { changedFiles, commitCount, Reach } from "./support/runner/changed.ts";
-import { groupsOf, jobsOf } from "./support/runner/jobs.ts";
+import { isolateEnvironment } from "./support/environment.ts";
+import { changedFiles, Reach } from "./support/runner/changed.ts";
+import { groupsOf, jobOf } from "./support/runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
 import { runJob } from "./support/runner/run-job.ts";
-import { runAll } from "./support/runner/schedule.ts";
-import { isQuick } from "./support/runner/suites.ts";
+import { runAll, thisMachine } from "./support/runner/schedule.ts";
+import { isQuick, QUICK_SUITE_BYTES } from "./support/runner/suites.ts";
 import { TestFile } from "./support/runner/test-file.ts";
+import { SEED } from "./support/seeds.ts";
+import { IS_ALL } from "./support/variants.ts";
 
-// The contexts of whoever runs the tests may name a real cluster.
-process.env["SUNDIAL_CONFIG"] = join(ROOT, "test", "support", "no-contexts.json");
-delete process.env["SUNDIAL_CONTEXT"];
-// Under `nohup npm test`, this variable would make the tested programs ignore SIGHUP.
-delete process.env["_"];
-
+/** The series that derive from a seed below this number stay within 31 bits. */
+const NEW_SEEDS_END = 100_000;
 const FLAGS = ["--full", "--rest", "--all"];
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes near its end. */
@@ -74,37 +74,46 @@ function buildIfOld(): void {
   if (status !== 0) throw new Error("the build has failed");
 }
 
-async function runFiles(files: readonly TestFile[], reach: Reach): Promise<Outcome[]> {
-  const jobs = await jobsOf(groupsOf(files, ({ path }) => reach.needsOwnProcess(path)));
+async function runFiles(files: readonly TestFile[], reach: Reach, memoryBytes: number): Promise<Outcome[]> {
+  const groups = groupsOf(files, ({ path }) => reach.needsOwnProcess(path));
+  const bundles = await Bundles.build([]);
   const outcomes: Outcome[] = [];
   const tell = (outcome: Outcome): void => {
     console.log(describe(outcome));
     outcomes.push(outcome);
   };
-  await runAll(jobs.map((job) => () => runJob(job, tell)));
+  await runAll(
+    groups.map((group) => async () => runJob(await jobOf(group, bundles), tell)),
+    thisMachine(memoryBytes),
+  );
   return outcomes;
 }
 
+/** Passes the seed and the variants on to the tests. Returns the command that repeats them, without its files. */
+function chooseSeed(isAll: boolean): string {
+  const seed = isAll && !process.env["SUNDIAL_SEED"] ? randomInt(SEED + 1, NEW_SEEDS_END) : SEED;
+  process.env["SUNDIAL_SEED"] = String(seed);
+  if (isAll) process.env["SUNDIAL_ALL"] = "1";
+  console.log(`Testing with Node.js ${process.version} and seed ${seed}`);
+  return `SUNDIAL_SEED=${seed} npm test --${isAll ? " --all" : ""}`;
+}
+
 async function main(args: readonly string[]): Promise<void> {
+  isolateEnvironment();
+  const repeat = chooseSeed(IS_ALL || args.includes("--all"));
   const reach = new Reach();
   const files = chosenFiles(args, reach);
   if (reach.startsPrograms(files.map(({ path }) => path))) buildIfOld();
-  // For the tests, too, which may go on beyond midnight.
-  process.env["SUNDIAL_DAY"] = String(DAY);
-  if (args.includes("--all")) process.env["SUNDIAL_ALL"] = "1";
-  process.env["SUNDIAL_TURN"] ??= String(commitCount() ?? DAY);
-  console.log(
-    `SUNDIAL_DAY=${DAY} SUNDIAL_TURN=${process.env["SUNDIAL_TURN"]} repeats these seeds and variants`,
-  );
-  const outcomes = await runFiles(files, reach);
+  const outcomes = await runFiles(files, reach, args.length === 0 ? QUICK_SUITE_BYTES : Infinity);
   const sum = (pick: (outcome: Outcome) => number): number =>
     outcomes.reduce((all, one) => all + pick(one), 0);
   const [passed, failed] = [sum((outcome) => outcome.passed), sum((outcome) => outcome.failed)];
   if (outcomes.length > 0) console.log(`\n${describeTimes(outcomes)}\n`);
   // A long log is often cut to its end.
-  if (outcomes.length > 1) {
-    for (const outcome of outcomes) if (outcome.failed > 0) console.log(`${describe(outcome)}\n`);
-  }
+  const failures = outcomes.filter((outcome) => outcome.failed > 0);
+  if (outcomes.length > 1) for (const outcome of failures) console.log(`${describe(outcome)}\n`);
+  if (failures.length > 0)
+    console.log(`To repeat: ${repeat} ${failures.map(({ file }) => file.path).join(" ")}`);
   console.log(`${passed} passed, ${failed} failed, ${sum((outcome) => outcome.skipped)} skipped`);
   // No test at all is a mistake, unless nothing has changed.
   const mayBeNone = args.some((arg) => CHANGED.test(arg));

@@ -355,6 +355,18 @@ function ascending(a: number, b: number): number {
   return a - b;
 }
 
+test("tests take their seeds from test/support/seeds.ts", () => {
+  const unseeded = filesUnder("test").filter(
+    ({ path, text }) =>
+      /^import .* from "fast-check";/m.test(text) ||
+      (path.endsWith(".test.ts") && /Math\.random\(/.test(code(text))),
+  );
+  assert.equal(
+    unseeded.map(({ path }) => path),
+    ["test/support/fast-check.ts"],
+  );
+});
+
 test("launchers have at most ten lines", () => {
   for (const name of readdirSync(join(ROOT, "bin"))) {
     const lines = readFileSync(join(ROOT, "bin", name), "utf8")

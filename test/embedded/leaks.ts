@@ -1,6 +1,9 @@
 /** `npm run embedded-leaks`: starts and closes 100 clusters of three servers, and checks that nothing leaks. */
 import * as assert from "uvu/assert";
+import { isolateEnvironment } from "../support/environment.ts";
 import { runCycles } from "./application.ts";
+
+isolateEnvironment();
 
 const CYCLES = 100;
 /** The limit for the second half of the run. It leaves room for the code that V8 is still compiling. */

@@ -1,5 +1,5 @@
 // test-computes
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type Json, JsonPathError, Schema } from "../../src/json/index.ts";
@@ -9,10 +9,11 @@ import { decodeXdr, encodeXdr } from "../../src/xdr/index.ts";
 import { fileCodec } from "../rpcgen/golden/rfc4506.ts";
 import { ReferenceXdr } from "../rpcgen/reference-xdr.ts";
 import { modelOf, readGolden } from "../rpcgen/support.ts";
-import { firstSeedOfTheDay } from "../support/day.ts";
+import fc from "../support/fast-check.ts";
+import { firstSeed } from "../support/seeds.ts";
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
-const seed = firstSeedOfTheDay(1);
+const seed = firstSeed(1);
 
 for (const file of ["zoo.x", "rfc4506.x", "rfc5531.x", "names.x", "order.x", "comments.x", "included.x"])
   test(`${file}: bytes to JSON text and back is the identity, and so is the other way; templates encode`, () => {

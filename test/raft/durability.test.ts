@@ -1,8 +1,8 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Durability } from "../../src/raft/durability.ts";
 import type { Entry } from "../../src/raft/index.ts";
+import fc from "../support/fast-check.ts";
 import { SimLog } from "./support/sim-log.ts";
 import { entriesOf } from "./support/solo.ts";
 

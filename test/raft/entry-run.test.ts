@@ -1,11 +1,12 @@
 /** Entries as runs of bytes. */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { logEntryCodec } from "../../src/kv/gen/log.ts";
 import { EntryEncoder } from "../../src/raft/entry-run.ts";
 import { type Entry, EntryKind, EntryRun } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
+import fc from "../support/fast-check.ts";
 import { entriesOf } from "./support/solo.ts";
 
 const FIRST = 7;

@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { LogPositions, RaftInvariantError } from "../../src/raft/index.ts";
+import fc from "../support/fast-check.ts";
 
 /** The same log as a plain array. */
 class Model {

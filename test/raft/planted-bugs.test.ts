@@ -3,7 +3,7 @@
 // test-budget-s: 25
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { inTurn } from "../support/day.ts";
+import { variants } from "../support/variants.ts";
 import { buggyModule, failuresWith } from "./support/planted-bug.ts";
 import { PLANTED_BUGS } from "./support/planted-bugs.ts";
 import { playSeed } from "./support/play-seed.ts";
@@ -27,7 +27,7 @@ function isFoundAtRandom(module: RaftModule, from: number): boolean {
 }
 
 // The others are planted in test/faults/simulation/planted/planted.test.ts.
-for (const bug of inTurn(
+for (const bug of variants(
   PLANTED_BUGS.filter(({ caughtBy }) => caughtBy !== "simulation"),
   3,
 )) {

@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { majorityOf, reachedByMajority } from "../../src/raft/quorum.ts";
+import fc from "../support/fast-check.ts";
 
 test("§5.2: a majority is more than half, so two of them always share a server", () => {
   assert.equal([1, 2, 3, 4, 5, 6, 7].map(majorityOf), [1, 2, 2, 3, 3, 4, 4]);

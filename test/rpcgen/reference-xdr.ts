@@ -3,7 +3,6 @@
  * arbitrary values of each type.
  */
 
-import fc from "fast-check";
 import type { Names } from "../../src/rpcgen/emit/names.ts";
 import {
   discriminantType,
@@ -14,6 +13,7 @@ import {
 } from "../../src/rpcgen/resolve/model.ts";
 import { isBoxed } from "../../src/rpcgen/resolve/recursion.ts";
 import { anyText } from "../support/any-text.ts";
+import fc from "../support/fast-check.ts";
 
 /** How far arbitrary values go into types that contain themselves. */
 const DEPTH_MAX = 4;

@@ -2,11 +2,11 @@
 // test-budget-s: 30
 /** Whatever it is given, the compiler compiles it or reports errors that have a place in it. */
 
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type CompileOptions, compile, RpcgenError, Source } from "../../src/rpcgen/index.ts";
 import { anyText } from "../support/any-text.ts";
+import fc from "../support/fast-check.ts";
 import { codeOf, compileFiles, errorsOf, lines, modelOf, readGolden } from "./support.ts";
 
 const WORDS =

@@ -1,4 +1,3 @@
-import fc from "fast-check";
 import {
   AcceptStat,
   AuthStat,
@@ -8,6 +7,7 @@ import {
   ReplyStat,
   type RpcMsg,
 } from "../../src/oncrpc/gen/rpc.ts";
+import fc from "./fast-check.ts";
 
 const uint32 = fc.nat(0xffff_ffff);
 

@@ -31,6 +31,7 @@ export class Bundles {
   /** Programs that are bundled, or about to be. */
   private readonly programs = new Set<string>();
   private readonly sources = new Set<string>();
+  private latestAddition: Promise<void> = Promise.resolve();
 
   /**
    * @param files  from the root of the repository
@@ -70,8 +71,20 @@ export class Bundles {
 
   /** As `ofScript`, beside the others. */
   async addScript(name: string, contents: string, resolveDir: string = ROOT): Promise<string> {
-    await this.bundle({ stdin: { contents, resolveDir }, outfile: this.pathOf(name) });
+    await this.enqueue(() => this.bundle({ stdin: { contents, resolveDir }, outfile: this.pathOf(name) }));
     return this.pathOf(name);
+  }
+
+  /** Bundles another file, and returns the bundle's path. */
+  async addFile(file: string): Promise<string> {
+    await this.enqueue(() => this.add([file]));
+    return this.pathOf(file);
+  }
+
+  /** Additions run one at a time. That bounds esbuild's memory, and completes a program that two of them start. */
+  private enqueue(addition: () => Promise<void>): Promise<void> {
+    this.latestAddition = this.latestAddition.then(addition);
+    return this.latestAddition;
   }
 
   private async add(files: readonly string[]): Promise<void> {

@@ -26,7 +26,7 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
     ],
   ],
   "src/kv/protocol/procedures.ts": [
-    ["KV_PUT,\n  KV_RANGE", "KV_PLANTED,\n"],
+    ["export const PROCEDURES", 'import { KV_PLANTED } from "../gen/kv.ts";\n'],
     [
       "null: {\n    call: KV_NULL",
       `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", cost: costs.none, since: ${FEATURE_LEVEL + 1} },\n`,

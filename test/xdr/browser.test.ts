@@ -4,13 +4,13 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createContext, runInContext } from "node:vm";
 import { build } from "esbuild";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import * as here from "../../src/xdr/index.ts";
 import { type File, fileCodec } from "../rpcgen/golden/rfc4506.ts";
 import { anyText } from "../support/any-text.ts";
 import { hex } from "../support/bytes.ts";
+import fc from "../support/fast-check.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 

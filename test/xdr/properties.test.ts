@@ -1,4 +1,3 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -22,6 +21,7 @@ import {
   XdrReader,
 } from "../../src/xdr/index.ts";
 import { hex } from "../support/bytes.ts";
+import fc from "../support/fast-check.ts";
 
 interface Type<T> {
   readonly name: string;

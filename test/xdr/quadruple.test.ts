@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { quadrupleFromNumber, quadrupleToNumber } from "../../src/xdr/index.ts";
+import fc from "../support/fast-check.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const quadruple = (text: string): number => quadrupleToNumber(Buffer.from(text, "hex"));

@@ -4,7 +4,6 @@
 import { hash } from "node:crypto";
 import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { errnoOf } from "../../../src/base/system-error.ts";
@@ -23,6 +22,7 @@ import {
 } from "../../support/certificates.ts";
 import { KV_CLIENT, type RunningProgram, start } from "../../support/child-programs.ts";
 import { eventually, HopelessError } from "../../support/eventually.ts";
+import fc from "../../support/fast-check.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { RealCluster, withCluster, withServers } from "../../support/real-cluster.ts";

@@ -8,9 +8,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Entry } from "../../../src/raft/index.ts";
-import { DAY, drawn } from "../../support/day.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { drawn, SEED } from "../../support/seeds.ts";
 import { runDamage } from "./damage-run.ts";
 import { damageServers } from "./damaged-servers.ts";
 import { entriesOf, withOpened } from "./opened-directory.ts";
@@ -35,7 +35,7 @@ test("nothing that is damaged is served, and what is damaged is named", () =>
       if (verdict.outcome === "wrong" || verdict.outcome === "crashed")
         bad.push(`${number}: ${verdict.text}`);
     };
-    const run = { seed: DAY, onVerdict };
+    const run = { seed: SEED, onVerdict };
     await runDamage({ ...run, specimens, directory, firstCase: 0, cases: CASES, openers: 2 });
     await damageServers({ ...run, cluster, server, firstCase: CASES, cases: SERVERS });
     assert.equal(bad, [], bad.join("\n"));

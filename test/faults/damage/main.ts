@@ -6,12 +6,15 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { runDamage } from "./damage-run.ts";
 import { damageServers } from "./damaged-servers.ts";
 import { makeSpecimens } from "./specimens.ts";
 import { DamageTally } from "./tally.ts";
 import type { Verdict } from "./verdict.ts";
+
+isolateEnvironment();
 
 const USAGE = `npm run damage -- [options]
   --cases N    how many (1000)

@@ -2,14 +2,14 @@
 // test-limit-ms: 300000
 // test-budget-s: 25
 /**
- * Mutated calls, others each day: whatever comes, each answer is the one that RFC 5531 wants or a closed connection,
+ * Mutated calls: whatever comes, each answer is the one that RFC 5531 wants or a closed connection,
  * nothing goes wrong in the server, and it holds no more afterwards than before. `npm run fuzz` plays as many as one likes.
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
-import { DAY } from "../../support/day.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { SEED } from "../../support/seeds.ts";
 import { fuzzCase } from "./fuzz-case.ts";
 import { type FuzzReport, runFuzz, type Transport } from "./fuzz-run.ts";
 import type { AnswerKind } from "./oracle.ts";
@@ -32,7 +32,7 @@ const ANSWERS: readonly AnswerKind[] = [
 
 async function fuzz(over: Transport, count: number): Promise<FuzzReport> {
   const report = await runFuzz({
-    seed: DAY,
+    seed: SEED,
     first: 0,
     count,
     rounds: 1,

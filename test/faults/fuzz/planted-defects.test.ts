@@ -2,10 +2,10 @@
 // test-mostly-waits
 // test-limit-ms: 400000
 // test-budget-s: 30
-/** A fuzzer that finds nothing has to be one that would have found something: a third of the defects each day. */
+/** A fuzzer that finds nothing has to be one that would have found something. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { inTurn } from "../../support/day.ts";
+import { variants } from "../../support/variants.ts";
 import { runFuzz, type Transport } from "./fuzz-run.ts";
 import { DEFECTS, type Defect } from "./planted-defects.ts";
 
@@ -41,7 +41,7 @@ async function isFoundOut(defect: Defect, over: Transport): Promise<void> {
   for (const problem of problems) assert.ok(FINDINGS[defect].test(problem), problem);
 }
 
-for (const defect of inTurn(DEFECTS, 3))
+for (const defect of variants(DEFECTS, 3))
   test(`a server that ${defect} is found out`, () => isFoundOut(defect, "tcp"));
 
 for (const defect of ["does not answer", "answers something else"] as const)

@@ -2,19 +2,19 @@
 /** Both checkers against plain ones that try every order, on thousands of tiny histories, sound and broken. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { firstSeedOfTheDay } from "../../support/day.ts";
 import { checkLinearizability } from "../../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../../support/histories/check-revisions.ts";
 import type { HistoryEvent } from "../../support/histories/event.ts";
 import { eventText } from "../../support/histories/event-text.ts";
 import { violationText } from "../../support/histories/violation.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { firstSeed } from "../../support/seeds.ts";
 import { hasOrderOfKey, hasOrderOfStore } from "./brute-force.ts";
 import { mutated } from "./mutations.ts";
 import { type RandomHistoryOptions, randomHistory } from "./random-history.ts";
 
 const SEEDS = 6_000;
-const FIRST = firstSeedOfTheDay(SEEDS);
+const FIRST = firstSeed(SEEDS);
 /** So many of them are broken at least. */
 const LEAST_BROKEN = 500;
 /** Of a thousand broken ones the revisions do not show so many: see `checkRevisions`. */
@@ -73,7 +73,7 @@ function checkByRevisions(from: number, count: number): { broken: number; missed
   return { broken, missed };
 }
 
-test("the revisions show nothing wrong in tiny histories of the day that have an order", () => {
+test("the revisions show nothing wrong in tiny random histories that have an order", () => {
   checkByRevisions(FIRST, SEEDS / 3);
 });
 

@@ -6,18 +6,19 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { drawn, firstSeedOfTheDay, inTurn } from "../../support/day.ts";
 import { checkLinearizability } from "../../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../../support/histories/check-revisions.ts";
 import type { HistoryEvent } from "../../support/histories/event.ts";
 import { requireWellFormed } from "../../support/histories/history-file.ts";
 import { type Violation, violationText } from "../../support/histories/violation.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { drawn, firstSeed } from "../../support/seeds.ts";
+import { variants } from "../../support/variants.ts";
 import { CORRUPTIONS } from "./corruptions.ts";
 import { type RandomHistoryOptions, randomHistory } from "./random-history.ts";
 
 const SOUND_SEEDS = drawn(500);
-const FIRST = firstSeedOfTheDay(SOUND_SEEDS);
+const FIRST = firstSeed(SOUND_SEEDS);
 const BROKEN_SEEDS = 250;
 /** Each corruption is tried on so many histories at least. */
 const LEAST_BROKEN = 100;
@@ -49,7 +50,7 @@ test(`${SOUND_SEEDS} histories of a correct store are accepted, of which a third
   }
 });
 
-for (const { name, isOfOneKey, corrupt } of inTurn(CORRUPTIONS, 3)) {
+for (const { name, isOfOneKey, corrupt } of variants(CORRUPTIONS, 3)) {
   const who = isOfOneKey ? "both checkers" : "the revisions";
   test(`rejected by ${who} in ${BROKEN_SEEDS} random histories, where it can be: ${name}`, () => {
     let tried = 0;

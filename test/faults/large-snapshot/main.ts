@@ -7,6 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { LatencyHistogram } from "../../../src/cli/kv-client/bench/latency-histogram.ts";
 import type { KvClient } from "../../../src/kv/index.ts";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
@@ -15,6 +16,8 @@ import { leaveBehind, PATIENCE_MS, requireAgreement } from "./left-behind.ts";
 import { measuresOf, PROBE_FLAGS } from "./server-measures.ts";
 import { SteadyWriters } from "./steady-writers.ts";
 import { TransferKills } from "./transfer-kills.ts";
+
+isolateEnvironment();
 
 const USAGE = `npm run large-snapshot -- [options]
   --mib N      so much is written while a server is down (1024)

@@ -7,7 +7,6 @@ import * as assert from "uvu/assert";
 import { replayCommand } from "./command-line.ts";
 import { runSeeds } from "./run-seeds.ts";
 
-/** These seeds are fixed, so that a user's first `npm test` has the same result on every day. */
 const SEEDS = 4;
 
 test(`seeds 1 to ${SEEDS}: no guarantee is violated, and most operations complete`, async () => {

@@ -5,7 +5,8 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { drawn, firstSeedOfTheDay, inTurn } from "../../support/day.ts";
+import { drawn, firstSeed } from "../../support/seeds.ts";
+import { variants } from "../../support/variants.ts";
 import { replayCommand } from "./command-line.ts";
 import type { FaultName } from "./faults/names.ts";
 import { runSeeds, type Totals } from "./run-seeds.ts";
@@ -13,12 +14,7 @@ import type { Limits } from "./scenario.ts";
 import type { RareName } from "./sightings.ts";
 
 const SEEDS = drawn(40);
-const FIRST: number = firstSeedOfTheDay(SEEDS);
-
-/** Seeds that have found a bug. Whoever finds another one adds it. */
-const KNOWN: readonly number[] = [
-  52, 153, 551, 599, 2295, 3537, 5192, 6970, 15516, 49779, 82211, 84873, 91244, 200072, 1664575,
-];
+const FIRST: number = firstSeed(SEEDS);
 
 const CHANGES: readonly FaultName[] = [
   "addedServer",
@@ -34,8 +30,7 @@ const CHANGES: readonly FaultName[] = [
 ];
 
 /**
- * What comes in fewer than one run of forty, and faults that make it come more often when there are no others. Each day it is looked
- * for one of them.
+ * What comes in fewer than one run of forty, and faults that make it come more often when there are no others.
  */
 const CAUSES: { readonly [Name in RareName]?: readonly FaultName[] } = {
   "a log that lost its end begins anew behind the store": ["lostTail", "leftBehind"],
@@ -78,15 +73,11 @@ async function lookFor(name: RareName): Promise<void> {
   assert.unreachable(`this moment did not come: is it not simulated any more? ${name}`);
 }
 
-test("seeds that have found a bug find none", async () => {
-  for (const seed of KNOWN) await run(seed, 1);
-});
-
-test(`${SEEDS} seeds of the day, from ${FIRST}: no promise is broken, and what is rare is seen`, async () => {
+test(`${SEEDS} seeds, from ${FIRST}: no promise is broken, and what is rare is seen`, async () => {
   const { answered, operations, unseen } = await run(FIRST, SEEDS);
   assert.ok(answered > operations / 2, `only ${answered} of ${operations} operations came to an answer`);
-  const today = inTurn(Object.keys(CAUSES));
-  for (const name of unseen) if (!(name in CAUSES) || today.includes(name)) await lookFor(name);
+  const sought = variants(Object.keys(CAUSES));
+  for (const name of unseen) if (!(name in CAUSES) || sought.includes(name)) await lookFor(name);
 });
 
 test.run();

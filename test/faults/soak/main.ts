@@ -1,8 +1,11 @@
 /** `npm run soak -- --minutes M --seed S`: a cluster and its long-lived jobs in ordinary operation. See docs/internals/reliability.md. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseArgs } from "node:util";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { Resources } from "./resources.ts";
 import { type SoakOptions, soak } from "./soak.ts";
+
+isolateEnvironment();
 
 /** A shorter run has no time for restarts before and after the renewal of the certificates. */
 const MINUTES_MIN = 3;

@@ -6,13 +6,13 @@
  * SUNDIAL_KILLS=10 makes it longer; SUNDIAL_SEED repeats the choice of servers, where that is random.
  */
 import { test } from "uvu";
-import { drawn, inTurn } from "../../support/day.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { drawn, SEED as seed } from "../../support/seeds.ts";
+import { variants } from "../../support/variants.ts";
 import { Ordeal } from "./ordeal.ts";
 
 const KILLS = Number(process.env["SUNDIAL_KILLS"] ?? drawn(2));
-const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 const random = seededRandom(seed);
 
 type Blow = (ordeal: Ordeal, cluster: RealCluster, number: number) => Promise<void>;
@@ -34,7 +34,7 @@ const atRandom: Blow = async (ordeal, cluster, number) => {
   if (random() < 0.5) await ordeal.kill(victims[0]!);
 };
 
-for (const [what, blow] of inTurn([
+for (const [what, blow] of variants([
   ["the leader is killed", theLeader],
   ["all three servers are killed at once", allAtOnce],
   [`servers are killed at random (SUNDIAL_SEED=${seed})`, atRandom],

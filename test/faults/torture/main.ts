@@ -9,6 +9,7 @@ import { describeMachine } from "../../../bench/harness/machine.ts";
 import { median } from "../../../bench/harness/median.ts";
 import { Workspace } from "../../../bench/harness/workspace.ts";
 import { prepareSundial } from "../../../bench/sundial/sundial.ts";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { type LinkShape, parseLinkShape } from "../../support/network/link-shape.ts";
 import type { FaultKind } from "./faults/fault.ts";
@@ -16,6 +17,8 @@ import { FAULT_KINDS } from "./faults/kinds.ts";
 import { reportText } from "./report-text.ts";
 import type { FaultsAtOnce } from "./schedule.ts";
 import { torture } from "./torture.ts";
+
+isolateEnvironment();
 
 const USAGE = `npm run torture -- [options]
   --minutes M       how long; the last round is ended (10)

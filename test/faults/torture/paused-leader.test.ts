@@ -6,9 +6,9 @@
  */
 
 import { test } from "uvu";
-import { drawn } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { withCluster } from "../../support/real-cluster.ts";
+import { drawn } from "../../support/seeds.ts";
 import { Ordeal } from "./ordeal.ts";
 
 const PAUSES = Number(process.env["SUNDIAL_KILLS"] ?? drawn(1));

@@ -9,16 +9,16 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Bundles } from "../../support/bundle.ts";
-import { inTurn } from "../../support/day.ts";
 import type { Mutation } from "../../support/mutation.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
+import { SEED as seed } from "../../support/seeds.ts";
+import { variants } from "../../support/variants.ts";
 import type { FaultKind } from "./faults/fault.ts";
 import { BLACKOUT } from "./faults/power-faults.ts";
 import { type TortureOptions, type TortureReport, torture } from "./torture.ts";
 
 const SERVER = "test/support/kv-server.ts";
-const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 /** Of what was not synced nothing arrives when the power fails for the first time. */
 const MERCILESS_SEED = 4;
 const lack = lackOf(isInstalled("gcc", ["--version"]) ? [] : ["gcc"]);
@@ -88,7 +88,7 @@ const MISTAKES = [
   },
 ];
 
-for (const { name, mutation, kind, failure } of inTurn(MISTAKES))
+for (const { name, mutation, kind, failure } of variants(MISTAKES))
   testThatNeeds(lack, `${name}, which is noticed`, async () => {
     assert.match(await failureWith(mutation, kind), failure);
   });

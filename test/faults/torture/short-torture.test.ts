@@ -5,12 +5,12 @@ import * as assert from "uvu/assert";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { lackOfRouter } from "../../support/network/router.ts";
+import { SEED as seed } from "../../support/seeds.ts";
 import { FAULT_KINDS } from "./faults/kinds.ts";
 import { reportText } from "./report-text.ts";
 import { torture } from "./torture.ts";
 
 const ROUNDS = 2;
-const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 
 const lack = enterNamespaces() ?? lackOfRouter();
 

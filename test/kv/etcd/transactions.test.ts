@@ -10,10 +10,10 @@ import { decideTransaction } from "../../../src/kv/native/state/transactions.ts"
 import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
 import { carryOut } from "../../../src/kv/protocol/model/decision.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
-import { firstSeedOfTheDay } from "../../support/day.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { firstSeed } from "../../support/seeds.ts";
 import { type BranchText, type CheckText, type OpText, txnArgs } from "../../support/transactions.ts";
 import { B, firstTurn, T } from "../../system/behaviour/caller.ts";
 import { inProcess } from "./support.ts";
@@ -92,7 +92,7 @@ testWithEtcd(
         leases: new LeaseTable(),
         logTimeMs: 0,
       };
-      const seed = firstSeedOfTheDay(1);
+      const seed = firstSeed(1);
       const onBoth = async (branches: BranchText[]) => {
         const args = { ...txnArgs(since(branches, Number(etcd.header.revision))), ...firstTurn() };
         const modelArgs = txnArgs(since(branches, model.store.revision));

@@ -4,11 +4,14 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { SETUPS, type Setup, startExport } from "../exports.ts";
 import { boot, KERNEL, lackOfGuest } from "./guest.ts";
 import { judgePjdfstest } from "./pjdfstest.ts";
+
+isolateEnvironment();
 
 const FSX_OPERATIONS = Number(process.env["FSX_OPERATIONS"] ?? 10_000);
 

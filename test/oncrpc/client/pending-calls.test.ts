@@ -1,9 +1,9 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ClientCredential } from "../../../src/oncrpc/client/client-credential.ts";
 import { type PendingCall, PendingCalls } from "../../../src/oncrpc/client/pending-calls.ts";
 import { ECHO } from "../../support/echo-service.ts";
+import fc from "../../support/fast-check.ts";
 
 function pendingCall(xid: number): PendingCall {
   return {

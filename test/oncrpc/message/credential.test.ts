@@ -1,10 +1,10 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
 import type { Credential } from "../../../src/oncrpc/index.ts";
 import { CredentialReader, encodeCredential } from "../../../src/oncrpc/message/credential.ts";
 import { bytes, concat, hex } from "../../support/bytes.ts";
+import fc from "../../support/fast-check.ts";
 
 const sys: Credential = { flavor: "sys", stamp: 1, machineName: "mars", uid: 2, gid: 3, gids: [4, 5] };
 const SYS_BODY = bytes("00000001 00000004 6d617273 00000002 00000003 00000002 00000004 00000005");

@@ -1,4 +1,3 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -18,6 +17,7 @@ import {
 import { encodeXdr, XdrError, XdrReader, XdrWriter } from "../../../src/xdr/index.ts";
 import { arbitraryCall, arbitraryReply, nearly } from "../../support/arbitrary-messages.ts";
 import { bytes, concat, hex } from "../../support/bytes.ts";
+import fc from "../../support/fast-check.ts";
 
 /** What the generated codec makes of the beginning of `message`, and where it stops. */
 function decodePrefix(message: Uint8Array): { value: RpcMsg; end: number } | undefined {

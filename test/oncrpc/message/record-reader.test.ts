@@ -1,10 +1,11 @@
 // test-alone
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { RecordReader, type RecordReaderOptions, RpcProtocolError } from "../../../src/oncrpc/index.ts";
 import { ByteBudget } from "../../../src/oncrpc/message/byte-budget.ts";
 import { bytes, concat, hex, words } from "../../support/bytes.ts";
+import fc from "../../support/fast-check.ts";
 
 const LAST = 0x8000_0000;
 

@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ByteRing } from "../../../src/oncrpc/udp/byte-ring.ts";
+import fc from "../../support/fast-check.ts";
 
 const SIZE_BYTES = 64;
 

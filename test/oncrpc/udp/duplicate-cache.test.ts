@@ -1,10 +1,10 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { callChecksum } from "../../../src/oncrpc/udp/call-checksum.ts";
 import { type CallKey, DuplicateCache } from "../../../src/oncrpc/udp/duplicate-cache.ts";
 import { bytes, hex, words } from "../../support/bytes.ts";
 import { echoCall } from "../../support/echo-messages.ts";
+import fc from "../../support/fast-check.ts";
 
 const NOW_MS = 5000;
 const LIMITS = { entriesLimit: 8, bytesLimit: 400, lifetimeMs: 1000 };

@@ -1,10 +1,11 @@
 /** The codecs that come out of zoo.x, which has every type in every place, compared with a second implementation. */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
 import { type NamedType, namedTypes } from "../../../src/rpcgen/resolve/model.ts";
 import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../../src/xdr/index.ts";
+import fc from "../../support/fast-check.ts";
 import * as zoo from "../golden/zoo.ts";
 import * as zooNumber from "../golden/zoo-number.ts";
 import { ReferenceXdr } from "../reference-xdr.ts";

@@ -18,6 +18,7 @@ import {
 import { testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { SEED } from "../../support/seeds.ts";
 
 type Files = Readonly<Record<string, string>>;
 
@@ -130,7 +131,7 @@ testThatNeeds(
   lackOfGo(),
   "gofmt leaves generated code unchanged, whatever its comments contain",
   async () => {
-    const random = seededRandom(Number(process.env["SEED"] ?? 1));
+    const random = seededRandom(SEED);
     const pick = (choices: readonly string[]): string => choices[Math.floor(random() * choices.length)]!;
     const lists = ["* item", "- item", "1. item", "2) item", "•\titem"];
     const headings = ["A Title", "Sun's RPC 4.0", "É", "#   Title", "Not. A title"];

@@ -1,47 +1,20 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { code, filesUnder } from "../source-files.ts";
+import { filesUnder } from "../source-files.ts";
 import { Reach } from "./changed.ts";
-import { STARTED } from "./started.ts";
+import { programStarters } from "./programs.ts";
 
 const FILES = filesUnder("test");
 const TESTS = FILES.map(({ path }) => path).filter((path) => path.endsWith(".test.ts"));
 
-/** A directory whose programs can be run without being imported, as part of a path; those of the system begin with `/`. */
-const PROGRAMS = /"(?:[^"\s/][^"\s]*\/)?(?:bin|dist|examples|src)"/;
-/** They only read what is there, or name it for others. */
-const HARMLESS: readonly string[] = [
-  "test/system/released/keep/main.ts",
-  "test/system/released/release.ts",
-  "test/system/compatibility/own-tests/mixed-tree.ts",
-  "test/run.ts",
-  "test/tidy.test.ts",
-  "test/comments.test.ts",
-  "test/support/runner/changed.ts",
-  "test/support/runner/changed.test.ts",
-  "test/support/runner/started.ts",
-  "test/support/child-programs.ts",
-];
-
-test("who can start a program without importing it is in the list of test/support/runner/started.ts", () => {
-  // `export const KV_SERVER = join(ROOT, "bin", "kv_server")` is as good as the path itself.
-  const names = FILES.flatMap(({ text }) =>
-    [...code(text).matchAll(/export const (\w+)(?:: string)? = (.*);/g)]
-      .filter(([, , value]) => PROGRAMS.test(value!))
-      .map(([, name]) => name!),
-  );
-  assert.ok(names.includes("KV_SERVER") && names.includes("RPCBIND_TS"), names.join(" "));
-  const named = new RegExp(`\\b(?:${names.join("|")})\\b`);
-  const starters = FILES.filter(({ text }) => PROGRAMS.test(code(text)) || named.test(code(text)));
-  assert.equal(
-    starters.map(({ path }) => path).filter((path) => !HARMLESS.includes(path)),
-    Object.keys(STARTED).sort(),
-  );
-});
-
-test("what the list names is there", () => {
-  const known = new Set(["src", "examples"].flatMap(filesUnder).map(({ path }) => path));
-  for (const path of Object.values(STARTED).flat()) assert.ok(known.has(path), path);
+test("a module starts a program if it names its directory, or uses a constant that does", () => {
+  const modules = Object.entries({
+    defines: 'export const SERVER: string = join(ROOT, "bin", "kv_server");',
+    uses: "run([SERVER]);",
+    names: 'run([join(ROOT, "examples", "a.ts")]);',
+    system: 'run([join("/usr/bin", "env")]); // not SERVER',
+  }).map(([path, text]) => ({ path, text }));
+  assert.equal([...programStarters(modules)], ["uses", "names"]);
 });
 
 const reach = new Reach();

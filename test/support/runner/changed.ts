@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { basename, dirname, join, normalize } from "node:path";
 import { ROOT } from "../child-programs.ts";
 import { filesUnder, importsOf, type SourceFile } from "../source-files.ts";
-import { STARTED } from "./started.ts";
+import { isPartOfPrograms, programStarters } from "./programs.ts";
 
 /** What all tests depend on. */
 const CONCERNS_ALL =
@@ -13,6 +13,7 @@ const DECLARES_NEED = /(?<!function )\btestThatNeeds\(/;
 const CONCERNED_BY_ALL: readonly string[] = [
   "test/tidy.test.ts",
   "test/comments.test.ts",
+  "test/support/environment.test.ts",
   "test/support/runner/changed.test.ts",
 ];
 
@@ -29,11 +30,6 @@ export function changedFiles(revision: string | undefined): string[] {
   ].filter((path) => path !== "");
 }
 
-/** The number of commits up to the checked-out one, or undefined outside a git repository. */
-export function commitCount(): number | undefined {
-  return Number(git("rev-list", "--count", "HEAD")) || undefined;
-}
-
 function execGit(...args: string[]): string {
   return execFileSync("git", args, { cwd: ROOT, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
@@ -46,21 +42,21 @@ function git(...args: string[]): string {
   }
 }
 
-/** Which module reaches which: by importing it, by its path in a text, and as `STARTED` says. */
+/** Which module reaches which: by importing it, or by its path in a text. */
 export class Reach {
   private readonly files: readonly SourceFile[];
   private readonly declaringNeeds: readonly string[];
+  private readonly starters: ReadonlySet<string>;
   private readonly next: ReadonlyMap<string, readonly string[]>;
 
   constructor() {
     this.files = ["src", "test", "bench", "examples", "tools"].flatMap(filesUnder);
     this.declaringNeeds = this.files.filter(({ text }) => DECLARES_NEED.test(text)).map(({ path }) => path);
-    this.next = new Map(
-      this.files.map((file) => [
-        file.path,
-        [...importsOf(file), ...pathsIn(file), ...(STARTED[file.path] ?? [])],
-      ]),
+    const testModules = this.files.filter(
+      ({ path }) => path.startsWith("test/") && !CONCERNED_BY_ALL.includes(path),
     );
+    this.starters = programStarters(testModules);
+    this.next = new Map(this.files.map((file) => [file.path, [...importsOf(file), ...pathsIn(file)]]));
   }
 
   /** Those of the tests that a change of these files can make fail. */
@@ -69,6 +65,7 @@ export class Reach {
     const names = changed.filter((path) => !path.startsWith("src/")).map(namesOf);
     const readers = this.files.filter(({ text }) => names.some((pattern) => pattern.test(text)));
     const concerned = new Set([...changed, ...readers.map(({ path }) => path)]);
+    if (changed.some(isPartOfPrograms)) for (const path of this.starters) concerned.add(path);
     return tests.filter(
       (test) =>
         (changed.length > 0 && CONCERNED_BY_ALL.includes(test)) ||
@@ -78,7 +75,7 @@ export class Reach {
 
   /** Whether one of them starts something without importing it. */
   startsPrograms(tests: readonly string[]): boolean {
-    return tests.some((test) => [...this.from(test)].some((path) => path in STARTED));
+    return tests.some((test) => [...this.from(test)].some((path) => this.starters.has(path)));
   }
 
   /** Whether a test starts a program of the product, bundles one, or enters namespaces, which starts the test anew. */

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { Bundles } from "../bundle.ts";
+import type { Bundles } from "../bundle.ts";
 import { ROOT } from "../child-programs.ts";
 import { BUNDLE_FLAGS } from "../loader-flags.ts";
 import type { TestFile } from "./test-file.ts";
@@ -39,22 +39,16 @@ export function groupsOf(files: readonly TestFile[], needsOwn: (file: TestFile) 
   return [...waiting.flatMap((group) => [group, ...working.splice(0, 1)]), ...working];
 }
 
-/** Bundles each group, since Node takes longer to compile and load hundreds of modules than most tests take. */
-export async function jobsOf(groups: readonly (readonly TestFile[])[]): Promise<Job[]> {
-  const paths = groups.map((files) =>
-    files.filter((file) => !file.compilesAtRunTime).map(({ path }) => path),
-  );
-  const bundles = await Bundles.build(paths.filter((group) => group.length === 1).flat());
-  return Promise.all(
-    groups.map(async (files) => {
-      const [{ path, computes, compilesAtRunTime }] = files as [TestFile];
-      if (compilesAtRunTime) return { files, command: () => ["--import", "tsx", join(ROOT, path)] };
-      if (files.length === 1)
-        return { files, command: () => [...(computes ? BUNDLE_FLAGS : []), bundles.pathOf(path)] };
-      const bundle = await bundles.addScript(`${path}-and-others.ts`, scriptOf(files));
-      return { files, command: (from: number) => [...BUNDLE_FLAGS, bundle, String(from)] };
-    }),
-  );
+/** Bundles a group, since Node takes longer to compile and load hundreds of modules than most tests take. */
+export async function jobOf(files: readonly TestFile[], bundles: Bundles): Promise<Job> {
+  const [{ path, computes, compilesAtRunTime }] = files as [TestFile];
+  if (compilesAtRunTime) return { files, command: () => ["--import", "tsx", join(ROOT, path)] };
+  if (files.length === 1) {
+    const bundle = await bundles.addFile(path);
+    return { files, command: () => [...(computes ? BUNDLE_FLAGS : []), bundle] };
+  }
+  const bundle = await bundles.addScript(`${path}-and-others.ts`, scriptOf(files));
+  return { files, command: (from: number) => [...BUNDLE_FLAGS, bundle, String(from)] };
 }
 
 function scriptOf(files: readonly TestFile[]): string {

@@ -3,12 +3,16 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { runAll } from "./schedule.ts";
 
-/** Twelve jobs on two processors; the test says when one ends, and what each look at the processors finds. */
-function scene() {
+/** Twelve jobs; the test says when one ends, and what each look at the processors finds. */
+function scene(processors = 2, memoryBytes = Infinity) {
   const ends: (() => void)[] = [];
   let tell: (idle: number) => void = () => {};
   const jobs = Array.from({ length: 12 }, () => () => new Promise<void>((end) => ends.push(end)));
-  const done = runAll(jobs, { count: 2, idle: () => new Promise((resolve) => (tell = resolve)) });
+  const done = runAll(jobs, {
+    processors,
+    memoryBytes,
+    idle: () => new Promise((resolve) => (tell = resolve)),
+  });
   const startedAfter = async (step: () => void): Promise<number> => {
     step();
     await setImmediate();
@@ -45,6 +49,13 @@ test("processors that always look idle get four jobs each, and the run ends with
   assert.not(isDone);
   await end(11);
   assert.ok(isDone);
+});
+
+test("the memory limits the jobs, however many processors are idle", async () => {
+  const { look, end } = scene(64, 2 * 2 ** 30);
+  assert.is(await look(61), 3);
+  assert.is(await end(0), 4);
+  assert.is(await scene(64, 2 ** 28).look(63), 1);
 });
 
 test.run();

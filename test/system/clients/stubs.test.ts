@@ -17,7 +17,6 @@ import * as zoo from "../../rpcgen/golden/zoo.ts";
 import { modelOf, readGolden } from "../../rpcgen/support.ts";
 import { withCServer } from "../../support/bound-calc.ts";
 import { ROOT } from "../../support/child-programs.ts";
-import { drawn } from "../../support/day.ts";
 import { gauntletServices } from "../../support/gauntlet/gauntlet-service.ts";
 import * as gauntlet from "../../support/gauntlet/gen/gauntlet.ts";
 import {
@@ -37,13 +36,13 @@ import {
 } from "../../support/rpcbind-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { drawn, SEED } from "../../support/seeds.ts";
 import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../../support/stock-rpcgen.ts";
 import { CExchange } from "../interop/exchange.ts";
 import { RandomValues } from "../interop/random-value.ts";
 import { checkDevices, DEVICE_X, queryInTypeScript, withReplies } from "./stubs/devices.ts";
 import { buildPeer, type Language, type Peer, readFile } from "./stubs/peers.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
 const LACK_OF_C = lackOf(missingCPackages());
 const LACK_OF_RPCBIND = LACK_OF_C ?? enterRpcbindNamespaces(MISSING_RPCBIND);
 

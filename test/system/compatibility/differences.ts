@@ -27,3 +27,10 @@ export interface TaskDifference {
 export const TEST_EDITS: readonly TestEdit[] = [];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
+
+/** The helpers in `test/support` that have a new name. A test that differs only in these names is still the released test. */
+export const RENAMED_HELPERS: Readonly<Record<string, string>> = {
+  DAY: "SEED",
+  firstSeedOfTheDay: "firstSeed",
+  inTurn: "variants",
+};

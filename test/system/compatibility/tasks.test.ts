@@ -5,7 +5,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
-import { inTurn } from "../../support/day.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
@@ -61,7 +60,7 @@ async function compareOn(engine: Engine): Promise<void> {
   assert.is(differences.length, 0, "the number of steps that differ");
 }
 
-for (const engine of inTurn(["native", "etcd"]))
+for (const engine of ["native", "etcd"] as const)
   testThatNeeds(
     engine === "etcd" ? (lack ?? ETCD_LACK) : lack,
     `the tasks give the results of ${RELEASE.version} on the ${engine} engine`,

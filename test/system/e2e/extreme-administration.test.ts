@@ -20,16 +20,16 @@ import { AdminCallDrawer } from "../../faults/simulation/extremes/admin-call-dra
 import { Taste } from "../../faults/simulation/extremes/call-drawer.ts";
 import { statusOf } from "../../faults/simulation/extremes/extreme-client.ts";
 import { emptyState } from "../../faults/simulation/extremes/model-state.ts";
-import { drawn, firstSeedOfTheDay } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withServers } from "../../support/real-cluster.ts";
+import { drawn, firstSeed } from "../../support/seeds.ts";
 import { certify, clientOf } from "../released/certified.ts";
 
 const lack = enterNamespaces();
 const SEEDS = drawn(40);
-const FIRST = firstSeedOfTheDay(SEEDS);
+const FIRST = firstSeed(SEEDS);
 const CALLS_PER_SEED = 10;
 const NONE = Buffer.alloc(0);
 const NO_SESSION = { session: Buffer.alloc(8), sequence: 0 };

@@ -7,11 +7,11 @@
 import { spawnSync } from "node:child_process";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { inTurn } from "../../support/day.ts";
 import { logDirectory } from "../../support/log-files.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
+import { variants } from "../../support/variants.ts";
 
 const EXIT_DISK_FAILED = 7;
 
@@ -36,7 +36,7 @@ function withFailingSyncs(
   return cluster.variant(server, { wrapper });
 }
 
-for (const role of inTurn(["leader", "follower"])) {
+for (const role of variants(["leader", "follower"])) {
   testThatNeeds(lack, `fdatasync of the log fails on the ${role}: it ends at once, and loses nothing`, () =>
     withCluster({}, async (cluster) => {
       const kv = cluster.client();

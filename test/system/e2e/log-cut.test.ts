@@ -9,12 +9,13 @@ import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { SPARE_NAME } from "../../../src/kv/native/log/spare-segment.ts";
-import { DAY, inTurn } from "../../support/day.ts";
 import { readSegments } from "../../support/log-files.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
+import { SEED } from "../../support/seeds.ts";
+import { variants } from "../../support/variants.ts";
 
-/** Others each day. `test/kv/native/log/log-recovery.test.ts` cuts at each byte of the last record. */
-const CUTS = [1, 2 + (DAY % 31), 33 + ((DAY >> 1) % 32)];
+/** A sample of lengths. `test/kv/native/log/log-recovery.test.ts` cuts at each byte of the last record. */
+const CUTS = [1, 2 + (SEED % 31), 33 + ((SEED >> 1) % 32)];
 const KEYS = 30;
 const IDENTITY = "identity.json";
 /** What a server makes anew at each start. */
@@ -35,7 +36,7 @@ async function commonHash(cluster: RealCluster): Promise<string> {
   return [...seen][0]!;
 }
 
-for (const [how, signal, cuts] of inTurn([
+for (const [how, signal, cuts] of variants([
   ["a clean stop", "SIGTERM", CUTS.slice(1)],
   ["kill -9", "SIGKILL", CUTS],
 ])) {

@@ -10,11 +10,11 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Outcome } from "../../support/child-programs.ts";
-import { inTurn } from "../../support/day.ts";
 import { digests, flipBit } from "../../support/files.ts";
 import { logDirectory, readSegments } from "../../support/log-files.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
+import { variants } from "../../support/variants.ts";
 
 const EXIT_DAMAGED = 6;
 const ADVICE =
@@ -52,7 +52,7 @@ async function comesBack(cluster: RealCluster, server: RealServer): Promise<void
   assert.is(new Set(all.map(({ header, status }) => `${header.revision} ${status.storeHash}`)).size, 1);
 }
 
-for (const [how, signal] of inTurn([
+for (const [how, signal] of variants([
   ["a clean stop", "SIGTERM"],
   ["kill -9", "SIGKILL"],
 ])) {

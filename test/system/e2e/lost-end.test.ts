@@ -8,11 +8,11 @@
 import { rmSync, truncateSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { inTurn } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { logDirectory, readSegments } from "../../support/log-files.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
+import { variants } from "../../support/variants.ts";
 
 /** Takes the newest records off the log of a server that has ended. */
 function cutRecords(server: RealServer, count: number): void {
@@ -101,7 +101,7 @@ function killAll(servers: readonly RealServer[]): Promise<unknown> {
   return Promise.all(servers.map((server) => server.kill("SIGKILL")));
 }
 
-for (const losses of inTurn([1, 2]))
+for (const losses of variants([1, 2]))
   test(`a server that has what others were told to do without (${losses}) does not mix its data with theirs`, () =>
     withCluster({}, async (cluster) => {
       const last = await cluster.leader();

@@ -6,11 +6,11 @@ import { rmSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Outcome } from "../../support/child-programs.ts";
-import { inTurn } from "../../support/day.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import { RealServer } from "../../support/real-server.ts";
 import { SteadyWriters } from "../../support/steady-writers.ts";
+import { variants } from "../../support/variants.ts";
 
 const EXIT = { DISAGREEMENT: 4, REMOVED: 9 } as const;
 
@@ -96,7 +96,7 @@ test("a server moves to another address with its data", () =>
     assert.is(await done(cluster, `--server=${moved.address}`, "get", "key"), "value\n");
   }));
 
-for (const role of inTurn(["leader", "follower"]))
+for (const role of variants(["leader", "follower"]))
   test(`of two servers the ${role} moves`, () =>
     withCluster({ size: 2 }, async (cluster) => {
       await done(cluster, "put", "key", "value");

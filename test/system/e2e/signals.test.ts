@@ -10,12 +10,12 @@ import * as assert from "uvu/assert";
 import { KV_GET, KvStatus, KvV1Client, KvWhen } from "../../../src/kv/gen/kv.ts";
 import { RpcTransportError } from "../../../src/oncrpc/index.ts";
 import { words } from "../../support/bytes.ts";
-import { inTurn } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { call } from "../../support/kv-calls.ts";
 import { readSegments } from "../../support/log-files.ts";
 import { RawPeer, record } from "../../support/raw-peer.ts";
 import { type RealCluster, withCluster, withServers } from "../../support/real-cluster.ts";
+import { variants } from "../../support/variants.ts";
 
 const NO_SESSION = new Uint8Array(8);
 
@@ -50,7 +50,7 @@ class Writer {
   }
 }
 
-for (const signal of inTurn(["SIGTERM", "SIGINT"])) {
+for (const signal of variants(["SIGTERM", "SIGINT"])) {
   test(`${signal} to the leader, then to the next: each hands over, ends with 0, and no write fails`, () =>
     withCluster({}, async (cluster) => {
       const writer = new Writer(cluster);

@@ -11,10 +11,10 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/index.ts";
-import { inTurn } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
+import { variants } from "../../support/variants.ts";
 
 /** The current segment of the log stays; what is beyond goes with the next checkpoint. */
 const FLAGS = ["--log-retain-mib=16", "--heartbeat-ms=50", "--election-timeout-ms=500"];
@@ -96,7 +96,7 @@ test("a server that lacks more than the log of the others holds gets a snapshot,
     assert.is(value.length, VALUE_BYTES);
   }));
 
-for (const who of inTurn(["receiver", "sender"])) {
+for (const who of variants(["receiver", "sender"])) {
   test(`kill -9 of the ${who} at ${KILLS} moments of a transfer: in the end all have the same`, () =>
     withCluster({ flags: FLAGS }, async (cluster) => {
       const kv = cluster.client();

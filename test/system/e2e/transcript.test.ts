@@ -10,11 +10,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { inTurn } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { Shell } from "../../support/shell.ts";
+import { variants } from "../../support/variants.ts";
 
 const START = `
 $ kv_server --id=1 --port=9001 --peers=localhost:9002,localhost:9003 &
@@ -125,7 +125,7 @@ test("the servers come back on the same data directories as the cluster they wer
     });
   }));
 
-for (const killed of inTurn([1, 2, 3])) {
+for (const killed of variants([1, 2, 3])) {
   const other = (killed % 3) + 1;
   const third = (other % 3) + 1;
   test(`server ${killed} is killed: the others read and write without it, and say that it is missing`, () =>

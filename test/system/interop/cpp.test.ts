@@ -1,6 +1,5 @@
 /** Macros stand for the same here as for the preprocessor that stock rpcgen runs. */
 import { spawnSync } from "node:child_process";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Limits } from "../../../src/rpcgen/preprocess/limits.ts";
@@ -10,6 +9,7 @@ import { Report } from "../../../src/rpcgen/report.ts";
 import { Source } from "../../../src/rpcgen/source.ts";
 import { Lexer } from "../../../src/rpcgen/syntax/lexer.ts";
 import type { Token } from "../../../src/rpcgen/syntax/token.ts";
+import fc from "../../support/fast-check.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 
 const FILES = 300;

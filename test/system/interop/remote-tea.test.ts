@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -20,6 +19,7 @@ import {
 import { hex, words } from "../../support/bytes.ts";
 import { run } from "../../support/child-programs.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import fc from "../../support/fast-check.ts";
 import { everything } from "../../support/gauntlet/arbitrary-gauntlet.ts";
 import { gauntletServices } from "../../support/gauntlet/gauntlet-service.ts";
 import { GAUNTLET_BYTES, GauntletV2Client, GauntletV4Client } from "../../support/gauntlet/gen/gauntlet.ts";

@@ -8,7 +8,6 @@ import * as assert from "uvu/assert";
 import { connectRpcbind, RpcClient, tcpTransport } from "../../../src/oncrpc/index.ts";
 import { Bundles } from "../../support/bundle.ts";
 import { ROOT, type RunningProgram, run, start } from "../../support/child-programs.ts";
-import { firstSeedOfTheDay } from "../../support/day.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import {
@@ -18,6 +17,7 @@ import {
   withRpcbindProgram,
 } from "../../support/rpcbind-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { firstSeed } from "../../support/seeds.ts";
 import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../../support/stock-rpcgen.ts";
 import { TWIN, TWIN_NEXT } from "./gen/twin.ts";
 
@@ -65,7 +65,7 @@ testThatNeeds(LACK, "the same calls have the same outcomes on the C server and o
   withRpcbindProgram("debian", [], async () => {
     execFileSync("ip", ["address", "add", `${OUTER_ADDRESS}/32`, "dev", "lo"]);
     const programs = buildCPrograms();
-    const seed = String(firstSeedOfTheDay(1));
+    const seed = String(firstSeed(1));
     const outcomes = async (): Promise<string> => {
       const { code, stdout, stderr } = await run([programs.client, OUTER_ADDRESS, seed, scratchDirectory()]);
       assert.is(code, 0, `seed ${seed}: ${stderr}`);

@@ -4,7 +4,7 @@
  * mean the same, for random values in both directions: of a file that holds every type in every container, and of our
  * own contracts.
  *
- * `SEED=n npx tsx test/run.ts xdr-bytes` takes other values. Each message of a failure names the seed.
+ * `SUNDIAL_SEED=n npx tsx test/run.ts xdr-bytes` takes other values. Each message of a failure names the seed.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -22,10 +22,10 @@ import { type NamedType, namedTypes } from "../../../src/rpcgen/resolve/model.ts
 import { type Codec, decodeXdr, encodeXdr, XdrError, type XdrErrorCode } from "../../../src/xdr/index.ts";
 import * as rfc4506 from "../../rpcgen/golden/rfc4506.ts";
 import { modelOf, ROOT } from "../../rpcgen/support.ts";
-import { DAY, drawn } from "../../support/day.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { drawn, SEED } from "../../support/seeds.ts";
 import { missingCPackages } from "../../support/stock-rpcgen.ts";
 import { BOUND, BOUNDED_AND_NOT, everyTypeInEveryContainer, UNIONS_WITHOUT_DEFAULT } from "./every-type.ts";
 import { type Answer, CExchange } from "./exchange.ts";
@@ -33,7 +33,6 @@ import { RandomValues } from "./random-value.ts";
 import { ValueText } from "./value-text.ts";
 
 const LACK = lackOf(missingCPackages());
-const SEED = Number(process.env["SEED"] ?? DAY);
 /** Values of all types of a file together, in each direction. */
 const VALUES = drawn(4_000);
 const CONTRACT_VALUES = drawn(700);

@@ -9,7 +9,10 @@ import { join, resolve } from "node:path";
 import { buildDeb } from "../../../tools/package/deb.ts";
 import { buildTree } from "../../../tools/package/tree.ts";
 import { ROOT } from "../../support/child-programs.ts";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+isolateEnvironment();
 
 const CACHE = join(homedir(), ".cache/sundial/machines");
 const DEBIAN_PACKAGES = "systemd,systemd-sysv,dbus,iproute2,libstdc++6,curl";

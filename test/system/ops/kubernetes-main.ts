@@ -8,9 +8,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { ROOT, type RunningProgram, run, start } from "../../support/child-programs.ts";
+import { isolateEnvironment } from "../../support/environment.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+isolateEnvironment();
 
 const directory = scratchDirectory();
 const [etcdPort, peerPort, apiPort] = await freePorts(3);

@@ -2,6 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { isolateEnvironment } from "../../support/environment.ts";
+
+isolateEnvironment();
 
 const names = process.argv.slice(2);
 const checks = readdirSync(import.meta.dirname).filter((file) => file.endsWith(".check.ts"));

@@ -7,7 +7,7 @@ import { KV_CLIENT, KV_SERVER } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
-import { RELEASES_IN_TURN, type Release } from "./release.ts";
+import { type Release, SAMPLED_RELEASES } from "./release.ts";
 import { converse, type Exchange, saysTheSame } from "./transcript.ts";
 
 /** Runs each command that the release ran against its own servers. */
@@ -32,7 +32,7 @@ function requireNone(differences: readonly string[]): void {
 
 const lack = enterNamespaces();
 
-for (const release of RELEASES_IN_TURN) {
+for (const release of SAMPLED_RELEASES) {
   testThatNeeds(lack, `kv_client ${release.version} does and says the same with today's servers`, async () =>
     requireSame(release, await release.program("kv_client"), KV_SERVER),
   );

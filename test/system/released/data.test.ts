@@ -25,7 +25,7 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, type Seat, withServers } from "../../support/real-cluster.ts";
 import { entriesOf } from "../../support/revision-log.ts";
 import { certify, certsOf, clientOf } from "./certified.ts";
-import { RELEASED, RELEASES_IN_TURN } from "./release.ts";
+import { RELEASED, SAMPLED_RELEASES } from "./release.ts";
 import { HTTP_FLAGS, requireSecret } from "./secret-grant.ts";
 import {
   type Holdings,
@@ -215,7 +215,7 @@ for (const release of RELEASED) {
   }
 }
 
-for (const release of RELEASES_IN_TURN) {
+for (const release of SAMPLED_RELEASES) {
   for (const { file, truth } of release.snapshots) {
     testThatNeeds(
       lack,

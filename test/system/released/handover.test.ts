@@ -11,7 +11,7 @@ import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
-import { RELEASES_IN_TURN } from "./release.ts";
+import { SAMPLED_RELEASES } from "./release.ts";
 
 const lack = enterNamespaces();
 
@@ -45,7 +45,7 @@ async function handOverBothWays(cluster: RealCluster, disk: SmallDisk): Promise<
   assert.is(String((await kv.get("key"))?.value), "last");
 }
 
-for (const release of RELEASES_IN_TURN) {
+for (const release of SAMPLED_RELEASES) {
   testThatNeeds(
     lack,
     `a full leader hands over to ${release.version}, each time that it gets the lead`,

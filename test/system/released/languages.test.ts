@@ -12,7 +12,7 @@ import { goCommand, lackOfGo, lackOfPython, PYTHON } from "../../support/languag
 import { testThatNeeds } from "../../support/needs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { Driver } from "../clients/driver.ts";
-import { RELEASES_IN_TURN, type Release } from "./release.ts";
+import { type Release, SAMPLED_RELEASES } from "./release.ts";
 
 interface Language {
   readonly name: string;
@@ -92,7 +92,7 @@ async function requireWorking(
   });
 }
 
-for (const release of RELEASES_IN_TURN.filter((one) => one.has("drivers"))) {
+for (const release of SAMPLED_RELEASES.filter((one) => one.has("drivers"))) {
   for (const { name, lack, build } of languagesOf(release)) {
     testThatNeeds(lack, `the ${name} client of ${release.version} works with today's server`, async () =>
       requireWorking(release, await build(release, await release.package()), KV_SERVER),

@@ -11,7 +11,6 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
@@ -20,6 +19,7 @@ import { type Codec, decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import { ReferenceXdr } from "../../rpcgen/reference-xdr.ts";
 import { modelOf } from "../../rpcgen/support.ts";
 import { ROOT, run } from "../../support/child-programs.ts";
+import fc from "../../support/fast-check.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { compileProject } from "./compile-project.ts";

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/child-programs.ts";
-import { inTurn } from "../../support/day.ts";
 import type { Seat } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { variants } from "../../support/variants.ts";
 import { unpack } from "./archive.ts";
 import type { Exchange } from "./transcript.ts";
 import type { BrokenTruth, Truth } from "./truth.ts";
@@ -162,5 +162,5 @@ export function programsUpTo(release: Release): Release[] {
   return [...earlier, release].filter((one) => one.has("program"));
 }
 
-/** The latest release, and the earlier one whose turn it is. */
-export const RELEASES_IN_TURN: readonly Release[] = [...inTurn(RELEASED.slice(0, -1)), RELEASED.at(-1)!];
+/** The releases that the slower tests use: the oldest and the baseline, or with `--all` every release. */
+export const SAMPLED_RELEASES: readonly Release[] = [...variants(RELEASED.slice(0, -1)), BASELINE];

@@ -8,7 +8,7 @@ import { KV_SERVER } from "../../support/child-programs.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import { CountingWriters } from "./counting-writers.ts";
 import { leaveBehind } from "./fill-log.ts";
-import { RELEASES_IN_TURN } from "./release.ts";
+import { SAMPLED_RELEASES } from "./release.ts";
 
 /** One server after the other goes on as another version, and leads for a while. The first one gets a snapshot from the others. */
 async function replaceAll(cluster: RealCluster, executable: string, writers: CountingWriters): Promise<void> {
@@ -26,7 +26,7 @@ async function replaceAll(cluster: RealCluster, executable: string, writers: Cou
   }
 }
 
-for (const release of RELEASES_IN_TURN) {
+for (const release of SAMPLED_RELEASES) {
   test(`a cluster of ${release.version} becomes one of today's, a server at a time, and goes back: no call fails, nothing is lost`, async () => {
     const before = await release.program("kv_server");
     const { KvClient } = await release.import<typeof Sundial>("sundial-kv");

@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { parseTime, revisionOrTimeParser, timeText } from "../../../../src/cli/kv-client/time/time-text.ts";
+import fc from "../../../support/fast-check.ts";
 
 const NOW = Date.parse("2026-12-28T23:30:00Z");
 

@@ -5,15 +5,15 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Bundles } from "../../../support/bundle.ts";
 import { run } from "../../../support/child-programs.ts";
-import { drawn, firstSeedOfTheDay } from "../../../support/day.ts";
 import { BUNDLE_FLAGS } from "../../../support/loader-flags.ts";
+import { drawn, firstSeed } from "../../../support/seeds.ts";
 import { SCALED_DOWN } from "./scaled-down.ts";
 
 const SIMULATOR = "test/faults/simulation/main.ts";
 const SEEDS = drawn(10);
-const FIRST = firstSeedOfTheDay(SEEDS);
+const FIRST = firstSeed(SEEDS);
 
-test(`${SEEDS} seeds of the day, from ${FIRST}: servers whose sizes are scaled down answer extreme calls as the model does`, async () => {
+test(`${SEEDS} seeds, from ${FIRST}: servers whose sizes are scaled down answer extreme calls as the model does`, async () => {
   const bundles = await Bundles.build([SIMULATOR], ...SCALED_DOWN);
   const options = ["--extreme", `--seeds=${SEEDS}`, `--from=${FIRST}`, "--jobs=1"];
   const { code, stdout, stderr } = await run([

@@ -1,15 +1,15 @@
 // test-limit-ms: 400000
 // test-budget-s: 50
 /**
- * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds, and one of them is tried each day;
+ * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds;
  * `npm run planted` looks for all of them (docs/internals/reliability.md).
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { PLANTED_BUGS as CORE_PLANTED_BUGS } from "../../../raft/support/planted-bugs.ts";
-import { inTurn } from "../../../support/day.ts";
 import { mutated } from "../../../support/mutation.ts";
 import { filesUnder } from "../../../support/source-files.ts";
+import { variants } from "../../../support/variants.ts";
 import { ASSERTION_BUGS } from "./assertion-bugs.ts";
 import { hunt, withoutAssertion } from "./hunt.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
@@ -50,7 +50,7 @@ test("what the tests of the core find is not looked for here again", () => {
   assert.equal(QUICK.filter(isOfTheCore), names);
 });
 
-for (const name of inTurn(QUICK)) {
+for (const name of variants(QUICK)) {
   test(`found: ${name}`, async () => {
     const bug = PLANTED_BUGS.find((one) => one.name === name);
     assert.ok(bug !== undefined, "there is no such bug");
@@ -77,7 +77,7 @@ test("a lack of space exposes a leader that does not hand over", async () => {
   assert.match(violation, "does not hand over");
 });
 
-for (const bug of inTurn(ASSERTION_BUGS.filter(({ isExtreme }) => !isExtreme))) {
+for (const bug of variants(ASSERTION_BUGS.filter(({ isExtreme }) => !isExtreme))) {
   test(`its assertion finds it first: ${bug.name}`, async () => {
     const { violation } = await hunt(bug, SEEDS);
     assert.match(violation, `invariant violated: ${bug.rule}`);

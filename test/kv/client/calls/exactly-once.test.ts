@@ -1,10 +1,10 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../../src/kv/index.ts";
-import { DAY } from "../../../support/day.ts";
 import type { Fault } from "../../../support/fake-kv-server.ts";
 import { clusterWithClient, IMPATIENT } from "../../../support/kv-cluster-client.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { SEED } from "../../../support/seeds.ts";
 
 const UNCERTAIN = { kind: "answer", status: KvStatus.KV_UNCERTAIN, message: "no answer in time" } as const;
 
@@ -67,7 +67,7 @@ test("with one server only, a lost reply is asked for again over a new connectio
 
 test("concurrent writes are each applied exactly once while replies are lost at random", async () => {
   const { cluster, kv } = clusterWithClient(3, IMPATIENT);
-  const random = seededRandom(DAY);
+  const random = seededRandom(SEED);
   const kinds = ["hang-up", "silence", "throw"] as const;
   for (const server of cluster.servers) {
     for (let i = 0; i < 150; i++) {

@@ -8,8 +8,8 @@ import * as assert from "uvu/assert";
 import type { Log } from "../../../../src/kv/native/log/log.ts";
 import { EntryRun } from "../../../../src/raft/index.ts";
 import type { Entry, HardState } from "../../../../src/raft/types.ts";
-import { firstSeedOfTheDay } from "../../../support/day.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { firstSeed } from "../../../support/seeds.ts";
 import { SimulatedDisk } from "../../../support/simulated/disk.ts";
 import { contentOf, describe, entries, entry, hardState, openLog } from "./log-harness.ts";
 
@@ -248,7 +248,7 @@ async function run(seed: number): Promise<void> {
 }
 
 test("whatever was reported durable is there after any crash, and nothing that was not appended", async () => {
-  const first = firstSeedOfTheDay(RUNS);
+  const first = firstSeed(RUNS);
   for (let seed = first; seed < first + RUNS; seed++) {
     try {
       await run(seed);

@@ -1,10 +1,10 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { tcpNetwork } from "../../../../src/kv/front/tcp-network.ts";
 import { RAFT_ADDRESS_MAX, RaftV1Client } from "../../../../src/kv/gen/raft.ts";
 import { memberAddress } from "../../../../src/kv/native/members/address.ts";
 import { RpcAddressError } from "../../../../src/oncrpc/index.ts";
+import fc from "../../../support/fast-check.ts";
 
 test("host names and IP addresses are accepted", () => {
   for (const address of [

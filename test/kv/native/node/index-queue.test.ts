@@ -1,11 +1,11 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { IndexQueue } from "../../../../src/kv/native/node/index-queue.ts";
-import { firstSeedOfTheDay } from "../../../support/day.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { firstSeed } from "../../../support/seeds.ts";
 
 test("IndexQueue holds what a Map would: with gaps, with items that go out of turn, and after it was empty", () => {
-  const seed = firstSeedOfTheDay(1);
+  const seed = firstSeed(1);
   const random = seededRandom(seed);
   const [queue, map] = [new IndexQueue<string>(), new Map<number, string>()];
   const remove = (index: number) => {

@@ -1,9 +1,10 @@
 /** Nothing leaves before what it depends on is on disk (checklist 1). */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Outbox } from "../../../../src/kv/native/node/outbox.ts";
 import type { HeldMessage, OutgoingMessage } from "../../../../src/raft/index.ts";
+import fc from "../../../support/fast-check.ts";
 
 /** A message that is known by its term. */
 function held(term: number, after: number): HeldMessage {

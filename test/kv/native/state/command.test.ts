@@ -1,6 +1,5 @@
 /** What a COMMAND entry of the log holds. */
 
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -19,6 +18,7 @@ import {
 } from "../../../../src/kv/native/state/command.ts";
 import { encodeXdr, XdrError } from "../../../../src/xdr/index.ts";
 import { commandIn } from "../../../support/entries.ts";
+import fc from "../../../support/fast-check.ts";
 
 const bytes = (maxLength: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ maxLength });
 const condition: fc.Arbitrary<KvCondition> = fc.oneof(

@@ -1,9 +1,9 @@
 /** What the log makes of leases: keys that go away together with their owner (idl/kv.x). */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvField, KvOpKind, KvRelation, KvStatus } from "../../../../src/kv/gen/kv.ts";
-import { DAY } from "../../../support/day.ts";
+import fc from "../../../support/fast-check.ts";
 import { type AnyResult, LogOfWrites } from "../../../support/log-of-writes.ts";
 
 const NO_LEASE = Buffer.alloc(8);
@@ -211,7 +211,7 @@ test("whatever happens, checkpoints have the same leases as memory", async () =>
         assert.is(restarted.machine.store.hash, bench.machine.store.hash);
       }
     }),
-    { numRuns: 60, seed: DAY },
+    { numRuns: 60 },
   );
 });
 

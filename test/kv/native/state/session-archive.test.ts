@@ -1,5 +1,5 @@
 /** From level 2 on (`src/kv/protocol/feature-level.ts`): what is remembered of idle sessions needs little memory, and there can be millions. */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../../../src/kv/gen/kv.ts";
@@ -10,7 +10,7 @@ import { retriedWriteResult, type WriteResult } from "../../../../src/kv/native/
 import { pack, packedBytesMax, packedEnd, unpack } from "../../../../src/kv/native/state/zero-packing.ts";
 import { ARCHIVE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
-import { DAY } from "../../../support/day.ts";
+import fc from "../../../support/fast-check.ts";
 import { putDone, refused } from "../../../support/write-results.ts";
 
 const SMALL: SessionLimits = { sessions: 5, many: 3, active: 2, archive: { pages: 3, pageBytes: 80 } };
@@ -117,7 +117,7 @@ test("each write is carried out once for KV_SESSION_MIN_MS after the last one of
       if (restarts) other.restart();
     }
   });
-  fc.assert(property, { numRuns: 600, seed: DAY });
+  fc.assert(property, { numRuns: 600 });
 });
 
 test("a session for each write: a hundred thousand in a moment are remembered, with 30 bytes for each", () => {
@@ -175,7 +175,7 @@ test("packed bytes come back as they were", () => {
     assert.equal(unpack(packed, at, bytes.length), bytes);
     assert.is(packedEnd(packed, at, bytes.length), end);
   });
-  fc.assert(property, { seed: DAY });
+  fc.assert(property);
 });
 
 test.run();

@@ -1,5 +1,5 @@
 /** Exactly once: a write that comes twice is applied once (dissertation §6.3; checklist 26). */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../../../src/kv/gen/kv.ts";
@@ -8,6 +8,7 @@ import { Sections } from "../../../../src/kv/native/state/sections.ts";
 import { APPLY, type Session, SessionTable } from "../../../../src/kv/native/state/sessions.ts";
 import { retriedWriteResult, type WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
+import fc from "../../../support/fast-check.ts";
 import { putDone, refused } from "../../../support/write-results.ts";
 
 const IDLE_LIMIT_MS = 2 * KV_SESSION_MIN_MS;

@@ -1,6 +1,5 @@
 /** What the replicated log means: the same on every server, whatever its clock and configuration. */
 
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -26,6 +25,7 @@ import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import { type Entry, EntryKind } from "../../../../src/raft/index.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
 import { applyEntry } from "../../../support/entries.ts";
+import fc from "../../../support/fast-check.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { deleteDone, putDone, refused } from "../../../support/write-results.ts";
 

@@ -1,6 +1,5 @@
 /** What a transaction does (idl/kv.x, KV_TXN): all of it or nothing, once, and the same on every server. */
 
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -26,8 +25,8 @@ import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import { unfitTransaction } from "../../../../src/kv/protocol/transaction.ts";
 import { EntryKind } from "../../../../src/raft/index.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
-import { DAY } from "../../../support/day.ts";
 import { applyEntry } from "../../../support/entries.ts";
+import fc from "../../../support/fast-check.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import {
   type BranchText,
@@ -415,7 +414,7 @@ test("whatever changes, KV_SPAN_CHANGE is what a list of all changes says", () =
         }
       },
     ),
-    { numRuns: 60, seed: DAY },
+    { numRuns: 60 },
   );
 });
 
@@ -620,7 +619,7 @@ test("random transactions come to what the same operations come to on a map", ()
         );
       }
     }),
-    { numRuns: 300, seed: DAY },
+    { numRuns: 300 },
   );
 });
 

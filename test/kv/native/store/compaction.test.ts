@@ -9,11 +9,11 @@ import { readKeyImage } from "../../../../src/kv/native/store/index/key-image.ts
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { LEAP_MIN } from "../../../../src/kv/record-format/leap.ts";
-import { drawn, firstSeedOfTheDay } from "../../../support/day.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { drawn, firstSeed } from "../../../support/seeds.ts";
 import { SimulatedDisk } from "../../../support/simulated/disk.ts";
 import { deleteKey } from "../../../support/store-calls.ts";
 import { install, ORIGIN, open, transfer } from "./snapshot-transfer.ts";
@@ -206,7 +206,7 @@ class MvccStoreWithoutCompaction {
 }
 
 test("whatever three servers compact, clean, lose in a crash and get from each other: what can be read is right", async () => {
-  const first = firstSeedOfTheDay(SEEDS);
+  const first = firstSeed(SEEDS);
   const seen: Seen = { images: 0, purged: 0 };
   for (let seed = first; seed < first + SEEDS; seed++)
     await play(seed, seen).catch((error: Error) => {

@@ -1,11 +1,10 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvListWhat } from "../../../../src/kv/gen/kv.ts";
 import type { ListSearch } from "../../../../src/kv/native/store/list-search.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import type { ListQuery } from "../../../../src/kv/protocol/model/list-query.ts";
-import { DAY } from "../../../support/day.ts";
+import fc from "../../../support/fast-check.ts";
 import { latin1, listEntries } from "../../../support/list-model.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { deleteKey } from "../../../support/store-calls.ts";
@@ -148,7 +147,7 @@ test("whatever the store went through, lists are as of one revision, page by pag
       assert.equal([counting.count, found(counting)], [names.length, []]);
     },
   );
-  fc.assert(property, { numRuns: 1_000, seed: DAY });
+  fc.assert(property, { numRuns: 1_000 });
 });
 
 test("among thousands of keys, backwards is the reverse of forwards, and counts are right", () => {

@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
+import fc from "../../../support/fast-check.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { deleteKey, rangeOf } from "../../../support/store-calls.ts";
 import { bytes, contentOf, type ModelPair, range, readable, StoreModel, text } from "./store-model.ts";

@@ -1,9 +1,8 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ListSearch } from "../../../../src/kv/native/store/list-search.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
-import { DAY } from "../../../support/day.ts";
+import fc from "../../../support/fast-check.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { deleteKey } from "../../../support/store-calls.ts";
 import { bytes, range, readable, StoreModel } from "./store-model.ts";
@@ -78,7 +77,7 @@ test("a range that is read in steps is as of one revision, whatever is written b
       assert.is(next !== undefined, inRange.length > limit);
     },
   );
-  fc.assert(property, { numRuns: 400, seed: DAY });
+  fc.assert(property, { numRuns: 400 });
 });
 
 test.run();

@@ -1,8 +1,8 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { StoreDamagedError } from "../../../../src/kv/native/store/format/errors.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
+import fc from "../../../support/fast-check.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { rangeOf } from "../../../support/store-calls.ts";
 import { bytes, range, readable, text } from "./store-model.ts";

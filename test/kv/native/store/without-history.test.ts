@@ -4,9 +4,9 @@ import * as assert from "uvu/assert";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { withoutHistory } from "../../../../src/kv/native/store/without-history.ts";
 import { SnapshotFileReader } from "../../../../src/kv/snapshot-file/reader.ts";
-import { firstSeedOfTheDay } from "../../../support/day.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { firstSeed } from "../../../support/seeds.ts";
 import { fileOf, snapshotOf } from "../../../support/snapshot-bytes.ts";
 import { deleteKey } from "../../../support/store-calls.ts";
 import { bytes, contentOf } from "./store-model.ts";
@@ -36,7 +36,7 @@ async function restored(file: Uint8Array): Promise<{ store: MvccStore; records: 
 }
 
 test("whatever was written, deleted and compacted before: each key is there as it was last, with its state items", async () => {
-  const seed = firstSeedOfTheDay(20);
+  const seed = firstSeed(20);
   for (let at = seed; at < seed + 20; at++) {
     const random = seededRandom(at);
     const below = (count: number): number => Math.floor(random() * count);

@@ -1,5 +1,5 @@
 /** Who may do what: rights, denials, and that somebody can always change them. */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -11,6 +11,7 @@ import {
 } from "../../../../src/kv/gen/kv.ts";
 import type { KeySpan } from "../../../../src/kv/protocol/arguments.ts";
 import { Access } from "../../../../src/kv/protocol/model/access.ts";
+import fc from "../../../support/fast-check.ts";
 
 const NO_KEY = new Uint8Array(0);
 const ADMIN: KvRight = {

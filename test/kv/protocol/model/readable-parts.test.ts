@@ -1,8 +1,8 @@
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_MAY_READ } from "../../../../src/kv/gen/kv.ts";
 import { Allowance } from "../../../../src/kv/protocol/model/allowance.ts";
+import fc from "../../../support/fast-check.ts";
 
 const KEYS = ["a", "a/", "a/b", "a0", "b", "c"];
 

@@ -2,8 +2,9 @@ import * as assert from "uvu/assert";
 import { KvRefusedError } from "../../../../src/kv/client/errors.ts";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
 import type { KvClient, KvLock } from "../../../../src/kv/index.ts";
-import { drawn, firstSeedOfTheDay, inTurn } from "../../../support/day.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { drawn, firstSeed } from "../../../support/seeds.ts";
+import { variants } from "../../../support/variants.ts";
 import type { Site } from "../site.ts";
 import { beforeEachTransaction, type CommandTests, EXPIRING, file, fill, output, run } from "./support.ts";
 
@@ -154,9 +155,9 @@ export const BULK_MODEL: CommandTests = Object.fromEntries(
   COMMANDS.map((command) => [
     `${command} agrees with a model despite concurrent writes, locks, expiring keys and interruptions`,
     async (site: Site) => {
-      const first = firstSeedOfTheDay(SEEDS);
+      const first = firstSeed(SEEDS);
       for (let seed = first; seed < first + SEEDS; seed++) await check(site, command, seed, FEW_NAMES);
-      if (inTurn(COMMANDS, 2).includes(command)) await check(site, command, first, MANY_NAMES);
+      if (variants(COMMANDS, 2).includes(command)) await check(site, command, first, MANY_NAMES);
     },
   ]),
 );

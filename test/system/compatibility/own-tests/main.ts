@@ -7,7 +7,9 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { isolateEnvironment } from "../../../support/environment.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { SEED } from "../../../support/seeds.ts";
 import { BASELINE } from "../../released/release.ts";
 import { ALLOWED_CHANGES } from "../allowed-changes.ts";
 import { BUILD, RELEASE, RELEASE_COMMIT } from "../compared.ts";
@@ -44,13 +46,18 @@ async function main(args: readonly string[]): Promise<number> {
   for (const directory of [dirname(tree), tree]) chmodSync(directory, 0o755);
   const tests = publicTests(await buildMixedTree(tree, RELEASE_COMMIT, BUILD));
   const chosen = chosenTests(tests, args);
-  if (chosen.length === 0) throw new Error(`no public test of ${RELEASE.version} matches ${args.join(" ")}`);
+  if (chosen.length === 0 && !args.includes("--without-repeated"))
+    throw new Error(`no public test of ${RELEASE.version} matches ${args.join(" ")}`);
   console.log(
     `${chosen.length} of the ${tests.length} public test files of ${RELEASE.version}, against ${BUILD}`,
   );
   if (RELEASE === BASELINE) for (const edit of TEST_EDITS) applyEdit(tree, edit);
+  if (chosen.length === 0) return 0;
+  // Releases up to 1.0.0 would take their seeds and variants from the date.
+  const env = { ...process.env, SUNDIAL_DAY: String(SEED), SUNDIAL_TURN: "0" };
   const runner = ["--import", "tsx", "test/run.ts", ...chosen];
-  return spawnSync(process.execPath, runner, { cwd: tree, stdio: "inherit" }).status ?? 1;
+  return spawnSync(process.execPath, runner, { cwd: tree, env, stdio: "inherit" }).status ?? 1;
 }
 
+isolateEnvironment();
 process.exitCode = await main(process.argv.slice(2));

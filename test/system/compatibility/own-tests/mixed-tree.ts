@@ -31,6 +31,9 @@ export const LAUNCHERS: readonly string[] = [
   "test/support/child-programs.ts",
   "test/nfs/kernel/kernel-client.sh",
 ];
+/** Release 1.0.0 gives fast-check no seed, so its tests get today's seeded copy. */
+const FAST_CHECK = "test/support/fast-check.ts";
+const SEED_MODULES = [FAST_CHECK, "test/support/seeds.ts", "test/support/variants.ts"];
 /** The folder for the release's own `src`. */
 const RELEASED = "released";
 
@@ -43,7 +46,7 @@ export async function buildMixedTree(tree: string, commit: string, build: string
   extract(commit, FROM_RELEASE, tree);
   extract(commit, ["src"], join(tree, RELEASED));
   for (const name of FROM_BUILD) cpSync(join(build, name), join(tree, name), { recursive: true });
-  for (const path of LAUNCHERS) cpSync(join(ROOT, path), join(tree, path));
+  for (const path of [...LAUNCHERS, ...SEED_MODULES]) cpSync(join(ROOT, path), join(tree, path));
   symlinkSync(join(ROOT, "node_modules"), join(tree, "node_modules"));
 
   // Nothing is written until all files are planned, because `PublicNames` loads the release's source on demand.
@@ -70,6 +73,8 @@ async function redirectImports(file: string, original: string, names: PublicName
   const folder = dirname(file);
   const internals: string[] = [];
   let text = original;
+  if (file !== FAST_CHECK)
+    text = text.replace(/from "fast-check"/, `from "./${relative(folder, FAST_CHECK)}"`);
   for (const [statement, keyword, clause, path] of original.matchAll(IMPORT)) {
     const source = join(folder, path!).replace(`${RELEASED}/src/`, "src/");
     if (!source.startsWith("src/")) continue;

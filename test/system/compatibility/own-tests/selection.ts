@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../support/child-programs.ts";
-import { inTurn } from "../../../support/day.ts";
 import { importsOf } from "../../../support/source-files.ts";
+import { RENAMED_HELPERS } from "../differences.ts";
 import type { AlteredFiles } from "./git.ts";
 import type { InternalImports } from "./mixed-tree.ts";
 
@@ -24,13 +24,6 @@ const IMPORT = /^import [^;]*;$/gm;
 /** A string that can be the name of a file, or a part of a path. */
 const NAMED_PATH = /"(?:\.{1,2}\/)*([\w-]+(?:[./][\w-]+)+)\/?"/g;
 
-/** Each test file that today's suite repeats has its turn once in so many runs. */
-const TURNS = 40;
-/** The same for a file that has changed. */
-const CHANGED_TURNS = 2;
-/** The same scenarios in each of the four clients, which take minutes. */
-const SCENARIOS = /^test\/system\/clients\/(go|python|python-asyncio|typescript)\.test\.ts$/;
-
 /** The test files that use only public entry points and commands. */
 export function publicTests(internals: InternalImports): string[] {
   return [...internals]
@@ -44,28 +37,17 @@ export function publicTests(internals: InternalImports): string[] {
 }
 
 /**
- * Leaves out the files whose assertions today's suite runs word for word. A few of those remain, in turn, because they
- * depend on shared helpers that may have changed. The changed files have their turns much more often.
+ * Leaves out the files whose assertions today's suite runs word for word.
  *
  * @param altered  the release's files that have been modified, moved or deleted
  * @param released  a directory with the release's unchanged files
  */
 export function withoutRepeated(tests: readonly string[], altered: AlteredFiles, released: string): string[] {
   const rewritten = rewrittenFiles(altered, released);
-  const repeated = tests.filter((test) => {
+  return tests.filter((test) => {
     const inputs = inputsOf(test, released);
-    return !rewritten.some((file) => inputs.some((input) => `/${file}/`.includes(`/${input}/`)));
+    return rewritten.some((file) => inputs.some((input) => `/${file}/`.includes(`/${input}/`)));
   });
-  const changed = tests.filter((test) => !repeated.includes(test));
-  const chosen = [
-    ...inTurn(repeated, TURNS),
-    ...inTurn(changed.filter((test) => SCENARIOS.test(test))),
-    ...inTurn(
-      changed.filter((test) => !SCENARIOS.test(test)),
-      CHANGED_TURNS,
-    ),
-  ];
-  return chosen.sort();
 }
 
 /** Returns the release's files that today's suite does not run word for word, at their old path or at a new one. */
@@ -73,7 +55,7 @@ export function rewrittenFiles(altered: AlteredFiles, released: string): string[
   const isRepeated = (file: string, today: string | undefined): boolean =>
     today !== undefined &&
     RUN_BY_SUITE.test(file) === RUN_BY_SUITE.test(today) &&
-    isKept(read(released, file), read(ROOT, today));
+    isKept(withTodaysNames(read(released, file)), read(ROOT, today));
   return [...altered].filter(([file, today]) => !isRepeated(file, today)).map(([file]) => file);
 }
 
@@ -96,6 +78,13 @@ function inputsOf(test: string, root: string): string[] {
 export function isKept(released: string, today: string): boolean {
   const blocks = new Set(blocksOf(today));
   return blocksOf(released).every((block) => blocks.has(block));
+}
+
+function withTodaysNames(released: string): string {
+  return Object.entries(RENAMED_HELPERS).reduce(
+    (text, [earlier, today]) => text.replace(new RegExp(`\\b${earlier}\\b`, "g"), today),
+    released,
+  );
 }
 
 function blocksOf(text: string): string[] {

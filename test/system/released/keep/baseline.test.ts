@@ -46,7 +46,7 @@ test("moving the baseline lists the release, closes all exceptions, and starts o
     assert.equal(Object.entries(JSON.parse(read(releases))).at(-1), [version, "abc"]);
     assert.equal(
       lists.flatMap((file) => read(file).match(/(?<=^export const .* = ).*/gm)),
-      ["{};", "[];", "[];"],
+      ["{};", "[];", "[];", "{};"],
     );
     assert.is(read("CHANGELOG.md"), "# Changelog\n\n## Unreleased\n\n## 9.0.0\n");
   }

@@ -1,6 +1,7 @@
 /** Records what a kept package writes and prints: `record.ts VERSION`. `main.ts` runs it, and it enters a private network. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isolateEnvironment } from "../../../support/environment.ts";
 import { enterNamespaces } from "../../../support/namespaces.ts";
 import { seatsFrom9001, withCluster } from "../../../support/real-cluster.ts";
 import { Release } from "../release.ts";
@@ -12,6 +13,8 @@ import { recordFiles } from "./record-files.ts";
 import { recordGateway } from "./record-gateway.ts";
 import { recordHttp } from "./record-http.ts";
 import { recordUpgraded, recordUsed } from "./record-used.ts";
+
+isolateEnvironment();
 
 /** Records the output of the release's `kv_client` with its own servers. */
 async function recordTranscript(release: Release): Promise<void> {

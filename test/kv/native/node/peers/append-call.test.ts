@@ -1,11 +1,12 @@
 /** The codec of RAFT_APPEND that leaves entries as bytes, against the generated one that release 0.1.0 has. */
-import fc from "fast-check";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { RAFT_ENTRY_MAX, type RaftAppendArgs, raftAppendArgsCodec } from "../../../../../src/kv/gen/raft.ts";
 import { APPEND } from "../../../../../src/kv/native/node/peers/append-call.ts";
 import { EntryKind } from "../../../../../src/raft/index.ts";
 import { decodeXdr, encodeXdr, XdrError } from "../../../../../src/xdr/index.ts";
+import fc from "../../../../support/fast-check.ts";
 
 const number = fc.oneof(fc.nat(), fc.integer({ min: 0, max: 2 ** 52 }));
 const someArgs: fc.Arbitrary<RaftAppendArgs> = fc.record({

@@ -2,11 +2,11 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Arena } from "../../../../../src/kv/native/store/index/arena.ts";
 import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, unitOf } from "../../../../../src/kv/native/store/index/ref.ts";
-import { firstSeedOfTheDay } from "../../../../support/day.ts";
 import { seededRandom } from "../../../../support/seeded-random.ts";
+import { firstSeed } from "../../../../support/seeds.ts";
 
 test("items of any size come and go without touching each other, and all their space comes back", () => {
-  const random = seededRandom(firstSeedOfTheDay(1));
+  const random = seededRandom(firstSeed(1));
   const below = (count: number) => Math.floor(random() * count);
   const arena = new Arena();
   const items: { ref: number; content: Float64Array; mark: number }[] = [];

@@ -6,8 +6,8 @@ import { runInNewContext } from "node:vm";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KeyIndex } from "../../../../../src/kv/native/store/index/key-index.ts";
-import { firstSeedOfTheDay } from "../../../../support/day.ts";
 import { seededRandom } from "../../../../support/seeded-random.ts";
+import { firstSeed } from "../../../../support/seeds.ts";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
@@ -72,7 +72,7 @@ function requireSame(index: KeyIndex, model: Model, revision: number, start: Uin
 }
 
 test("keys come, change and go in any order: the index has at each revision what there was", () => {
-  const seed = firstSeedOfTheDay(1);
+  const seed = firstSeed(1);
   const random = seededRandom(seed);
   const below = (count: number): number => Math.floor(random() * count);
   const index = new KeyIndex({ low: seed, high: below(2 ** 32) });
