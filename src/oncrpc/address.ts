@@ -57,8 +57,9 @@ function fromParts(
   if (host === "") throw bad(text, "the host is missing");
   if (/[\s/@]/.test(host)) throw bad(text, `"${host}" is not a host`);
   if (portText === undefined) {
-    if (defaultPort === undefined) throw bad(text, "the port is missing, as in localhost:9001");
-    return { host, port: defaultPort };
+    if (defaultPort !== undefined) return { host, port: defaultPort };
+    if (/^[0-9]+$/.test(host)) throw bad(text, `the host is missing, as in localhost:${host}`);
+    throw bad(text, "the port is missing, as in localhost:9001");
   }
   const port = /^[0-9]{1,5}$/.test(portText) ? Number(portText) : -1;
   if (port < 0 || port > PORT_MAX) {

@@ -26,6 +26,8 @@ for (const [text, problem] of [
   ["", "the host is missing"],
   [":9001", "the host is missing"],
   ["[]:9001", "the host is missing"],
+  ["21001", "the host is missing, as in localhost:21001"],
+  ["10.0.0.7", "the port is missing, as in localhost:9001"],
   ["localhost", "the port is missing, as in localhost:9001"],
   ["[::1]", "the port is missing, as in localhost:9001"],
   ["localhost:", 'port "" is not a number between 0 and 65535'],

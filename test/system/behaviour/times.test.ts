@@ -66,6 +66,10 @@ test("log lists changes newest first with their authors, without locks and forbi
   assert.ok(changes.every(({ time }) => Math.abs(Date.now() - Date.parse(time)) < 600_000));
 });
 
+test("--since a time before the first write does not warn, because the log is complete", async () => {
+  assert.match((await as("root", "log --since 1h")).stderr, /^kv_client: "1h" is \S+\n$/);
+});
+
 test("--since and --until include their revision or time, and a limited log says how to continue", async () => {
   for (const point of [changes[1]!.revision, changes[1]!.time]) {
     assert.equal(await log(`--prefix app/ --since ${point}`), ALL.slice(0, 3));

@@ -70,6 +70,7 @@ testThatNeeds(
             .waitFor();
         await page.locator("figure canvas").nth(5).waitFor();
         await page.locator("#events").getByText("elected leader in term").first().waitFor();
+        assert.is(await page.getByRole("list", { name: "Recent events" }).getAttribute("tabindex"), "0");
         await page.locator("figure").first().press("ArrowLeft");
         await page
           .locator("figure")

@@ -72,7 +72,7 @@ testThatNeeds(lack, "npm start brings up three servers, and each command that it
     assert.match(put![0], /kv_client --server=localhost:9001 put mykey "Hello World"$/);
     assert.is(put![1], "OK (replicated to 3 nodes)\n");
     assert.is(get![1], "Hello World\n");
-    assert.match(kill![0], /^kill -9 \d+/);
+    assert.match(kill![0], /^kill -9 \d+$/);
     assert.is(getAgain![1], "Hello World\n");
     assert.match(status![1], /^1\s+localhost:9001\s+down/m);
     assert.match(status![1], /^2\s+localhost:9002\s+(leader|follower)/m);

@@ -97,7 +97,8 @@ async function noteStart(context: CommandContext, since: GivenTime, reading: Rea
     await resolveRevision(context, since, reading);
   } catch (error) {
     if (!(error instanceof CommandFailure && error.status === "COMPACTED")) throw error;
-    await context.note(`${describeTime(since)}, which is outside the recorded history`);
+    // The store may be younger than that time. If changes are missing, the end of the log reports it.
+    await context.note(describeTime(since));
   }
 }
 
