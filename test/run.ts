@@ -18,7 +18,7 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
@@ -38,8 +38,6 @@ delete process.env["_"];
 
 const FLAGS = ["--full", "--rest", "--all"];
 const CHANGED = /^--changed(?:=(.+))?$/;
-/** What a build writes near its end. */
-const BUILT = join(ROOT, "dist", "cli", "kv-server", "script.js");
 
 function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   const unknown = args.find((arg) => arg.startsWith("-") && !FLAGS.includes(arg) && !CHANGED.test(arg));
@@ -63,14 +61,8 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */
 function buildIfOld(): void {
-  const builtMs = existsSync(BUILT) ? statSync(BUILT).mtimeMs : 0;
-  const sources = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" });
-  if (
-    [...sources, "../tools/bundle.ts"].every((path) => statSync(join(ROOT, "src", path)).mtimeMs <= builtMs)
-  )
-    return;
-  console.log("dist/ is older than src/: npm run build");
-  const { status } = spawnSync("npm", ["run", "--silent", "build"], { cwd: ROOT, stdio: "inherit" });
+  const args = ["run", "--silent", "build", "--", "--if-needed"];
+  const { status } = spawnSync("npm", args, { cwd: ROOT, stdio: "inherit" });
   if (status !== 0) throw new Error("the build has failed");
 }
 

@@ -127,9 +127,11 @@ export function pack(part: PartialPackage, destination: string): string {
   const commonJs = [...files, "dist/package.json"]
     .map((path) => path.replace("dist/", "dist/cjs/"))
     .filter((path) => existsSync(join(ROOT, path)));
+  const launchers = part.programs.map((name) => `bin/${name}`);
+  if (launchers.length > 0) launchers.push("bin/require-build.js");
   const directory = mkdtempSync(join(tmpdir(), `${part.name}-`));
   try {
-    for (const path of [...files, ...commonJs, ...part.programs.map((name) => `bin/${name}`), ...part.copied])
+    for (const path of [...files, ...commonJs, ...launchers, ...part.copied])
       copyRenamed(path, directory, part.name);
     part.writeDocuments(directory);
     writeFileSync(

@@ -1,8 +1,9 @@
 /**
- * The `prepare` script, which npm runs in a clone before it installs or packs it. This file is plain JavaScript because
- * a global installation runs it without installing the development dependencies first.
+ * The `prepare` script, which npm runs in a clone before it installs, links or packs it. It leaves a current build
+ * untouched. This file is plain JavaScript because a global installation runs it without
+ * installing the development dependencies first.
  */
-import { execSync } from "node:child_process";
+import { execSync, spawnSync } from "node:child_process";
 import {
   copyFileSync,
   existsSync,
@@ -15,6 +16,7 @@ import {
   unlinkSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { isBuildCurrent } from "./build/stamp.mjs";
 
 const NAME = "sundial-kv";
 const INSTALL = "npm ci --global=false --location=project --ignore-scripts --no-audit --no-fund";
@@ -45,13 +47,20 @@ function reinstallDependencies(path) {
   for (const name of manifests) rmSync(join(path, name));
 }
 
+function build() {
+  // Unlike execSync, this adds no stack trace to the build's own message.
+  const { status } = spawnSync("npm run --silent build", { shell: true, stdio: "inherit" });
+  process.exitCode = status ?? 1;
+}
+
 const link = temporaryLink();
 if (link !== undefined) restoreDirectory(link);
+else if (isBuildCurrent()) process.exit(0);
 
 const isGlobal = process.env.npm_config_global === "true" || process.env.npm_config_location === "global";
 if (isGlobal && !existsSync("node_modules/typescript"))
   execSync(`${INSTALL} --include=dev`, { stdio: "inherit" });
 
 // After a repair, npm runs this script again to build the package.
-if (link === undefined) execSync("npm run build", { stdio: "inherit" });
+if (link === undefined) build();
 else reinstallDependencies(link);
