@@ -2,7 +2,7 @@
  * Puts and gets keys of a Sundial cluster, with nothing but idl/kv.x and Remote Tea (Debian: remotetea).
  *
  *     jrpcgen -noserver kv.x
- *     javac -cp /usr/share/java/oncrpc.jar *.java
+ *     javac -cp /usr/share/java/oncrpc.jar ./*.java
  *     java -cp /usr/share/java/oncrpc.jar:. KvExample localhost:9001,localhost:9002 put mykey "Hello World"
  *     java -cp /usr/share/java/oncrpc.jar:. KvExample localhost:9001,localhost:9002 get mykey
  *

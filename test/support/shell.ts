@@ -3,7 +3,13 @@ import { join } from "node:path";
 import { ROOT } from "./child-programs.ts";
 import { eventually } from "./eventually.ts";
 
-/** A bash that is given commands as a user types them, with `bin/` on its PATH. */
+/** The commands that start each shell as a terminal does, but with default options. */
+export const INTERACTIVE_SHELLS: Readonly<Record<string, readonly string[]>> = {
+  bash: ["bash", "--norc", "--noediting", "-i"],
+  zsh: ["zsh", "-f", "-i"],
+};
+
+/** A shell that is given commands as a user types them, with `bin/` on its PATH. */
 export class Shell {
   private readonly process;
   private readonly ended: Promise<void>;
@@ -12,9 +18,12 @@ export class Shell {
   stderr = "";
   private commands = 0;
 
-  constructor(cwd: string) {
+  constructor(cwd: string, command: readonly string[] = ["bash"]) {
     const path = `${join(ROOT, "bin")}:${process.env["PATH"]}`;
-    this.process = spawn("bash", { cwd, env: { ...process.env, PATH: path }, stdio: "pipe" });
+    // An interactive shell must not use the terminal or the history file of whoever runs the tests.
+    const env = { ...process.env, PATH: path, HISTFILE: "" };
+    const detached = command.includes("-i");
+    this.process = spawn(command[0]!, command.slice(1), { cwd, env, detached, stdio: "pipe" });
     this.process.stdout.setEncoding("utf8").on("data", (text: string) => {
       this.stdout += text;
     });

@@ -1,11 +1,20 @@
-// test-budget-s: 30
-// test-limit-ms: 400000
+// test-budget-s: 45
+// test-limit-ms: 600000
 /**
- * Runs the README from its first command to its last in a new directory, and then the first program of each language's
- * guide. The commands name ports, so the test has its own network.
+ * Types the README from its first command to its last into an interactive bash and zsh, and then the first program of each
+ * language's guide. The commands name ports, so the test has its own network.
  */
-import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -16,95 +25,153 @@ import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { enterRpcbindNamespaces } from "../../support/rpcbind-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { Shell } from "../../support/shell.ts";
+import { INTERACTIVE_SHELLS, Shell } from "../../support/shell.ts";
+import { LASTING_COMMAND, shellBlocks } from "../../support/shell-blocks.ts";
 import { missingCPackages } from "../../support/stock-rpcgen.ts";
 
-const lack = enterRpcbindNamespaces([]);
+const LACK =
+  enterRpcbindNamespaces([]) ??
+  lackOfGo() ??
+  lackOfPython() ??
+  lackOf([
+    ...missingCPackages(),
+    ...["curl", "rpcinfo", "zsh"].filter((name) => !isInstalled("which", [name])),
+  ]);
 
-/** Of the commands that the README shows without what they print: what says that they are ready. */
-const READY = { "npm start": "Ctrl-C stops all three.", kv_server: "listening on" };
-
+const HOME = scratchDirectory();
+const CLONE = join(HOME, "sundial");
 const LANGUAGE_GUIDES = ["python.md", "go.md", "other-languages.md"];
 
 function firstProgramOf(guide: string): string {
   const text = readFileSync(join(ROOT, "docs/guides", guide), "utf8");
   const section = text.split("\n## ").find((part) => part.startsWith("A first program\n"));
-  assert.ok(section?.includes("```console"), `${guide} has no first program`);
+  assert.ok(section?.includes("```sh"), `${guide} has no first program`);
   return section!;
 }
 
-/** A clone after `npm ci`, which is how these tests begin. */
-function setUp(home: string) {
-  const clone = join(home, "sundial");
-  mkdirSync(clone);
-  for (const name of ["bin", "dist", "node_modules", "idl", "examples", "clients", "man"])
-    symlinkSync(join(ROOT, name), join(clone, name));
-  const manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
-  delete manifest.scripts.prepare;
-  writeFileSync(join(clone, "package.json"), JSON.stringify(manifest));
-  writeFileSync(join(home, "hosts"), "127.0.0.1 localhost\n127.0.0.11 db1\n127.0.0.12 db2\n127.0.0.13 db3\n");
-  execFileSync("mount", ["--bind", join(home, "hosts"), "/etc/hosts"]);
-  return clone;
+/** Makes a clone as `npm ci` leaves it. What a build would write to is copied, so that the repository is safe. */
+function setUp(): void {
+  mkdirSync(CLONE);
+  const manifests = readdirSync(ROOT).filter((name) => name.endsWith(".json"));
+  execFileSync("cp", ["-pR", "bin", "dist", "man", "tools", ...manifests, CLONE], { cwd: ROOT });
+  for (const name of ["src", "node_modules", "idl", "examples", "clients", "page"])
+    symlinkSync(join(ROOT, name), join(CLONE, name));
+  writeFileSync(join(HOME, "hosts"), "127.0.0.1 localhost\n127.0.0.11 db1\n127.0.0.12 db2\n127.0.0.13 db3\n");
+  execFileSync("mount", ["--bind", join(HOME, "hosts"), "/etc/hosts"]);
 }
 
 /** Revisions are not always the next one, and times differ. */
-const plain = (text: string) =>
-  text
+function plain(text: string): string {
+  return text
     .replace(/\t\d+\t/g, "\tREVISION\t")
     .replace(/^\d+\t\d{4}-\S+/gm, "REVISION\tTIME")
     .trimEnd();
+}
 
-async function type(shell: Shell, log: string, command: string, printed: string) {
-  const isLasting = command.includes("until Ctrl-C");
-  const output = () => readFileSync(log, "utf8");
-  writeFileSync(log, "");
-  if (isLasting) {
-    await shell.run(`{ ${command}\n} >${log} 2>&1 &`);
-    const ready = printed || Object.entries(READY).find(([start]) => command.startsWith(start))![1];
-    await eventually(command, () => plain(output()).includes(plain(ready)) || undefined);
-  } else if (command.endsWith(" &")) {
-    await shell.run(`{ ${command}\n} >${log} 2>&1`);
-    await eventually(command, () => output().includes(READY.kv_server) || undefined);
-  } else {
-    await shell.run(`{ ${command}\n} >${log}; echo $? >${log}.code`, 200_000);
-    assert.is(readFileSync(`${log}.code`, "utf8"), "0\n", `${command}\n${output()}${shell.stderr}`);
-    if (printed !== "") assert.is(plain(output()), plain(printed), command);
+/** Runs a command that ends by itself, and returns its output. */
+async function runToEnd(shell: Shell, command: string): Promise<string> {
+  const output = await shell.run(`${command}\ncode=$?`, 200_000);
+  assert.is(await shell.run("echo $code"), "0\n", `${command}\n${output}${shell.stderr}`);
+  return output;
+}
+
+/** Starts a command line that has an `&`. Returns a function that waits for a text in its output. */
+async function begin(shell: Shell, command: string): Promise<(text: string) => Promise<true>> {
+  const log = join(scratchDirectory(), "output");
+  await shell.run(`{ ${command}\n} >${log} 2>&1 </dev/null`);
+  return (text) =>
+    eventually(command, () => {
+      assert.match(plain(readFileSync(log, "utf8")), plain(text));
+      return true;
+    });
+}
+
+/** Runs a command that has a terminal to itself in the README. The command for db1 also runs for db2 and db3. */
+async function leaveRunning(shell: Shell, command: string, expected: string | undefined): Promise<void> {
+  if (!command.includes("--host=db1")) {
+    const prints = await begin(shell, `${command} &`);
+    await prints(expected ?? "Ctrl-C stops all three.");
+    return;
+  }
+  const servers = [];
+  for (const id of [1, 2, 3])
+    servers.push(await begin(shell, `${command.replace(/(?<=--id=|--host=db|certs\/db)1/g, String(id))} &`));
+  for (const prints of servers) await prints(" in term ");
+}
+
+async function typeBlock(shell: Shell, block: string, expected: string | undefined): Promise<void> {
+  const commands = block.trimEnd().split("\n");
+  if (LASTING_COMMAND.test(commands[0]!)) return leaveRunning(shell, commands[0]!, expected);
+  let output = "";
+  for (const command of commands) {
+    if (command.includes(" & ")) {
+      const prints = await begin(shell, command);
+      await prints("listening on");
+    } else output += await runToEnd(shell, command);
+  }
+  if (expected !== undefined) assert.is(plain(output), plain(expected), block);
+}
+
+/** An `sh` block holds commands, and a `text` block after it holds their output. Any other block is a file. */
+async function followPages(shell: Shell): Promise<void> {
+  const pages = [readFileSync(join(ROOT, "README.md"), "utf8"), ...LANGUAGE_GUIDES.map(firstProgramOf)];
+  const blocks = [...pages.join("\n").matchAll(/^```(\w*)\n(.*?)^```/gms)];
+  const [install, quickTests, ...steps] = blocks.map(([, language, text]) => ({ language, text: text! }));
+  assert.equal([install!.text, quickTests!.text], ["npm ci && npm start\n", "npm test\n"]);
+  assert.ok(steps.length > 25);
+  for (const [index, { language, text }] of steps.entries()) {
+    const next = steps[index + 1];
+    if (language === "sh") await typeBlock(shell, text, next?.language === "text" ? next.text : undefined);
+    else if (language !== "text") {
+      const directory = (await shell.run("pwd")).trim();
+      writeFileSync(join(directory, /^\S+ (\w+\.\w+)/.exec(text)![1]!), text);
+    }
   }
 }
 
-testThatNeeds(
-  lack ??
-    lackOfGo() ??
-    lackOfPython() ??
-    lackOf([...missingCPackages(), ...["curl", "rpcinfo"].filter((name) => !isInstalled("which", [name]))]),
-  "each command of the README prints what it says",
-  async () => {
-    const home = scratchDirectory();
-    const shell = new Shell(setUp(home));
-    await shell.run(
-      `export PATH=${home}/bin:\${PATH#*:} npm_config_prefix=${home} npm_config_offline=true PYTHONDONTWRITEBYTECODE=1`,
-    );
-    let commands = 0;
-    const pages = [readFileSync(join(ROOT, "README.md"), "utf8"), ...LANGUAGE_GUIDES.map(firstProgramOf)];
-    const blocks = pages.join("\n").matchAll(/^```(\w*)\n(.*?)^```/gms);
-    for (const [, language, text = ""] of blocks) {
-      if (language !== "console") {
-        const directory = (await shell.run("pwd")).trim();
-        writeFileSync(join(directory, /^\S+ (\w+\.\w+)/.exec(text)![1]!), text);
-        continue;
-      }
-      for (const step of text.split(/^\$ /m).slice(1)) {
-        const [command = "", ...printed] = step.trimEnd().split("\n");
-        if (/^npm (ci|test) /.test(command)) continue;
-        await type(shell, join(home, `output-${++commands}`), command, printed.join("\n"));
-      }
-    }
-    assert.ok(commands > 15);
-    assert.is(await shell.run("command -v kv_server"), `${home}/bin/kv_server\n`);
-  },
-);
+/** Kills the shell and all that it has started, and removes what the README has created. */
+async function cleanUp(shellPid: number): Promise<void> {
+  process.kill(-shellPid, "SIGKILL");
+  const listeners = (): string => execFileSync("ss", ["-Hltn"], { encoding: "utf8" });
+  await eventually("the servers have ended", () => listeners() === "" || undefined);
+  for (const path of [join(CLONE, "kv_data"), join(HOME, "hello")])
+    rmSync(path, { recursive: true, force: true });
+}
 
-// The kernel ends the servers, with the namespace.
-test.after(() => void setImmediate(() => process.exit()));
+test.before(() => {
+  if (LACK === undefined) setUp();
+});
+
+for (const [name, command] of Object.entries(INTERACTIVE_SHELLS)) {
+  testThatNeeds(
+    LACK,
+    `in ${name}, each command of the README prints what it says, and none rebuilds`,
+    async () => {
+      const builtMs = statSync(join(CLONE, "dist/.stamp")).mtimeMs;
+      const shell = new Shell(CLONE, command);
+      const pid = Number(await shell.run("echo $$"));
+      assert.ok(pid > 1);
+      try {
+        // Without job control, all commands stay in the shell's process group. zsh would lower the servers' priority.
+        await shell.run(name === "zsh" ? "unsetopt monitor bgnice" : "set +m");
+        await shell.run(`export PATH="\${PATH#*:}" npm_config_prefix=${HOME}/global`);
+        await shell.run("export npm_config_offline=true PYTHONDONTWRITEBYTECODE=1");
+        await followPages(shell);
+        assert.is(await shell.run("command -v kv_server"), `${CLONE}/bin/kv_server\n`);
+        assert.is(statSync(join(CLONE, "dist/.stamp")).mtimeMs, builtMs);
+        assert.not.ok(existsSync(join(HOME, "global")), "a global installation would need root");
+      } finally {
+        await cleanUp(pid);
+      }
+    },
+  );
+
+  testThatNeeds(LACK, `${name} parses every shell block of the documentation`, () => {
+    for (const { path, commands } of shellBlocks()) {
+      const { status, stderr } = spawnSync(name, ["-f", "-n"], { input: commands, encoding: "utf8" });
+      assert.is(status, 0, `${path}: ${stderr}${commands}`);
+    }
+  });
+}
 
 test.run();
