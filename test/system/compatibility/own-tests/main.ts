@@ -10,6 +10,7 @@ import { dirname, join } from "node:path";
 import { isolateEnvironment } from "../../../support/environment.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { SEED } from "../../../support/seeds.ts";
+import { IS_ALL } from "../../../support/variants.ts";
 import { BASELINE } from "../../released/release.ts";
 import { ALLOWED_CHANGES } from "../allowed-changes.ts";
 import { BUILD, RELEASE, RELEASE_COMMIT } from "../compared.ts";
@@ -56,7 +57,14 @@ async function main(args: readonly string[]): Promise<number> {
   // Releases up to 1.0.0 would take their seeds and variants from the date.
   const env = { ...process.env, SUNDIAL_DAY: String(SEED), SUNDIAL_TURN: "0" };
   const runner = ["--import", "tsx", "test/run.ts", ...chosen];
-  return spawnSync(process.execPath, runner, { cwd: tree, env, stdio: "inherit" }).status ?? 1;
+  const { status } = spawnSync(process.execPath, runner, { cwd: tree, env, stdio: "inherit" });
+  if (status !== 0) {
+    const variables = `SUNDIAL_SEED=${SEED}${IS_ALL ? " SUNDIAL_ALL=1" : ""}`;
+    console.log(
+      `To repeat a released test: ${variables} npx tsx test/system/compatibility/own-tests/main.ts FILE`,
+    );
+  }
+  return status ?? 1;
 }
 
 isolateEnvironment();

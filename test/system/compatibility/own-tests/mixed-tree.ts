@@ -21,8 +21,7 @@ export const FROM_RELEASE: readonly string[] = [
   "bench",
   "tsconfig.json",
 ];
-/** `dist` comes last, because the release's test runner rebuilds it if it is older than `src`. */
-const FROM_BUILD = ["package.json", "bin", "clients", "page", "man", "src", "dist"];
+const FROM_BUILD = ["bin", "clients", "page", "man", "src", "dist"];
 /**
  * These start programs and the virtual machine of the NFS tests, and assert nothing. Today's versions are used, because the
  * release's do not suit conda-forge's Node.js, which is linked dynamically and has no startup snapshot.
@@ -47,6 +46,10 @@ export async function buildMixedTree(tree: string, commit: string, build: string
   extract(commit, ["src"], join(tree, RELEASED));
   for (const name of FROM_BUILD) cpSync(join(build, name), join(tree, name), { recursive: true });
   for (const path of [...LAUNCHERS, ...SEED_MODULES]) cpSync(join(ROOT, path), join(tree, path));
+  // The release's runner can take the copied build for an outdated one, and must not replace it.
+  const manifest = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
+  manifest.scripts.build = "true";
+  writeFileSync(join(tree, "package.json"), JSON.stringify(manifest, null, 2));
   symlinkSync(join(ROOT, "node_modules"), join(tree, "node_modules"));
 
   // Nothing is written until all files are planned, because `PublicNames` loads the release's source on demand.
