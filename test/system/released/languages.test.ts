@@ -49,16 +49,17 @@ function languagesOf({ version }: Release): Language[] {
 }
 
 /** Uses the log, the recipes and the namespaces that 0.5.0 added. */
-async function requireRecipes(client: Driver): Promise<void> {
+async function requireRecipes(client: Driver, { version }: Release): Promise<void> {
   await client.says("put r/a 1 → #", "stamps r/a → #,?", "log r/ → #,#,?,put:r/a");
   await client.says("cache r/ → -", "cached r/a → 1", "contend count 3 → 3", "lead-add boss count → 4");
   await client.says("register web/1 me 600000 → -", "registered → true", "deregister → -", "get web/1 → -");
+  if (!version.startsWith("0.")) await requireSharedRegistration(client);
   await client.says("namespace r/ → -", "get a → 1");
 }
 
 /** Uses the options that 1.0.0 added. Without `shared`, the second registration would be refused. */
 async function requireSharedRegistration(client: Driver): Promise<void> {
-  await client.says("wait-for-cluster → -", "cache a → -", "cached a → 1", "shared → -");
+  await client.says("wait-for-cluster → -", "cache r/ → -", "cached r/a → 1", "shared → -");
   await client.says("register web/2 us 600000 → -", "register web/2 us 600000 → -", "get web/2 → us");
 }
 
@@ -84,8 +85,7 @@ async function requireWorking(
       await client.says("release → -", "held → false", "delete a → true");
       await cluster.client().compact(3);
       await client.says("get a 1 → error COMPACTED");
-      if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client);
-      if (!release.version.startsWith("0.")) await requireSharedRegistration(client);
+      if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client, release);
     } finally {
       client.signal("SIGKILL");
     }

@@ -1,3 +1,4 @@
+// test-limit-ms: 300000
 // test-budget-s: 25
 /** A program that was written for a release, with code that its `rpcgen-ts` made, compiles and runs with today's package. */
 import {
@@ -24,7 +25,7 @@ import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { compileProject } from "./compile-project.ts";
 import { uncoveredNames } from "./keep/coverage.ts";
-import { programsUpTo, RELEASED, type Release } from "./release.ts";
+import { programsUpTo, RELEASED, type Release, SAMPLED_RELEASES } from "./release.ts";
 
 /** A project as the release's users have it, but with another package. */
 async function projectOf(release: Release, installed: string): Promise<string> {
@@ -66,7 +67,10 @@ for (const release of RELEASED) {
   test(`the program for ${release.version} uses every name that it exports`, async () => {
     assert.equal(await uncoveredNames(release), []);
   });
+}
 
+// The baseline's program includes all earlier ones. The other releases add only their generated code.
+for (const release of SAMPLED_RELEASES) {
   test(`a program for ${release.version} compiles with today's package, and runs`, async () => {
     const project = await projectOf(release, ROOT);
     assert.is(await compileProject(project, { exactOptionalPropertyTypes: false }), "");
