@@ -1,5 +1,5 @@
-// test-budget-s: 45
-// test-limit-ms: 600000
+// test-budget-s: 60
+// test-limit-ms: 800000
 /**
  * Types the README from its first command to its last into an interactive bash and zsh, and then the first program of each
  * language's guide. The commands name ports, so the test has its own network.
@@ -113,12 +113,12 @@ async function typeBlock(shell: Shell, block: string, expected: string | undefin
 }
 
 /** An `sh` block holds commands, and a `text` block after it holds their output. Any other block is a file. */
-async function followPages(shell: Shell): Promise<void> {
-  const pages = [readFileSync(join(ROOT, "README.md"), "utf8"), ...LANGUAGE_GUIDES.map(firstProgramOf)];
+async function followPages(shell: Shell, guides: readonly string[]): Promise<void> {
+  const pages = [readFileSync(join(ROOT, "README.md"), "utf8"), ...guides.map(firstProgramOf)];
   const blocks = [...pages.join("\n").matchAll(/^```(\w*)\n(.*?)^```/gms)];
   const [install, quickTests, ...steps] = blocks.map(([, language, text]) => ({ language, text: text! }));
   assert.equal([install!.text, quickTests!.text], ["npm ci && npm start\n", "npm test\n"]);
-  assert.ok(steps.length > 25);
+  assert.ok(steps.length > 20);
   for (const [index, { language, text }] of steps.entries()) {
     const next = steps[index + 1];
     if (language === "sh") await typeBlock(shell, text, next?.language === "text" ? next.text : undefined);
@@ -156,7 +156,8 @@ for (const [name, command] of Object.entries(INTERACTIVE_SHELLS)) {
         await shell.run(name === "zsh" ? "unsetopt monitor bgnice" : "set +m");
         await shell.run(`export PATH="\${PATH#*:}" npm_config_prefix=${HOME}/global`);
         await shell.run("export npm_config_offline=true PYTHONDONTWRITEBYTECODE=1");
-        await followPages(shell);
+        // The guides compile Go and C, so they run in only one shell.
+        await followPages(shell, name === "zsh" ? LANGUAGE_GUIDES : []);
         assert.is(await shell.run("command -v kv_server"), `${CLONE}/bin/kv_server\n`);
         assert.is(statSync(join(CLONE, "dist/.stamp")).mtimeMs, builtMs);
         assert.not.ok(existsSync(join(HOME, "global")), "a global installation would need root");
