@@ -78,4 +78,11 @@ test("each folder has one entry file, which begins with what the folder does and
   );
 });
 
+test("a file's first comment says what the file is before it names the tests", () => {
+  const complaints = HANDWRITTEN.filter(({ text }) => /^[/*\s]*Tested\b/.test(text)).map(
+    ({ path }) => `${path} must begin with a sentence that says what the file is`,
+  );
+  assert.equal(complaints, []);
+});
+
 test.run();

@@ -1,4 +1,8 @@
-/** Tested in `test/system/interop/kerberos.test.ts`. */
+/**
+ * Kerberos for RPCSEC_GSS, provided by the system's GSS-API library.
+ *
+ * Tested in `test/system/interop/kerberos.test.ts`.
+ */
 
 import { stat } from "node:fs/promises";
 import { warnOfIgnoredOptions } from "../oncrpc/ignored-options.ts";

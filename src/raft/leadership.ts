@@ -1,4 +1,6 @@
 /**
+ * The part of the Raft core that runs only on the leader.
+ *
  * Tested in `test/raft/commitment.test.ts`, `test/raft/leader-transfer.test.ts` and `test/raft/transcripts.test.ts`.
  */
 

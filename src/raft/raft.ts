@@ -1,4 +1,8 @@
-/** Tested in `test/raft/`. */
+/**
+ * The Raft state machine, which turns messages, ticks and proposals into work for its owner.
+ *
+ * Tested in `test/raft/`.
+ */
 
 import { AppendHandler } from "./append-entries.ts";
 import { checkConfig, type RaftConfig } from "./config.ts";

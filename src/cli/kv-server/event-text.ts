@@ -1,4 +1,8 @@
-/** Tested in `test/system/e2e/transcript.test.ts` and `test/system/e2e/snapshot.test.ts`. */
+/**
+ * The text and the severity of each event that `kv_server` logs.
+ *
+ * Tested in `test/system/e2e/transcript.test.ts` and `test/system/e2e/snapshot.test.ts`.
+ */
 
 import { inspect } from "node:util";
 import type { Shortage } from "../../base/shortage.ts";

@@ -1,4 +1,8 @@
-/** Tested in `test/kv/platform/certs/handshake-advice.test.ts` and `test/system/e2e/certificates.test.ts`. */
+/**
+ * A running server's TLS certificate and trusted CAs.
+ *
+ * Tested in `test/kv/platform/certs/handshake-advice.test.ts` and `test/system/e2e/certificates.test.ts`.
+ */
 
 import type { X509Certificate } from "node:crypto";
 import { errnoOf } from "../../base/system-error.ts";

@@ -1,4 +1,8 @@
-/** Tested in `test/nfs/identity.test.ts` and `test/nfs/server.test.ts`. */
+/**
+ * Maps NFS file handles to the paths of an exported file system.
+ *
+ * Tested in `test/nfs/identity.test.ts` and `test/nfs/server.test.ts`.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LruCache } from "../../base/lru-cache.ts";

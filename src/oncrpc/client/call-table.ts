@@ -1,4 +1,8 @@
-/** Tested in `test/oncrpc/client/client-calls.test.ts`. */
+/**
+ * The table of RPC calls that are waiting for their replies.
+ *
+ * Tested in `test/oncrpc/client/client-calls.test.ts`.
+ */
 
 import { voidCodec, XdrReader, type XdrReaderOptions, type XdrWriter } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";

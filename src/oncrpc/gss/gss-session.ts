@@ -1,4 +1,8 @@
-/** Tested in `test/oncrpc/gss/gss-caller.test.ts`. */
+/**
+ * Protects a client's calls and verifies their replies within one RPCSEC_GSS context.
+ *
+ * Tested in `test/oncrpc/gss/gss-caller.test.ts`.
+ */
 
 import { encodeXdr, voidCodec } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";

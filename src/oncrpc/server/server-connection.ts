@@ -1,4 +1,6 @@
 /**
+ * The states and the flow control of an RPC server's stream connection.
+ *
  * Tested in `test/oncrpc/server/server-flow.test.ts`, `test/oncrpc/server/both-directions.test.ts` and
  * `test/oncrpc/server/linger.test.ts`.
  */

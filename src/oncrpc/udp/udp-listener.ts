@@ -1,4 +1,8 @@
-/** Tested in `test/oncrpc/udp/udp-server.test.ts` and `test/oncrpc/udp/udp-privileged-ports.test.ts`. */
+/**
+ * Serves RPC calls on a UDP port.
+ *
+ * Tested in `test/oncrpc/udp/udp-server.test.ts` and `test/oncrpc/udp/udp-privileged-ports.test.ts`.
+ */
 
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";

@@ -1,4 +1,8 @@
-/** Tested in `test/rpcgen/golden.test.ts`. */
+/**
+ * Chooses the TypeScript identifiers of generated code.
+ *
+ * Tested in `test/rpcgen/golden.test.ts`.
+ */
 
 import { NameSpace } from "../resolve/distinct-names.ts";
 import {

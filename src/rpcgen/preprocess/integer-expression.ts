@@ -1,4 +1,8 @@
-/** Tested in `test/rpcgen/preprocess/preprocessor.test.ts` and `test/rpcgen/preprocess/preprocessor-errors.test.ts`. */
+/**
+ * Evaluates C integer expressions, such as the condition of an `#if`.
+ *
+ * Tested in `test/rpcgen/preprocess/preprocessor.test.ts` and `test/rpcgen/preprocess/preprocessor-errors.test.ts`.
+ */
 
 import type { Span } from "../source.ts";
 import { characterCode, cNumberValue, isUnsignedInC } from "../syntax/literals.ts";

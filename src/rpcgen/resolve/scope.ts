@@ -1,4 +1,8 @@
-/** Tested in `test/rpcgen/resolve/meaning-errors.test.ts` and `test/rpcgen/project/sets.test.ts`. */
+/**
+ * The symbol table of a `.x` file, and the checks for duplicate names.
+ *
+ * Tested in `test/rpcgen/resolve/meaning-errors.test.ts` and `test/rpcgen/project/sets.test.ts`.
+ */
 
 import type { RelatedPlace } from "../errors.ts";
 import type { Report } from "../report.ts";

@@ -1,4 +1,8 @@
-/** Tested in `test/rpcgen/targets/targets.test.ts` and `test/system/clients/stubs.test.ts`. */
+/**
+ * Generates Go code from a `.x` file.
+ *
+ * Tested in `test/rpcgen/targets/targets.test.ts` and `test/system/clients/stubs.test.ts`.
+ */
 
 import type { ResolvedOptions } from "../options.ts";
 import {

@@ -1,4 +1,8 @@
-/** Tested in `test/system/behaviour/commands.test.ts` and `test/system/behaviour/deployments.test.ts`. */
+/**
+ * The `import` command, which writes the keys and values of its input to the store.
+ *
+ * Tested in `test/system/behaviour/commands.test.ts` and `test/system/behaviour/deployments.test.ts`.
+ */
 
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";

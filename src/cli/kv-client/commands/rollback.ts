@@ -1,4 +1,8 @@
-/** Tested in `test/system/behaviour/commands.test.ts` and `test/system/behaviour/deployments.test.ts`. */
+/**
+ * The `rollback` command, which restores earlier values from the history.
+ *
+ * Tested in `test/system/behaviour/commands.test.ts` and `test/system/behaviour/deployments.test.ts`.
+ */
 
 import type { Command } from "commander";
 import { isForbidden } from "../../../kv/client/calls/try-failure.ts";

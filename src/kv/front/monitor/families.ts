@@ -1,4 +1,8 @@
-/** Tested in `test/kv/front/monitor/metrics.test.ts`. */
+/**
+ * The metrics that a server exports, with their names, help texts and values.
+ *
+ * Tested in `test/kv/front/monitor/metrics.test.ts`.
+ */
 
 import {
   KV_ALARM_AUTHORITY,

@@ -1,4 +1,8 @@
-/** Tested in `test/kv/native/cluster/members.test.ts` and `test/system/e2e/members.test.ts`. */
+/**
+ * The leader's part in changing the members of a cluster.
+ *
+ * Tested in `test/kv/native/cluster/members.test.ts` and `test/system/e2e/members.test.ts`.
+ */
 
 import {
   type ConfigurationResult,

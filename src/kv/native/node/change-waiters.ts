@@ -1,4 +1,8 @@
-/** Tested in `test/kv/native/handlers/watch.test.ts`. */
+/**
+ * The table of watchers that are waiting for a key to change.
+ *
+ * Tested in `test/kv/native/handlers/watch.test.ts`.
+ */
 
 import type { Raft } from "../../../raft/index.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";

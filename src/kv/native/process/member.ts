@@ -1,4 +1,8 @@
-/** Tested in `test/kv/native/cluster/`. */
+/**
+ * Assembles a cluster member from its components.
+ *
+ * Tested in `test/kv/native/cluster/`.
+ */
 
 import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";

@@ -1,4 +1,8 @@
-/** Tested in `test/kv/native/store/index/key-index.test.ts`. */
+/**
+ * The sorted part of the key index, which range reads traverse.
+ *
+ * Tested in `test/kv/native/store/index/key-index.test.ts`.
+ */
 import type { BlockLocator } from "./block-locator.ts";
 import type { KeyEntries } from "./key-entries.ts";
 import { SortedRefs } from "./sorted-refs.ts";
