@@ -4,6 +4,7 @@ import type { SimulatedClusterOptions } from "../../support/simulated/cluster.ts
 import { Dice } from "./dice.ts";
 import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS } from "./faults/names.ts";
 import type { ProgramMix } from "./program.ts";
+import { STORM_BUDGET, type Work } from "./work-budget.ts";
 
 /** What a run is like: all of it is drawn from its seed, and can be said on a command line. */
 export interface Scenario {
@@ -23,6 +24,8 @@ export interface Scenario {
   readonly pauseMs: number;
   /** How long faults go on. */
   readonly stormMs: number;
+  /** The work after which the faults end, even if `stormMs` has not passed. */
+  readonly stormBudget: Work;
   readonly faults: readonly FaultName[];
   /** How often anything goes wrong, at most. */
   readonly strikes: number;
@@ -87,6 +90,7 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
     pauseMs: dice.pick([5, 30, 100]),
     // In a long one there is a time without writes, in which the store comes to have all that is in the log.
     stormMs: dice.oneIn(6) ? dice.between(12_000, 16_000) : dice.between(2_000, 8_000),
+    stormBudget: STORM_BUDGET,
     faults: drawFaults(dice, seed),
     strikes: Number.POSITIVE_INFINITY,
     betweenMs: dice.between(500, 3_000),

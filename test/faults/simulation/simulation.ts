@@ -31,6 +31,7 @@ import { Turnover } from "./turnover.ts";
 import { finishUpgrade } from "./upgrade.ts";
 import { Violation, Violations } from "./violations.ts";
 import { WireWitness } from "./wire-witness.ts";
+import { WorkBudget } from "./work-budget.ts";
 import { Workload } from "./workload.ts";
 
 /**
@@ -49,6 +50,7 @@ const LAST_ANSWERS_MS = 60_000;
 export class Simulation {
   private readonly scenario: Scenario;
   private readonly trace: Trace;
+  private readonly budget: WorkBudget;
   private readonly cluster: SimulatedCluster;
   private readonly violations = new Violations();
   private readonly sightings = new Sightings();
@@ -67,6 +69,7 @@ export class Simulation {
     const { pace } = this;
     this.scenario = scenario;
     this.trace = trace;
+    this.budget = new WorkBudget(scenario.stormBudget);
     const onJoin = (server: SimulatedServer, node: Member, state: OpenState): void =>
       this.watch(server, node, state);
     this.cluster = new SimulatedCluster({ ...scenario.cluster, onJoin });
@@ -75,7 +78,7 @@ export class Simulation {
     trace.nowMs = () => cluster.clock.nowMs;
     this.consensus = new ConsensusWitness(cluster.servers, violations, sightings);
     const { consensus } = this;
-    cluster.network.observer = new WireWitness(cluster.servers, consensus, sightings, trace);
+    cluster.network.observer = new WireWitness(cluster.servers, consensus, sightings, trace, this.budget);
     for (const server of cluster.servers) {
       server.diskDelayMs = pace.diskMs;
       server.checkpointDelayMs = pace.checkpointMs;
@@ -91,6 +94,7 @@ export class Simulation {
       trace.note("s", order);
       violations.requireNone();
       cluster.witness.requireHarmony();
+      this.budget.countStep();
     };
   }
 
@@ -100,14 +104,15 @@ export class Simulation {
     operator.isHasty = true;
     await cluster.until(() => cluster.running.length === cluster.servers.length, "all have started");
     operator.isHasty = false;
-    const { history, model, violations } = this;
+    const { history, model, violations, budget } = this;
     const workload = scenario.isExtreme
-      ? new ExtremeWorkload(cluster, scenario, model, violations)
+      ? new ExtremeWorkload(cluster, scenario, model, violations, budget)
       : new Workload(cluster, scenario, sightings, history);
     this.workload = workload;
     const scene = { cluster, operator, turnover, consensus, sightings, history, pace };
     const storm = new Storm(scene, scenario, trace);
-    await cluster.advance(scenario.stormMs);
+    await cluster.clock.advance(scenario.stormMs, () => budget.isSpent);
+    if (budget.isSpent) trace.say(() => "the storm ends early, because its work budget is spent");
     storm.end();
     await this.recover(workload);
     violations.requireNone();
@@ -163,14 +168,14 @@ export class Simulation {
     };
   }
 
-  /** What each checkpoint leaves on the disk is looked at once, whether a server will start from it or not. */
+  /** Reopens the store after each checkpoint while the budget lasts, even if no server will start from it. */
   private watchCheckpoints(server: SimulatedServer, { store }: StateMachine): void {
     const { records } = server;
     const checkpoint = store.checkpoint.bind(store);
     store.checkpoint = (...args) => {
       const done = checkpoint(...args);
       const look = (): void => {
-        if (this.operator.isWhole(server))
+        if (this.operator.isWhole(server) && this.budget.takeReopening(records.recordBytes))
           this.cluster.witness.watch(server.id, openStateMachine(records, server.stateLimits));
       };
       done.then(look, () => {});

@@ -37,6 +37,7 @@ import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { ConsensusWitness } from "./consensus-witness.ts";
 import type { RareName, Sightings } from "./sightings.ts";
 import type { Trace } from "./trace.ts";
+import type { WorkBudget } from "./work-budget.ts";
 
 /**
  * Reads what leaves the servers, as it goes over the wire, and holds each of them to what it says there: it must be on
@@ -48,6 +49,7 @@ export class WireWitness implements NetworkObserver {
   private readonly consensus: ConsensusWitness;
   private readonly sightings: Sightings;
   private readonly trace: Trace;
+  private readonly budget: WorkBudget;
 
   /** What was committed when a read was asked for. */
   private readonly floors = new WeakMap<SeenCall, LogIndex>();
@@ -57,15 +59,18 @@ export class WireWitness implements NetworkObserver {
     consensus: ConsensusWitness,
     sightings: Sightings,
     trace: Trace,
+    budget: WorkBudget,
   ) {
     this.servers = servers;
     this.consensus = consensus;
     this.sightings = sightings;
     this.trace = trace;
+    this.budget = budget;
   }
 
   called(from: string, to: string, call: SeenCall): void {
     const { procedure, args, argBytes } = call;
+    this.budget.countBytes(argBytes.length);
     this.trace.note("c", procedure.prog, procedure.proc, crc32(argBytes));
     this.trace.say(() => `${from} → ${to}: ${procedure.name} ${textOf(sentArgsOf(call))}`);
     if (isLinearizableRead(call)) this.floors.set(call, this.consensus.commitIndex);
@@ -81,6 +86,7 @@ export class WireWitness implements NetworkObserver {
 
   answered(from: string, to: string, call: SeenCall, result: unknown, resultBytes: Uint8Array): void {
     const { procedure, args } = call;
+    this.budget.countBytes(resultBytes.length);
     // A server's status has the memory that this process uses, which no seed determines.
     const isStatus = procedure.prog === KV_PROGRAM && procedure.proc === KV_STATUS.proc;
     this.trace.note("a", procedure.prog, procedure.proc, isStatus ? 0 : crc32(resultBytes));

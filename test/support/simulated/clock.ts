@@ -53,11 +53,14 @@ export class SimulatedClock {
     };
   }
 
-  /** Lets `durationMs` pass. */
-  async advance(durationMs: number): Promise<void> {
+  /** Lets `durationMs` pass, or less if `endsEarly` returns true before a step. */
+  async advance(durationMs: number, endsEarly?: () => boolean): Promise<void> {
     const untilMs = this.elapsedMs + durationMs;
     await followPromises();
-    while (this.timers.firstMs <= untilMs) await this.step();
+    while (this.timers.firstMs <= untilMs) {
+      if (endsEarly?.()) return;
+      await this.step();
+    }
     this.elapsedMs = untilMs;
   }
 

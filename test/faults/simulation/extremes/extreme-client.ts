@@ -9,6 +9,7 @@ import type { SimulatedLink } from "../../../support/simulated/link.ts";
 import type { SimulatedHost } from "../../../support/simulated/network.ts";
 import type { Dice } from "../dice.ts";
 import type { Violations } from "../violations.ts";
+import type { WorkBudget } from "../work-budget.ts";
 import { CallDrawer, type Taste } from "./call-drawer.ts";
 import type { Model } from "./model.ts";
 import { IS_RIGHT } from "./model-reads.ts";
@@ -25,6 +26,7 @@ export interface ExtremeParts {
   readonly model: Model;
   readonly taste: Taste;
   readonly violations: Violations;
+  readonly budget: WorkBudget;
 }
 
 /** A client that keeps to the letter of `idl/kv.x`, and to nothing else. */
@@ -53,6 +55,7 @@ export class ExtremeClient {
   /** A new call, the last write again, or the last few over and over as a program's loop would make them. */
   async operate(): Promise<void> {
     const { dice, drawer, lastWrite } = this;
+    if (this.parts.budget.isSpent) return;
     if (lastWrite !== undefined && dice.oneIn(8)) {
       await this.call(lastWrite[0], lastWrite[1] as never);
       return;
@@ -74,6 +77,8 @@ export class ExtremeClient {
   }
 
   private async send(name: KvName, drawn: unknown): Promise<KvStatus | undefined> {
+    // A loop that has begun could still send dozens of megabytes.
+    if (this.parts.budget.isSpent) return undefined;
     const isInSession = PROCEDURES[name].again === "inSession";
     const args = isInSession ? { ...(drawn as object), ...this.nextInSession() } : drawn;
     if (isInSession) this.lastWrite = [name, args];

@@ -18,6 +18,7 @@ import { compactNowAndThen } from "../compactions.ts";
 import { Dice } from "../dice.ts";
 import type { Scenario } from "../scenario.ts";
 import { Violation, type Violations } from "../violations.ts";
+import type { WorkBudget } from "../work-budget.ts";
 import { Taste } from "./call-drawer.ts";
 import { ExtremeClient, statusOf } from "./extreme-client.ts";
 import { bytes } from "./model-state.ts";
@@ -43,7 +44,13 @@ export class ExtremeWorkload {
   private readonly ended: Promise<void>[];
   private isOver = false;
 
-  constructor(cluster: SimulatedCluster, scenario: Scenario, witness: ModelWitness, violations: Violations) {
+  constructor(
+    cluster: SimulatedCluster,
+    scenario: Scenario,
+    witness: ModelWitness,
+    violations: Violations,
+    budget: WorkBudget,
+  ) {
     const { seed, clients, operations, stormMs } = scenario;
     this.cluster = cluster;
     this.witness = witness;
@@ -52,6 +59,7 @@ export class ExtremeWorkload {
       model: witness.model,
       taste: new Taste(new Dice(seed, "taste"), scenario.cluster.log!.segmentBytes! - 1_000),
       violations,
+      budget,
     };
     this.clients = Array.from(
       { length: Math.max(1, clients) },
