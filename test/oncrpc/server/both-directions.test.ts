@@ -6,6 +6,7 @@ import { AuthFlavor, AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   authSys,
   memoryStreamPair,
+  RpcAcceptedError,
   type RpcCaller,
   RpcCancelledError,
   type RpcConnection,
@@ -256,6 +257,20 @@ test("a server that closes still gets the replies that its last calls need", asy
       assert.equal(await call, A);
     },
   );
+});
+
+test("a finishing connection rejects a new call at once, because the reply that it awaits may depend on it", async () => {
+  const service = echoService(async (data, { caller }) => {
+    await failureOfClass(RpcAcceptedError, caller!.call(ECHO, data));
+    return data;
+  });
+  const [near, far] = memoryStreamPair();
+  new RpcServer({ services: [service] }).serve(far);
+  const connection = new RpcServer({ services: [echoService()] }).serve(near)!;
+  const call = connection.caller.call(ECHO, A);
+  connection.finish();
+  assert.equal(await call, A);
+  await until(() => !connection.isOpen, "the connection has ended");
 });
 
 test("to a server that has made no call, a reply is no call: the connection is closed", async () => {

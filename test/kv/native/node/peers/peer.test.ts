@@ -44,6 +44,7 @@ const HEARTBEAT: AppendRequest = {
   entries: EntryRun.NONE,
 };
 
+const MISSING_HISTORY = { compacted: 6, gapsUntil: 5, purgedUntil: 4, hashLow: 1, hashHigh: 2 };
 const NO_SNAPSHOT = { status: RaftStatus.RAFT_NO_SNAPSHOT, refusal: { message: "" } } as const;
 
 /** Server 1's view of server 2, which answers what the test says. */
@@ -95,6 +96,7 @@ class Bench {
       forward: () => this.forward,
       snapshotOpen: () =>
         this.snapshot === null ? NO_SNAPSHOT : { status: RaftStatus.RAFT_OK, ok: this.snapshot },
+      snapshotHistory: () => ({ status: RaftStatus.RAFT_OK, ok: MISSING_HISTORY }),
       snapshotRead: ({ id, fromRevision, fromStateItem }) =>
         id === this.snapshot?.id
           ? {
@@ -351,6 +353,13 @@ test("the read index comes with its term; null when the peer cannot confirm or r
   assert.is(await bench.complete(bench.peer.readIndex(100, 4)), null);
   bench.readIndex = { status: RaftStatus.RAFT_NOT_FORMED, refusal: { message: "" } };
   assert.is(await bench.complete(bench.peer.readIndex(100, 4)), null);
+});
+
+test("a snapshot's sender is asked which history is missing, even if it has not reported its version", async () => {
+  const bench = new Bench();
+  await bench.heartbeat();
+  assert.is(bench.peer.version, undefined);
+  assert.equal(await bench.complete(bench.peer.snapshots.snapshotHistory(7)), MISSING_HISTORY);
 });
 
 test("a snapshot is opened and read; null when the peer has it not, or refuses", async () => {
