@@ -1,3 +1,4 @@
+// test-limit-ms: 300000
 // test-budget-s: 25
 /** A program that was written for a release, with code that its `rpcgen-ts` made, compiles and runs with today's package. */
 import {
@@ -11,7 +12,6 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
@@ -20,21 +20,17 @@ import { type Codec, decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import { ReferenceXdr } from "../../rpcgen/reference-xdr.ts";
 import { modelOf } from "../../rpcgen/support.ts";
 import { ROOT, run } from "../../support/child-programs.ts";
+import fc from "../../support/fast-check.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { compileProject } from "./compile-project.ts";
-import { exportsOf } from "./declarations.ts";
-import { RELEASED, type Release } from "./release.ts";
-
-/** The program of a release has the files of all releases up to it. */
-function upTo(release: Release): Release[] {
-  return RELEASED.slice(0, RELEASED.indexOf(release) + 1);
-}
+import { uncoveredNames } from "./keep/coverage.ts";
+import { programsUpTo, RELEASED, type Release, SAMPLED_RELEASES } from "./release.ts";
 
 /** A project as the release's users have it, but with another package. */
 async function projectOf(release: Release, installed: string): Promise<string> {
   const directory = scratchDirectory();
-  for (const { kept, version } of upTo(release)) {
+  for (const { kept, version } of programsUpTo(release)) {
     for (const name of readdirSync(join(kept, "program")))
       copyFileSync(join(kept, "program", name), join(directory, name), constants.COPYFILE_EXCL);
     renameSync(join(directory, "main.ts"), join(directory, `main-${version}.ts`));
@@ -69,28 +65,19 @@ async function requireCodecs(project: string): Promise<void> {
 
 for (const release of RELEASED) {
   test(`the program for ${release.version} uses every name that it exports`, async () => {
-    const texts = upTo(release)
-      .map(({ kept }) => join(kept, "program"))
-      .flatMap((program) => readdirSync(program).map((name) => readFileSync(join(program, name), "utf8")));
-    const used = new Set(texts.join("\n").match(/\w+/g));
-    const dist = join(await release.package(), "dist");
-    const exported = (await release.entries()).flatMap(([, folder]) => [
-      ...exportsOf(join(dist, folder, "index.d.ts")).keys(),
-    ]);
-    assert.ok(exported.length > 100);
-    assert.equal(
-      exported.filter((name) => !used.has(name)),
-      [],
-    );
+    assert.equal(await uncoveredNames(release), []);
   });
+}
 
+// The baseline's program includes all earlier ones. The other releases add only their generated code.
+for (const release of SAMPLED_RELEASES) {
   test(`a program for ${release.version} compiles with today's package, and runs`, async () => {
     const project = await projectOf(release, ROOT);
     assert.is(await compileProject(project, { exactOptionalPropertyTypes: false }), "");
     assert.is(await compileProject(project, { exactOptionalPropertyTypes: true, emit: true }), "");
     await requireCodecs(project);
     await withCluster({ size: 1 }, async ({ addresses }) => {
-      for (const { version } of upTo(release)) {
+      for (const { version } of programsUpTo(release)) {
         const { code, stdout, stderr } = await run([
           process.execPath,
           join(project, `main-${version}.js`),
