@@ -5,12 +5,11 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
-import { inTurn } from "../../support/day.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { ETCD_LACK } from "../../support/real-etcd.ts";
-import { CHANGED_RELEASE } from "./allowed-changes.ts";
+import { BASELINE } from "../released/release.ts";
 import { BUILD, RELEASE } from "./compared.ts";
 import { TASK_DIFFERENCES } from "./differences.ts";
 import { type Engine, runTasks, type StepResult } from "./tasks/run-tasks.ts";
@@ -33,7 +32,7 @@ function invalidCertificates(): Record<string, string> {
 
 /** The release's result, with the allowed changes made to it. */
 function expectedResult({ step, result }: StepResult): string {
-  if (RELEASE.version !== CHANGED_RELEASE) return result;
+  if (RELEASE !== BASELINE) return result;
   return TASK_DIFFERENCES.filter((difference) => difference.step === step).reduce(
     (text, { released, today }) => {
       assert.ok(text.includes(released), `differences.ts expects ${released} from: ${step}\n${text}`);
@@ -61,7 +60,7 @@ async function compareOn(engine: Engine): Promise<void> {
   assert.is(differences.length, 0, "the number of steps that differ");
 }
 
-for (const engine of inTurn(["native", "etcd"]))
+for (const engine of ["native", "etcd"] as const)
   testThatNeeds(
     engine === "etcd" ? (lack ?? ETCD_LACK) : lack,
     `the tasks give the results of ${RELEASE.version} on the ${engine} engine`,
