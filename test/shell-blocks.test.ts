@@ -16,7 +16,7 @@ interface Trap {
 const TRAPS: readonly Trap[] = [
   { problem: "zsh has no comments", pattern: /(?:^|[\s;])#/, examples: ["npm test # quick", "# first"] },
   { problem: "prose follows a command", pattern: /\S {3,}\S/, examples: ["npm test    run the tests"] },
-  { problem: "a prompt belongs only in a session with output", pattern: /^ *[$%] /m, examples: ["$ ls"] },
+  { problem: "a prompt is not a command", pattern: /^ *[$%] /m, examples: ["$ ls"] },
   { problem: "a quote is not closed", pattern: /['"]/, examples: ["echo it's"] },
   {
     problem: "zsh rejects a pattern that matches no file",

@@ -1,6 +1,5 @@
 /** Makes VitePress read plain Markdown as a code host does, so that the pages need no syntax of its own. */
 import type { MarkdownOptions, MarkdownRenderer } from "vitepress";
-import { SHELL_SESSIONS } from "./shell-sessions.ts";
 
 type Token = ReturnType<MarkdownRenderer["parse"]>[number];
 
@@ -134,7 +133,6 @@ export const MARKDOWN: MarkdownOptions = {
   snippet: false,
   toc: false,
   anchor: { slugify },
-  codeTransformers: [SHELL_SESSIONS],
   config(md) {
     md.use(languageTabs)
       .use(indentedCode)

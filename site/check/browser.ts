@@ -106,16 +106,13 @@ testThatNeeds(BROWSER_LACK, "on a desktop, the sidebar, the tabs and the dark mo
   }),
 );
 
-testThatNeeds(BROWSER_LACK, "the copy button of a shell session copies only the commands", () =>
+testThatNeeds(BROWSER_LACK, "the copy button copies a block's commands", () =>
   withPage(ORIGIN, { ...DESKTOP, permissions: ["clipboard-read", "clipboard-write"] }, async (page) => {
     await visit(page, "/docs/guides/mount.html");
     assert.is(
-      await copyBlock(page, "$ cat /mnt/app/db/host\nalpha"),
-      "kv_client put app/db/host alpha\ncat /mnt/app/db/host\ndiff -r /mnt/app/.at/41 /mnt/app",
+      await copyBlock(page, "kv_client put app/db/host alpha"),
+      "kv_client put app/db/host alpha\ncat /mnt/app/db/host",
     );
-    // This block names no language.
-    await visit(page, "/docs/operations/backup.html");
-    assert.is(await copyBlock(page, "saved and verified"), "kv_client snapshot backup backups --keep=7");
   }),
 );
 

@@ -24,20 +24,13 @@ function filesIn(folder: string): string[] {
     .flatMap((entry) => (entry.isDirectory() ? filesIn(join(folder, entry.name)) : join(folder, entry.name)));
 }
 
-/** Returns what the site's copy button copies: for a session, only the commands. A prompt without any output stays. */
-function withoutOutput(block: string): string {
-  const commands = block.match(/^\$ (?:.*\\\n)*.*\n/gm)?.join("") ?? "";
-  const isSession = block.startsWith("$ ") && commands !== block;
-  return isSession ? commands.replace(/^\$ /gm, "") : block;
-}
-
 function blocksIn(path: string): string[] {
   const text = readFileSync(join(ROOT, path), "utf8");
   if (!path.endsWith(".md"))
     return (text.match(INDENTED_IN_COMMENT) ?? []).map((block) => block.replace(/^ \*/gm, ""));
   const fenced = [...text.matchAll(FENCED)]
     .filter(([, , language]) => SHELL_LANGUAGES.includes(language!) && !RECORDED.test(path))
-    .map(([, margin, , block]) => withoutOutput(block!.replace(new RegExp(`^${margin}`, "gm"), "")));
+    .map(([, margin, , block]) => block!.replace(new RegExp(`^${margin}`, "gm"), ""));
   return [...fenced, ...(text.replace(FENCED, "").match(INDENTED) ?? [])];
 }
 

@@ -5,8 +5,8 @@ import { eventually } from "./eventually.ts";
 
 /** The commands that start each shell as a terminal does, but with default options. */
 export const INTERACTIVE_SHELLS: Readonly<Record<string, readonly string[]>> = {
-  bash: ["bash", "--norc", "--noediting", "-i"],
   zsh: ["zsh", "-f", "-i"],
+  bash: ["bash", "--norc", "--noediting", "-i"],
 };
 
 /** A shell that is given commands as a user types them, with `bin/` on its PATH. */

@@ -32,18 +32,15 @@ testThatNeeds(
     const { cluster, ports } = await startHttpCluster(3);
     const shell = new Shell(scratchDirectory());
     try {
-      const blocks = readFileSync(join(ROOT, "docs", "guides/http.md"), "utf8").match(
-        /(?<=```console\n)[^`]*/g,
-      )!;
-      const steps = blocks.join("").split(/^\$ /m).slice(1);
+      const page = readFileSync(join(ROOT, "docs", "guides/http.md"), "utf8");
+      const steps = [...page.matchAll(/```sh\n([^`]*)\n```\n\n```text\n([^`]*)\n```/g)];
       assert.ok(steps.length > 20);
-      for (const step of steps) {
-        const [command, ...printed] = step.trimEnd().split("\n");
+      for (const [, command, printed] of steps) {
         const here = command!.replace(/localhost:910(\d)/g, (_all, id) => `localhost:${ports[id - 1]}`);
-        const isRight = async () => (await shell.run(here)).trimEnd() === printed.join("\n") || undefined;
+        const isRight = async () => (await shell.run(here)).trimEnd() === printed || undefined;
         // A busy machine may need more than its two seconds.
         if (here.includes("--max-time")) await eventually(command!, isRight);
-        else assert.is((await shell.run(here)).trimEnd(), printed.join("\n"), command);
+        else assert.is((await shell.run(here)).trimEnd(), printed, command);
       }
     } finally {
       await shell.end("KILL");

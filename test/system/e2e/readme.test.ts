@@ -28,6 +28,7 @@ import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { INTERACTIVE_SHELLS, Shell } from "../../support/shell.ts";
 import { LASTING_COMMAND, shellBlocks } from "../../support/shell-blocks.ts";
 import { missingCPackages } from "../../support/stock-rpcgen.ts";
+import { variants } from "../../support/variants.ts";
 
 const LACK =
   enterRpcbindNamespaces([]) ??
@@ -142,7 +143,7 @@ test.before(() => {
   if (LACK === undefined) setUp();
 });
 
-for (const [name, command] of Object.entries(INTERACTIVE_SHELLS)) {
+for (const [name, command] of variants(Object.entries(INTERACTIVE_SHELLS))) {
   testThatNeeds(
     LACK,
     `in ${name}, each command of the README prints what it says, and none rebuilds`,
@@ -166,7 +167,9 @@ for (const [name, command] of Object.entries(INTERACTIVE_SHELLS)) {
       }
     },
   );
+}
 
+for (const name of Object.keys(INTERACTIVE_SHELLS)) {
   testThatNeeds(LACK, `${name} parses every shell block of the documentation`, () => {
     for (const { path, commands } of shellBlocks()) {
       const { status, stderr } = spawnSync(name, ["-f", "-n"], { input: commands, encoding: "utf8" });
