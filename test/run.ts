@@ -23,7 +23,6 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { Bundles } from "./support/bundle.ts";
 import { ROOT } from "./support/child-programs.ts";
-import { isolateEnvironment } from "./support/environment.ts";
 import { changedFiles, Reach } from "./support/runner/changed.ts";
 import { groupsOf, jobOf } from "./support/runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
@@ -32,6 +31,7 @@ import { runAll, thisMachine } from "./support/runner/schedule.ts";
 import { isQuick, QUICK_SUITE_BYTES } from "./support/runner/suites.ts";
 import { TestFile } from "./support/runner/test-file.ts";
 import { SEED } from "./support/seeds.ts";
+import { isolateEnvironment } from "./support/user-settings.ts";
 import { IS_ALL } from "./support/variants.ts";
 
 /** The series that derive from a seed below this number stay within 31 bits. */

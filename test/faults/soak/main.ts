@@ -1,7 +1,7 @@
 /** `npm run soak -- --minutes M --seed S`: a cluster and its long-lived jobs in ordinary operation. See docs/internals/reliability.md. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseArgs } from "node:util";
-import { isolateEnvironment } from "../../support/environment.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import { Resources } from "./resources.ts";
 import { type SoakOptions, soak } from "./soak.ts";
 

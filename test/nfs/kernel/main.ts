@@ -4,9 +4,9 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isolateEnvironment } from "../../support/environment.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import { SETUPS, type Setup, startExport } from "../exports.ts";
 import { boot, KERNEL, lackOfGuest } from "./guest.ts";
 import { judgePjdfstest } from "./pjdfstest.ts";

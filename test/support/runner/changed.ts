@@ -13,7 +13,7 @@ const DECLARES_NEED = /(?<!function )\btestThatNeeds\(/;
 const CONCERNED_BY_ALL: readonly string[] = [
   "test/tidy.test.ts",
   "test/comments.test.ts",
-  "test/support/environment.test.ts",
+  "test/support/user-settings.test.ts",
   "test/support/runner/changed.test.ts",
 ];
 

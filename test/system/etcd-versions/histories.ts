@@ -7,9 +7,9 @@ import { KvClient } from "../../../src/kv/index.ts";
 import { Programs } from "../../faults/torture/programs.ts";
 import { brokenInHistory } from "../../faults/torture/verdict.ts";
 import { Workload } from "../../faults/torture/workload.ts";
-import { isolateEnvironment } from "../../support/environment.ts";
 import { eventually } from "../../support/eventually.ts";
 import { RealEtcd } from "../../support/real-etcd.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import { CompactingClient, withCompactedDetails } from "./compacted-details.ts";
 import { locksAcrossRestore } from "./restores.ts";
 

@@ -9,8 +9,8 @@ import { join, resolve } from "node:path";
 import { buildDeb } from "../../../tools/package/deb.ts";
 import { buildTree } from "../../../tools/package/tree.ts";
 import { ROOT } from "../../support/child-programs.ts";
-import { isolateEnvironment } from "../../support/environment.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 
 isolateEnvironment();
 

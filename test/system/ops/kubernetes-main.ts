@@ -8,10 +8,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { ROOT, type RunningProgram, run, start } from "../../support/child-programs.ts";
-import { isolateEnvironment } from "../../support/environment.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 
 isolateEnvironment();
 

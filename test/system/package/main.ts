@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { isolateEnvironment } from "../../support/environment.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 
 isolateEnvironment();
 

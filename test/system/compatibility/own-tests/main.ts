@@ -7,9 +7,9 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { isolateEnvironment } from "../../../support/environment.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { SEED } from "../../../support/seeds.ts";
+import { isolateEnvironment } from "../../../support/user-settings.ts";
 import { IS_ALL } from "../../../support/variants.ts";
 import { BASELINE } from "../../released/release.ts";
 import { ALLOWED_CHANGES } from "../allowed-changes.ts";

@@ -1,9 +1,9 @@
 /** Records what a kept package writes and prints: `record.ts VERSION`. `main.ts` runs it, and it enters a private network. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isolateEnvironment } from "../../../support/environment.ts";
 import { enterNamespaces } from "../../../support/namespaces.ts";
 import { seatsFrom9001, withCluster } from "../../../support/real-cluster.ts";
+import { isolateEnvironment } from "../../../support/user-settings.ts";
 import { Release } from "../release.ts";
 import { converse } from "../transcript.ts";
 import { COMMANDS } from "./commands.ts";

@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { isolateEnvironment } from "./environment.ts";
 import { filesEndingWith, filesUnder } from "./source-files.ts";
+import { isolateEnvironment } from "./user-settings.ts";
 
 test("no setting that a program or a client reads reaches the tests", () => {
   const sources = [
