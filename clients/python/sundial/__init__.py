@@ -8,6 +8,7 @@ with sundial.Client(["localhost:9001", "localhost:9002", "localhost:9003"]) as k
 from . import aio, check, codec, oncrpc, op, xdr
 from ._blocking import Cancellation
 from ._client import Client
+from ._core.call_hooks import Call, CallResult
 from ._core.lists import Entry, HistoryPage, Version
 from ._core.log import LogChange, LogEntry, LogPage
 from ._core.stamps import Stamp
@@ -53,6 +54,8 @@ __all__ = [
     "Branch",
     "Cache",
     "CacheChanges",
+    "Call",
+    "CallResult",
     "Cancellation",
     "CancelledError",
     "Change",

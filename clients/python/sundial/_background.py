@@ -54,13 +54,17 @@ class CallerDrivenLoop(asyncio.SelectorEventLoop):
     """Runs on the calling thread, during calls only. Python 3.12 cannot start a thread in an atexit function."""
 
 
+def new_loop() -> asyncio.AbstractEventLoop:
+    return asyncio.SelectorEventLoop(_Selector())
+
+
 def background_loop() -> asyncio.AbstractEventLoop:
     pid = os.getpid()
     if _caller_driven and (own := _caller_driven.get((pid, threading.get_ident()))):
         return own
     if pid not in _loops:
         # Racing threads each start a loop, and all but one stop it again. A mutex would not be safe across fork().
-        loop = asyncio.SelectorEventLoop(_Selector())
+        loop = new_loop()
         try:
             threading.Thread(target=_run, args=(loop,), name="sundial", daemon=True).start()
         except RuntimeError as error:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from ._blocking import Cancellation, run, run_cleanup
 from ._borrowing import BorrowingClient
 from ._callbacks import in_thread
+from ._core.call_hooks import OnCall
 from ._core.lists import Entry, HistoryPage, Version
 from ._core.log import LogChange, LogEntry, LogPage
 from ._core.outages import OnOutage
@@ -40,6 +41,7 @@ class BaseClient:
         prefer_nearest: bool = False,
         discover_members: bool = False,
         on_outage: OnOutage | None = None,
+        on_call: OnCall | None = None,
     ) -> None:
         self._client = BorrowingClient(
             servers,
@@ -49,6 +51,7 @@ class BaseClient:
             prefer_nearest=prefer_nearest,
             discover_members=discover_members,
             on_outage=in_thread("on_outage", on_outage),
+            on_call=on_call,
         )
 
     def close(self) -> None:

@@ -7,7 +7,6 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
-from contextvars import Context
 from typing import Any, Generic, TypeVar
 
 from ._background import CallerDrivenLoop, background_loop, is_inside
@@ -97,7 +96,8 @@ class Job(Generic[T]):
 
     def run(self, cancel: Cancellation | None, undo: Callable[[T], None] | None = None) -> T:
         try:
-            self._loop.call_soon_threadsafe(self._start, context=Context())
+            # The task gets a copy of the caller's context variables, which the call hook needs.
+            self._loop.call_soon_threadsafe(self._start)
             if cancel is not None:
                 cancel._callbacks.add(self._cancel)
                 if cancel.cancelled:

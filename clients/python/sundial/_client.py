@@ -29,7 +29,10 @@ class Client(BaseClient):
     With `discover_members`, the client also uses the addresses of the cluster's current members. `on_outage` receives
     an error when a watch, waiter or renewal finds no working server, and None when a server responds again.
 
-    `certs` is a directory with ca.crt, client.crt and client.key. The files are read for each new connection.
+    `certs` is a directory with ca.crt, client.crt and client.key. The client moves to renewed files automatically.
+
+    `on_call` receives a `Call` at the start of each request, and can return a function that receives its `CallResult`.
+    Both see the caller's context variables, but may run on the client's own thread, so they must not block.
 
     Reads are linearizable by default: they reflect every write that completed before the call. With
     `serializable`, one server responds from its own data, which may be stale. With `revision`, the store is read

@@ -67,6 +67,11 @@ class LockHandle(Handle):
     _hold: LockHold
 
     @property
+    def stopping(self) -> bool:
+        """True once the lock is lost or released, its leader is cancelled, or the client has begun to shut down."""
+        return self._hold.is_stopping
+
+    @property
     def ticket(self) -> int:
         """The fencing token, which is greater than that of every earlier holder.
 

@@ -9,6 +9,7 @@ from typing import TypeVar
 from ._blocking import Cancellation, run, run_cleanup
 from ._handles import Handle, LeaseHandle, LockHandle
 from .aio._leases import AsyncHandle
+from .aio._leases import Lock as AsyncLock
 
 Self = TypeVar("Self", bound="_BlockingHandle")
 
@@ -59,3 +60,9 @@ class Lease(_BlockingHandle, LeaseHandle):
 
 class Lock(_BlockingHandle, LockHandle):
     """A held lock, which is renewed automatically until it is released. The outermost `with` block releases it."""
+
+    _inner: AsyncLock
+
+    def wait_stopping(self, timeout: float = math.inf, *, cancel: Cancellation | None = None) -> bool:
+        """Waits up to `timeout` seconds for `stopping` to become True, and returns it."""
+        return run(self._inner.wait_stopping(timeout), cancel)

@@ -6,11 +6,13 @@ wrapper that runs an asyncio client on a background thread. From top to bottom:
     reads, writes, lists, watch                     what the methods of a client do with keys
     holders, leases, locks                          what they do with leases and locks
     transactions, sparing, own_locks                transactions, and how deletions treat the client's locks
-    holds                                           validity and renewal of leases and locks
+    holds, keeper, renewer                          validity and renewal of leases and locks
     delivery, sessions, procedures, outages         failover, retries and exactly-once writes
     direct, loan, stand_in                          a blocking call's first attempt, made on the caller's thread
     engine                                          the operations of one client on one loop, and how they end
-    servers, nearest, discovery                     the choice of a server and a connection
-    connection, liveness                            concurrent calls on one socket, and detecting a dead peer
-    endpoint, tls, certificates, cluster            connecting, and the client's settings
+    servers, nearest, discovery, rotation           the choice of a server and a connection
+    connection, attempt, liveness                   concurrent calls on one socket, and detecting a dead peer
+    dial, endpoint, tls, certificates, cluster      connecting, and the client's settings
+    loop_delay, helper_thread, loop_end             an application's event loop that is busy or ends
+    call_hooks, rare_warnings                       what the client reports about its calls
 """

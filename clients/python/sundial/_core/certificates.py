@@ -1,4 +1,4 @@
-"""Loads a certificate directory (rules 9.2 to 9.4)."""
+"""Loads a certificate directory (rules 9.2 to 9.5)."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import re
 import ssl
 import tempfile
 import time
+import weakref
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -19,6 +20,8 @@ _PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----", re
 _KEY_LABELS = ("PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY")
 # The two times of a certificate's validity in DER (RFC 5280 §4.1.2.5). The ssl module cannot parse a certificate file.
 _VALIDITY = re.compile(rb"(?:\x17\x0d|\x18\x0f)\d+Z(?:\x17\x0d|\x18\x0f)(\d+)Z")
+
+_chains: weakref.WeakKeyDictionary[ssl.SSLContext, bytes] = weakref.WeakKeyDictionary()
 
 
 class Certificates:
@@ -37,18 +40,43 @@ class Certificates:
             self._context = _load(self.directory)
         return self._context
 
+    def latest_chain(self) -> bytes:
+        """Returns the `chain_of` the current context. It loads the files only if the certificate's file has changed."""
+        _, chain, _ = _paths(self.directory)
+        with contextlib.suppress(OSError):
+            if chain.read_bytes() != chain_of(self._context):
+                self.current()
+        return chain_of(self._context)
 
-def _load(directory: Path) -> ssl.SSLContext:
+
+def chain_of(context: ssl.SSLContext) -> bytes:
+    """Returns the content of the certificate file from which a context was loaded."""
+    return _chains[context]
+
+
+def _paths(directory: Path) -> tuple[Path, Path, Path]:
     is_secret = os.path.exists(directory / "tls.crt") and not os.path.exists(directory / "client.crt")
     name = "tls" if is_secret else "client"
-    paths = (directory / "ca.crt", directory / f"{name}.crt", directory / f"{name}.key")
+    return directory / "ca.crt", directory / f"{name}.crt", directory / f"{name}.key"
+
+
+def _load(directory: Path) -> ssl.SSLContext:
+    authorities, chain, key = _paths(directory)
     try:
-        with contextlib.suppress(ssl.SSLError):
-            if not _is_misread_by_openssl(*paths[:2]):
-                return _context(*paths)
-        return _converted_context(*paths)
+        # In this order, a concurrent renewal cannot make an old certificate appear to be the new one.
+        content = chain.read_bytes()
+        context = _context_of_any_format(authorities, chain, key)
     except (OSError, ValueError) as error:
-        raise ValueError(f"{directory} must have ca.crt, {name}.crt and {name}.key: {error}") from error
+        raise ValueError(f"{directory} must have ca.crt, {chain.name} and {key.name}: {error}") from error
+    _chains[context] = content
+    return context
+
+
+def _context_of_any_format(authorities: Path, chain: Path, key: Path) -> ssl.SSLContext:
+    with contextlib.suppress(ssl.SSLError):
+        if not _is_misread_by_openssl(authorities, chain):
+            return _context(authorities, chain, key)
+    return _converted_context(authorities, chain, key)
 
 
 def _is_misread_by_openssl(authorities: Path, chain: Path) -> bool:

@@ -2,13 +2,15 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from .._errors import LimitError
 from .._rpc_messages import RpcError
 from .._sockets import parse_address
+from .call_hooks import OnCall
 from .certificates import Certificates
 from .outages import OnOutage
+from .rare_warnings import RareWarnings
 
 TIMEOUT_MAX = 240
 
@@ -29,6 +31,8 @@ class Cluster:
     on_outage: OnOutage | None = None
     #: Whether a member of any cluster has responded. Until then, the addresses may be wrong.
     has_reached_server: bool = False
+    call_hooks: Sequence[OnCall] = ()
+    warnings: RareWarnings = field(default_factory=RareWarnings)
 
     @property
     def all_addresses(self) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import math
 import ssl
 import time
@@ -13,14 +14,17 @@ from typing import cast
 from .. import _rpc_messages as messages
 from .. import xdr
 from .._rpc_messages import RpcError
-from .._sockets import Target
 from ..gen import kv
 from . import procedures
+from .attempt import Attempt
+from .certificates import chain_of
 from .cluster import other_cluster_failure
+from .dial import STATUS_XID, Dial, Link
 from .endpoint import Endpoint
 from .liveness import Liveness
 from .loan import Loan, Request
-from .tasks import call_later, spawn
+from .loop_delay import LoopDelay
+from .tasks import spawn
 from .tls import Tls
 
 # A server reads 1,024 calls per connection at a time.
@@ -28,35 +32,6 @@ _CALLS_IN_FLIGHT_MAX = 1000
 _BYTES_IN_FLIGHT_MAX = 8 << 20
 # More data than this can take noticeably longer than a round trip.
 _BULK_BYTES = 16 << 10
-
-
-class Attempt:
-    """One request and its outcome.
-
-    `encode` is called when the request is about to be sent. It returns the arguments, or None to send nothing.
-    """
-
-    __slots__ = ("encode", "on_done", "outcome", "procedure", "xid")
-
-    def __init__(
-        self, procedure: int, encode: Callable[[], bytes | bytearray | None], on_done: Callable[[], object]
-    ) -> None:
-        self.procedure = procedure
-        self.encode = encode
-        self.on_done = on_done
-        #: None until the request is sent.
-        self.xid: int | None = None
-        self.outcome: xdr.Reader | RpcError | None = None
-
-    def finish(self, outcome: xdr.Reader | RpcError) -> None:
-        self.outcome = outcome
-        self.on_done()
-
-    def reply(self) -> xdr.Reader:
-        if isinstance(self.outcome, xdr.Reader):
-            return self.outcome
-        failure = self.outcome or RpcError("TIMEOUT", "nothing was sent" if self.xid is None else "no response")
-        raise RpcError(failure.code, failure.args[1], self.xid is not None)
 
 
 class Connection(asyncio.Protocol):
@@ -67,9 +42,14 @@ class Connection(asyncio.Protocol):
     """
 
     def __init__(
-        self, endpoint: Endpoint, on_timeout: Callable[[], None], on_silence: Callable[[Connection], None]
+        self,
+        endpoint: Endpoint,
+        loop_delay: LoopDelay,
+        on_timeout: Callable[[], None],
+        on_silence: Callable[[Connection], None],
     ) -> None:
         self._endpoint = endpoint
+        self._loop_delay = loop_delay
         self._on_timeout = on_timeout
         self._on_silence = on_silence
         #: The server's id in its cluster. It is 0 for a gateway, and until the connection is ready.
@@ -92,20 +72,32 @@ class Connection(asyncio.Protocol):
         self._bytes_sent = 0
         self._bytes_confirmed = 0
         self._bulk_moved_at = -math.inf
-        self._xid = 0
-        self._handshake_timer: asyncio.TimerHandle | None = None
-        self._target: Target | None = None
+        self._xid = STATUS_XID
+        self.ready_at = math.inf
+        #: How long the server took for the latest reply.
+        self.latency = 0.0
+        #: The connection that this one will replace. Until then, it gets no calls, and its failure has no effect.
+        self.replaces: Connection | None = None
         #: False once new calls must use another connection.
         self.accepts_calls = True
         #: Whether the server has denied a call on this connection.
         self.was_denied = False
         self.is_closed = False
-        self._opening = spawn(self._open())
-        self._opening.add_done_callback(self._close_unless_ready)
+        self._link: Link | None = None
+        self._attaching: asyncio.Task[object] | None = None
+        self._dial = Dial(endpoint, loop_delay, self._attach, self.close)
 
     @property
     def is_available(self) -> bool:
-        return self.accepts_calls and self.loan is None
+        return self.accepts_calls and self.loan is None and self.replaces is None
+
+    @property
+    def waits_for_loop(self) -> bool:
+        """Whether the connection is not ready because the event loop is busy."""
+        return self._liveness is None and self._loop_delay.is_busy and not self._dial.is_on_helper_thread
+
+    def has_other_chain(self, chain: bytes) -> bool:
+        return self._tls is not None and chain_of(self._tls.context) != chain
 
     @property
     def load(self) -> int:
@@ -148,7 +140,7 @@ class Connection(asyncio.Protocol):
         if self.is_closed or self._transport is None or request.xid is None:
             attempt.finish(RpcError("CLOSED"))
             return
-        self._track(attempt, request.xid, messages.call_length(request.args), time.monotonic() - request.began)
+        self._track(attempt, request.xid, messages.call_length(request.args), request.began)
         self._transport.write(request.unsent)
 
     def take_back(self, loan: Loan[Connection]) -> None:
@@ -162,6 +154,7 @@ class Connection(asyncio.Protocol):
         if loan.failure is not None:
             self._fail(loan.failure)
         self._send_queued()
+        self._close_if_drained()
 
     def withdraw(self, attempt: Attempt) -> None:
         """Ensures that the request is not sent any more, or that its reply is discarded."""
@@ -173,21 +166,27 @@ class Connection(asyncio.Protocol):
 
     def leave_address(self) -> None:
         """Moves new calls to another server of the same host name, if any. Calls in flight can still finish."""
-        if self.accepts_calls and self._target is not None and self._endpoint.host.has_several_servers:
+        if self.accepts_calls and self._dial.target is not None and self._endpoint.host.has_several_servers:
             self.retire()
 
     def retire(self) -> None:
+        """Like `drain`, but the next connection also tries this address last."""
+        self._avoid_address()
+        self.drain()
+
+    def drain(self) -> None:
         """Closes the connection once its calls have finished."""
-        self._stop_accepting_calls()
+        self.accepts_calls = False
+        if self.loan is not None:
+            self.loan.recall()
         self._close_if_drained()
 
-    def _stop_accepting_calls(self) -> None:
-        if self.accepts_calls and self._target is not None:
-            self._endpoint.host.avoid(self._target)
-        self.accepts_calls = False
+    def _avoid_address(self) -> None:
+        if self.accepts_calls and self.replaces is None and self._dial.target is not None:
+            self._endpoint.host.avoid(self._dial.target)
 
     def _close_if_drained(self) -> None:
-        if not self.accepts_calls and not self._sent and not self._queued:
+        if not self.accepts_calls and not self._sent and not self._queued and self.loan is None:
             self.close(RpcError("CLOSED"))
 
     def ping(self) -> None:
@@ -195,10 +194,11 @@ class Connection(asyncio.Protocol):
         is_behind_data = self.unconfirmed_bytes > _BULK_BYTES
 
         def measure() -> None:
-            if not is_behind_data and not self.is_closed:
+            if not is_behind_data and not self.is_closed and not self._loop_delay.is_busy:
                 self._endpoint.record_rtt(time.monotonic() - began)
 
         self._send(Attempt(procedures.NULL, bytes, measure))
+        self._flush()
 
     def inquire(self) -> None:
         if self.server_id != 0:
@@ -208,74 +208,48 @@ class Connection(asyncio.Protocol):
         if self.is_closed:
             return
         self.is_closed = True
-        self._stop_accepting_calls()
-        self._opening.cancel()
+        self._avoid_address()
+        self.accepts_calls = False
+        self._dial.cancel()
         if self.loan is not None:
             self.loan.recall()
         if self._liveness is not None:
             self._liveness.stop()
         if self._transport is not None:
             self._transport.abort()
-        if failure.code == "TIMEOUT":
+        if failure.code == "TIMEOUT" and self.replaces is None:
             self._on_timeout()
         for attempt in [*self._sent.values(), *self._queued]:
             attempt.finish(failure)
         self._sent.clear()
         self._queued.clear()
 
+    def close_without_loop(self) -> None:
+        """Closes the socket after the event loop was closed, when the transport cannot do so any more."""
+        if self._dial.sock is not None and not self._dial.is_on_helper_thread:
+            self._dial.sock.close()
+
     async def wait_closed(self) -> None:
-        probing = self._liveness and self._liveness.probing
-        await asyncio.wait([self._opening, probing] if probing else [self._opening])
+        await self._dial.wait_ended()
+        for task in (self._attaching, None if self._liveness is None else self._liveness.probing):
+            if task is not None and not task.done():
+                await asyncio.wait([task])
 
-    async def _open(self) -> None:
-        # An eager task factory would otherwise run this inside the constructor.
-        await asyncio.sleep(0)
-        try:
-            sock, target = await self._endpoint.connect()
-            self._target = target
-            self._tls = await self._endpoint.secure(sock, self._restart_handshake_timer)
-            await self._loop.create_connection(lambda: self, sock=sock)
-            self._restart_handshake_timer()
-            await self._confirm_cluster()
-        except RpcError as error:
-            self.close(error)
-        except Exception as error:
-            self.close(messages.socket_failure(error, "CONNECT_FAILED", False))
-        else:
-            self._liveness = Liveness(self, self._endpoint, target)
-            self._send_queued()
-        finally:
-            self._stop_handshake_timer()
+    def _attach(self, link: Link) -> None:
+        """Hands the socket to the event loop, which then calls `connection_made`."""
+        if self.is_closed:
+            link.sock.close()
+            return
 
-    def _restart_handshake_timer(self) -> None:
-        self._stop_handshake_timer()
-        timeout = 2 + 2 * self._endpoint.rtt
-        self._handshake_timer = call_later(timeout, self.close, RpcError("TIMEOUT", "the server hangs"))
+        def close_unless_attached(task: asyncio.Task[object]) -> None:
+            failure = "connecting was cancelled" if task.cancelled() else task.exception()
+            if failure is not None:
+                self.close(RpcError("CONNECT_FAILED", failure))
+                link.sock.close()
 
-    def _stop_handshake_timer(self) -> None:
-        if self._handshake_timer is not None:
-            self._handshake_timer.cancel()
-
-    def _close_unless_ready(self, _: object) -> None:
-        """Handles an application that cancels all tasks, as `asyncio.run` does at its end."""
-        if self._liveness is None:
-            self.close(RpcError("CONNECT_FAILED", "connecting was cancelled"))
-
-    async def _confirm_cluster(self) -> None:
-        began = time.monotonic()
-        done = asyncio.Event()
-        attempt = Attempt(procedures.STATUS, bytes, done.set)
-        self._send(attempt)
-        await done.wait()
-        header = messages.read_result(attempt.reply(), kv.read_kv_status_res).header
-        self._endpoint.record_rtt(time.monotonic() - began)
-        if header.cluster == 0:
-            raise RpcError("KV_UNAVAILABLE", "the server has not joined a cluster yet")
-        self._endpoint.cluster.has_reached_server = True
-        if self._endpoint.cluster.is_other(header.cluster):
-            raise other_cluster_failure()
-        self.cluster_id = header.cluster
-        self.server_id = header.server
+        self._link = link
+        self._attaching = spawn(self._loop.create_connection(lambda: self, sock=link.sock))
+        self._attaching.add_done_callback(close_unless_attached)
 
     def _reject_queued(self) -> None:
         """Gives up a connection that was opened before the client was bound to a different cluster."""
@@ -302,21 +276,29 @@ class Connection(asyncio.Protocol):
             return
         attempt.xid = self._xid = (self._xid + 1) & 0xFFFF_FFFF
         record = messages.encode_call(self._xid, kv.KV_PROGRAM, kv.KV_V1, attempt.procedure, args)
-        self._track(attempt, self._xid, len(record), 0)
+        self._track(attempt, self._xid, len(record), time.monotonic())
         self._output.append(record)
         # A single call is written immediately. Concurrent calls share one write per iteration of the event loop.
         if len(self._sent) == 1:
             self._flush()
         elif len(self._output) == 1:
-            self._loop.call_soon(self._flush)
+            self._loop.call_soon(self._flush_batch, attempt.sent_at)
 
-    def _track(self, attempt: Attempt, xid: int, size: int, seconds_ago: float) -> None:
+    def _track(self, attempt: Attempt, xid: int, size: int, sent_at: float) -> None:
+        attempt.sent_at = sent_at
         if self._liveness is not None:
-            self._liveness.note_sent(seconds_ago)
+            self._liveness.note_sent(sent_at)
         self._bytes_sent += size
         self._bytes_in_flight += size
         self._in_flight[xid] = (size, self._bytes_sent)
         self._sent[xid] = attempt
+
+    def _flush_batch(self, began: float) -> None:
+        if self._loop_delay.note_callback(began):
+            now = time.monotonic()
+            for attempt in itertools.takewhile(lambda one: one.sent_at >= began, reversed(self._sent.values())):
+                attempt.sent_at = now
+        self._flush()
 
     def _flush(self) -> None:
         if self._output and self._transport is not None and not self._transport.is_closing():
@@ -329,6 +311,23 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        if self.is_closed or (link := self._link) is None:
+            self._transport.abort()
+            return
+        self._tls = link.tls
+        self.cluster_id = link.header.cluster
+        self.server_id = link.header.server
+        self.ready_at = time.monotonic()
+        self._liveness = Liveness(self, self._endpoint, link.target, self._loop_delay)
+        if self.replaces is not None:
+            self.replaces.drain()
+            self.replaces = None
+        self._send_queued()
+        self._flush()
+
+    def eof_received(self) -> None:
+        # `connection_lost` would follow only in the next iteration of the event loop.
+        self._fail(ConnectionError("the connection was closed"))
 
     def connection_lost(self, error: Exception | None) -> None:
         self._transport = None
@@ -351,7 +350,7 @@ class Connection(asyncio.Protocol):
         self._records.feed(data)
         try:
             while (record := self._records.take()) is not None:
-                self._dispatch(xdr.Reader(record))
+                self._dispatch(xdr.Reader(record), now)
         except (RpcError, xdr.XdrError) as error:
             self.close(RpcError("BAD_REPLY", error.args[1]))
         if was_uploading or not self._records.is_empty:
@@ -359,7 +358,7 @@ class Connection(asyncio.Protocol):
         self._send_queued()
         self._close_if_drained()
 
-    def _dispatch(self, reply: xdr.Reader) -> None:
+    def _dispatch(self, reply: xdr.Reader, now: float) -> None:
         xid = reply.uint32()
         if reply.uint32() != messages.REPLY or xid not in self._in_flight:
             return
@@ -367,4 +366,5 @@ class Connection(asyncio.Protocol):
         self._bytes_in_flight -= size
         self._bytes_confirmed = max(self._bytes_confirmed, end)
         if (attempt := self._sent.pop(xid, None)) is not None:
+            self.latency = now - attempt.sent_at
             attempt.finish(reply)

@@ -22,8 +22,10 @@ from .._errors import (
 from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
 from ..gen.kv import KvStatus
 from . import direct
+from .attempt import Attempt
+from .call_hooks import Call, CallReport
 from .cluster import other_cluster_failure
-from .connection import Attempt, Connection
+from .connection import Connection
 from .endpoint import Endpoint
 from .engine import Operation
 from .loan import Loan
@@ -35,6 +37,8 @@ from .sessions import Session
 _STALL_TIMEOUT = 3.5
 # However short the deadline is, a stalled first attempt leaves time for another server.
 _FIRST_ATTEMPT_SHARE = 0.7
+# A call that has queued is sent only if it has this multiple of the server's latency left.
+_LATENCY_MARGIN = 1.5
 _TURNED_AWAY = (KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY)
 _RETRY_STATUSES = (*_TURNED_AWAY, KvStatus.KV_UNCERTAIN)
 _SESSION_LOST = (KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_SEQUENCE_OLD)
@@ -69,24 +73,31 @@ async def call(
     If the task is cancelled after a write was sent, the cause of the CancelledError is an UncertainError.
     """
     data = _encode(procedure, args)
-    if (loan := operation.loan) is not None:
-        if (response := direct.attempt(operation, loan, procedure, data)) is not None:
-            return response
-        await direct.move_to_loop()
-    delivery = _Delivery(operation, procedure, data, wait, try_timeout)
-    delivery.args_without_wait = args_without_wait
+    report = _report_start(operation, procedure) if operation.engine.cluster.call_hooks else None
     try:
-        return await delivery.run(None if loan is None else delivery.take_over(loan))
-    except asyncio.CancelledError as cancelled:
-        if delivery.is_uncertain and operation.kind == "call":
-            cancelled.__cause__ = _uncertain("the call was cancelled")
+        loan = operation.loan
+        if loan is None or (response := direct.attempt(operation, loan, procedure, data)) is None:
+            if loan is not None:
+                await direct.move_to_loop()
+            delivery = _Delivery(operation, procedure, data, wait, try_timeout)
+            delivery.args_without_wait = args_without_wait
+            delivery.report = report
+            response = await delivery.run(loan)
+        elif report is not None:
+            report.note_attempt(loan.endpoint.address)
+    except BaseException as error:
+        if report is not None:
+            report.end(error.code if isinstance(error, Error) else "ABORTED")
         raise
-    except ClosedError as closed:
-        if delivery.is_uncertain:
-            raise _uncertain("the client was closed") from closed
-        raise
-    finally:
-        delivery.release_session()
+    if report is not None:
+        report.end(response.result.status.name.removeprefix("KV_"))
+    return response
+
+
+def _report_start(operation: Operation, procedure: Procedure[Args, Res]) -> CallReport:
+    cluster = operation.engine.cluster
+    started = Call(procedure.name, operation.is_background or procedure.is_poll)
+    return CallReport(started, cluster.call_hooks, cluster.warnings)
 
 
 def _encode(procedure: Procedure[Args, Res], args: Args) -> bytearray:
@@ -119,6 +130,8 @@ class _Delivery(Generic[Args, Res]):
         if len(engine.servers.endpoints) > 1:
             self._stall_timeout = min(self._stall_timeout, operation.timeout * _FIRST_ATTEMPT_SHARE)
         self._failures: dict[str, RpcError] = {}
+        self._failures_in_round = 0
+        self._backoff = 0.05
         #: The longest time that a server took to report that it has no quorum.
         self._no_quorum_delay = 0.0
         self._session: Session | None = None
@@ -126,12 +139,15 @@ class _Delivery(Generic[Args, Res]):
         #: An attempt that the caller's thread has sent, and the time at which it did so.
         self._adopted: tuple[Connection, Attempt, float] | None = None
         self._is_settled = False
+        #: Whether the current attempt has had to wait for its connection.
+        self._has_queued = False
         #: The id of the cluster that may have applied the write, or 0.
         self._written_cluster = 0
         self.is_uncertain = False
         self.args_without_wait: Args | None = None
+        self.report: CallReport | None = None
 
-    def take_over(self, loan: Loan[Connection]) -> Endpoint | None:
+    def _take_over(self, loan: Loan[Connection]) -> Endpoint | None:
         """Continues a call that began on the caller's thread. Returns the server that has its request, if any."""
         self._operation.loan = None
         # A stand-in may have removed the operation from the engine.
@@ -147,25 +163,41 @@ class _Delivery(Generic[Args, Res]):
         loan.end()
         return None if self._adopted is None else loan.endpoint
 
-    async def run(self, first: Endpoint | None) -> Res:
-        servers = self._engine.servers
-        if first is None and self._engine.nearest is not None:
-            await self._find_nearest(self._engine.nearest)
-        endpoint = first or servers.preferred
-        backoff = 0.05
-        while True:
-            for _ in servers.endpoints:
+    async def run(self, loan: Loan[Connection] | None) -> Res:
+        try:
+            first = None if loan is None else self._take_over(loan)
+            if first is None and self._engine.nearest is not None:
+                await self._find_nearest(self._engine.nearest)
+            endpoint = first or self._engine.servers.preferred
+            while True:
                 try:
                     return await self._call_server(endpoint)
                 except RpcError as failure:
                     self._record_failure(endpoint, failure)
                     if self._must_give_up():
                         raise self._error() from failure
-                endpoint = servers.after(endpoint)
-            await self._pause_after_round(backoff * _random.uniform(0.5, 1))
-            backoff = min(2 * backoff, 0.4)
+                endpoint = await self._next_server(endpoint)
+        except asyncio.CancelledError as cancelled:
+            if self.is_uncertain and self._operation.kind == "call":
+                cancelled.__cause__ = _uncertain("the call was cancelled")
+            raise
+        except ClosedError as closed:
+            if self.is_uncertain:
+                raise _uncertain("the client was closed") from closed
+            raise
+        finally:
+            self._release_session()
 
-    def release_session(self) -> None:
+    async def _next_server(self, failed: Endpoint) -> Endpoint:
+        servers = self._engine.servers
+        self._failures_in_round += 1
+        if self._failures_in_round >= len(servers.endpoints):
+            self._failures_in_round = 0
+            await self._pause_after_round(self._backoff * _random.uniform(0.5, 1))
+            self._backoff = min(2 * self._backoff, 0.4)
+        return servers.after(failed)
+
+    def _release_session(self) -> None:
         # A first write that was abandoned may still open its session at any time.
         if self._session is not None and (self._is_settled or self._session.sequence > 1):
             self._engine.sessions.give_back(self._session)
@@ -190,7 +222,7 @@ class _Delivery(Generic[Args, Res]):
         while True:
             self._connection, attempt, began = self._adopted or self._submit(endpoint)
             self._adopted = None
-            reply = await self._wait_for_reply(endpoint, self._connection, attempt, began + self._wait)
+            reply = await self._wait_for_reply(endpoint, self._connection, attempt, began)
             response = read_result(reply, self._procedure.read_response)
             status = response.result.status
             self._require_cluster(response.header.cluster, status)
@@ -234,18 +266,28 @@ class _Delivery(Generic[Args, Res]):
     def _submit(self, endpoint: Endpoint) -> tuple[Connection, Attempt, float]:
         operation = self._operation
         operation.require_running()
-        connection = self._engine.servers.connection(endpoint, self._procedure.lane)
+        connection = self._connection = self._engine.servers.connection(endpoint, self._procedure.lane)
         attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
+        self._has_queued = False
         # An operation that has begun must not queue again behind a burst, while its lease or session ages.
         connection.submit(attempt, goes_first=operation.has_sent)
+        self._has_queued = attempt.xid is None
         return connection, attempt, time.monotonic()
 
     async def _wait_for_reply(
-        self, endpoint: Endpoint, connection: Connection, attempt: Attempt, due_at: float
+        self, endpoint: Endpoint, connection: Connection, attempt: Attempt, began: float
     ) -> xdr.Reader:
+        due_at = began + self._wait
         try:
-            while attempt.outcome is None and (left := self._attempt_time_left(endpoint, connection, due_at)) > 0:
-                await self._operation.pause(left)
+            # The event loop has read its sockets up to the time for which the timer was set, but perhaps no further.
+            checked_at = began
+            now = time.monotonic()
+            while attempt.outcome is None and (end := self._end_of(attempt, endpoint, connection, due_at)) > checked_at:
+                await self._operation.pause(end - now)
+                if attempt.outcome is None:
+                    self._engine.loop_delay.note_callback(end)
+                    now = time.monotonic()
+                    checked_at = min(end, now)
         except (asyncio.CancelledError, ClosedError):
             if attempt.xid is not None:
                 self._mark_uncertain()
@@ -254,22 +296,38 @@ class _Delivery(Generic[Args, Res]):
             if attempt.outcome is None:
                 connection.withdraw(attempt)
                 self._engine.servers.note_unfinished(endpoint, due_at)
+            if self.report is not None:
+                self.report.note_submitted(attempt, endpoint.address, max(began, connection.ready_at))
         return attempt.reply()
 
-    def _attempt_time_left(self, endpoint: Endpoint, connection: Connection, due_at: float) -> float:
+    def _end_of(self, attempt: Attempt, endpoint: Endpoint, connection: Connection, due_at: float) -> float:
+        """Returns when the attempt times out. A wait for the event loop or in a moving queue does not count."""
+        if attempt.xid is not None:
+            due_at = attempt.sent_at + self._wait
+        elif connection.waits_for_loop:
+            due_at = time.monotonic()
+        elif connection.has_calls:
+            due_at = max(due_at, endpoint.completed_at)
         progress_at = max(due_at, endpoint.completed_at, connection.transferred_at)
         stalls_at = progress_at + max(self._stall_timeout, 8 * endpoint.rtt)
-        return min(stalls_at, due_at + self._try_timeout, self._deadline) - time.monotonic()
+        return min(stalls_at, due_at + self._try_timeout, self._deadline)
 
     def _prepare_to_send(self) -> bytearray | None:
         """Takes a session only now, so that queued writes use none. Returns None if it is too late to send."""
-        if self._operation.is_ending or self._is_too_old_to_resend():
+        if self._operation.is_ending or self._is_too_old_to_resend() or (self._has_queued and self._would_be_late()):
             return None
         if self._procedure.uses_session and self._session is None:
             self._session = self._engine.sessions.take()
             self._session.write_into(self._args)
         self._operation.note_sent()
         return self._args
+
+    def _would_be_late(self) -> bool:
+        """Under overload, the oldest call is always about to expire. If each were sent, none would succeed."""
+        if self._connection is None or self._operation.has_sent:
+            return False
+        waited = time.monotonic() - self._began
+        return self._operation.time_left < min(_LATENCY_MARGIN * self._connection.latency, waited)
 
     def _record_failure(self, endpoint: Endpoint, failure: RpcError) -> None:
         if failure.may_have_run:

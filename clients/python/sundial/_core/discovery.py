@@ -9,8 +9,10 @@ from .. import xdr
 from .._rpc_messages import RpcError, read_result
 from ..gen import kv
 from . import procedures
+from .attempt import Attempt
+from .call_hooks import Call, CallReport
 from .cluster import Cluster, checked_addresses
-from .connection import Attempt, Connection
+from .connection import Connection
 from .endpoint import Endpoint
 from .servers import Servers
 from .tasks import call_later
@@ -25,7 +27,7 @@ class Discovery:
         self._cluster = cluster
         self._servers = servers
         self._timer: asyncio.TimerHandle | None = None
-        self._pending: list[tuple[Connection, Attempt]] = []
+        self._pending: list[tuple[Connection, Attempt, CallReport]] = []
         self._has_response = False
         #: The time of the last failover before the last request.
         self._failed_over_at: float | None = None
@@ -47,21 +49,26 @@ class Discovery:
         self._timer = call_later(_INTERVAL, self._tick)
         self._failed_over_at = self._servers.failed_over_at
         self._has_response = False
-        for connection, attempt in self._pending:
+        for connection, attempt, report in self._pending:
             connection.withdraw(attempt)
+            report.end("UNAVAILABLE")
         self._pending = [self._ask(endpoint) for endpoint in endpoints]
 
-    def _ask(self, endpoint: Endpoint) -> tuple[Connection, Attempt]:
+    def _ask(self, endpoint: Endpoint) -> tuple[Connection, Attempt, CallReport]:
+        report = CallReport(Call("members", background=True), self._cluster.call_hooks, self._cluster.warnings)
+        report.note_attempt(endpoint.address)
         connection = self._servers.connection(endpoint, "data")
-        attempt: Attempt = Attempt(procedures.MEMBERS, lambda: _REQUEST, lambda: self._learn(attempt))
+        attempt: Attempt = Attempt(procedures.MEMBERS, lambda: _REQUEST, lambda: self._learn(attempt, report))
         connection.submit(attempt, goes_first=True)
-        return connection, attempt
+        return connection, attempt, report
 
-    def _learn(self, attempt: Attempt) -> None:
+    def _learn(self, attempt: Attempt, report: CallReport) -> None:
         try:
             response = read_result(attempt.reply(), kv.read_kv_members_res)
         except RpcError:
+            report.end("CLOSED" if self._servers.is_closed else "UNAVAILABLE")
             return
+        report.end(response.result.status.name.removeprefix("KV_"))
         if response.result.ok is None or response.header.cluster != self._cluster.id:
             return
         self._has_response = True

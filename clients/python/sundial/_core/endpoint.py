@@ -13,6 +13,7 @@ from .._sockets import Target, parse_address, without_zone
 from ..gen.kv import KV_PROGRAM, KV_V1
 from .cluster import Cluster
 from .host import Host
+from .loop_delay import wait_for_round_trip
 from .tasks import spawn
 from .tls import Tls
 
@@ -56,7 +57,8 @@ class Endpoint:
                     target = targets.pop(0)
                     attempts[spawn(self._connect_to(target))] = target
                 timeout = _NEXT_ADDRESS_DELAY if targets else _CONNECT_TIMEOUT
-                done, _ = await asyncio.wait(attempts, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+                await wait_for_round_trip(attempts, timeout)
+                done = [attempt for attempt in attempts if attempt.done()]
                 for attempt in done:
                     target = attempts.pop(attempt)
                     if (failure := attempt.exception()) is None:
@@ -90,16 +92,12 @@ class Endpoint:
         """Starts TLS if configured. Calls `on_step` before each round trip."""
         if self.cluster.certificates is None:
             return None
-        try:
-            on_step()
-            messages.require_tls_offer(*await self._call_null(sock, messages.AUTH_TLS))
-            tls = Tls(self.cluster.certificates.current(), without_zone(self.host.name))
-            on_step()
-            await tls.shake_hands(sock)
-            return tls
-        except BaseException:
-            sock.close()
-            raise
+        on_step()
+        messages.require_tls_offer(*await self._call_null(sock, messages.AUTH_TLS))
+        tls = Tls(self.cluster.certificates.current(), without_zone(self.host.name))
+        on_step()
+        await tls.shake_hands(sock)
+        return tls
 
     async def probe(self, target: Target) -> None:
         """Calls KV_NULL on a new connection. It needs no TLS, because even a rejection is a sign of life."""
@@ -107,16 +105,19 @@ class Endpoint:
             await self._call_null(sock, messages.AUTH_NONE)
 
     async def _call_null(self, sock: socket.socket, credential: bytes) -> tuple[bytes, messages.RecordReader]:
-        """Returns the reply, and a reader with any bytes that followed it."""
+        return await self.exchange(sock, messages.encode_call(0, KV_PROGRAM, KV_V1, 0, b"", credential), None)
+
+    async def exchange(self, sock: socket.socket, call: bytes, tls: Tls | None) -> tuple[bytes, messages.RecordReader]:
+        """Sends one call. Returns the reply, and a reader with any bytes that followed it."""
         loop = asyncio.get_running_loop()
         records = messages.RecordReader()
         began = time.monotonic()
-        await loop.sock_sendall(sock, messages.encode_call(0, KV_PROGRAM, KV_V1, 0, b"", credential))
+        await loop.sock_sendall(sock, call if tls is None else tls.encrypt(call))
         while (record := records.take()) is None:
             data = await loop.sock_recv(sock, 4096)
             if not data:
                 raise ConnectionError("the connection was closed")
             self.received_at = time.monotonic()
-            records.feed(data)
+            records.feed(data if tls is None else tls.decrypt(data))
         self.record_rtt(time.monotonic() - began)
         return record, records

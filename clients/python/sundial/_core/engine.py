@@ -16,12 +16,13 @@ from .cluster import Cluster
 from .connection import Connection
 from .discovery import Discovery
 from .loan import Loan
+from .loop_delay import LoopDelay
 from .nearest import NearestServer
 from .outages import Outages
 from .own_locks import OwnLocks
 from .servers import Servers
 from .sessions import SessionPool
-from .tasks import call_later, spawn
+from .tasks import call_from_thread, call_later, spawn
 
 #: How long `close` waits for cleanup, such as leaving the queue of a lock.
 CLEANUP_WAIT = 2
@@ -44,7 +45,8 @@ class Engine:
         self.own_locks = own_locks
         self.loop = asyncio.get_running_loop()
         self.pid = os.getpid()
-        self.servers = Servers(cluster)
+        self.loop_delay = LoopDelay()
+        self.servers = Servers(cluster, self.loop_delay)
         self.nearest = NearestServer(self.servers) if cluster.prefer_nearest else None
         self.discovery = Discovery(cluster, self.servers) if cluster.discover_members else None
         self.outages = Outages(cluster.on_outage)
@@ -73,14 +75,20 @@ class Engine:
         """Whether the `with` block of a lock is running, and can still make calls. A lease's block does not count."""
         return any(hold.is_lock for hold in self.blocks.copy()) and "call" not in self.stopped_kinds
 
-    def start(self, operation: Operation, work: Callable[[Operation], Awaitable[object]]) -> asyncio.Task[None]:
-        """Runs `work` in the background, where the caller's cancellation does not reach it. Its failure is ignored."""
+    def start(
+        self, operation: Operation, work: Callable[[Operation], Awaitable[object]], *, for_caller: bool = False
+    ) -> asyncio.Task[None]:
+        """Runs `work` in a task that the caller's cancellation does not reach. Its failure is ignored.
+
+        With `for_caller`, the hooks see its calls as the caller's own, and not as background calls.
+        """
+        operation.is_background = not for_caller
 
         async def run() -> None:
             with contextlib.suppress(Error), operation:
                 await work(operation)
 
-        task = spawn(run())
+        task = asyncio.create_task(run()) if for_caller and self.cluster.call_hooks else spawn(run())
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
@@ -115,6 +123,8 @@ class Operation:
 
     #: Called after each failed attempt.
     on_failure: Callable[[], None] | None = None
+    #: Whether the client has started the operation by itself.
+    is_background = False
 
     def __init__(
         self, engine: Engine, kind: Kind, timeout: float | None = None, *, outlives_cancel: bool = False
@@ -223,5 +233,5 @@ async def wait_until(condition: Callable[[], bool], deadline: float) -> None:
 
 
 def _close_later(servers: Servers, loop: asyncio.AbstractEventLoop, pid: int) -> None:
-    if pid == os.getpid() and not loop.is_closed():
-        loop.call_soon_threadsafe(servers.close)
+    if pid == os.getpid() and not call_from_thread(loop, servers.close):
+        servers.close_without_loop()

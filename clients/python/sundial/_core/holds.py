@@ -12,11 +12,13 @@ import time
 import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable
+from concurrent import futures
 
 from .._errors import LostError
 from .engine import Engine, Operation
+from .renewer import Renewer
 from .stand_in import stand_in_for_suspended_borrower
-from .tasks import running_task
+from .tasks import call_from_thread, running_task
 
 RENEW_SHARE = 1 / 3
 # A hold counts as lost a little before the servers may give it away, because clocks drift.
@@ -45,8 +47,9 @@ def is_fresh(since: float, ttl: float) -> bool:
 class Hold(ABC):
     """A lease or lock that this client holds. Its validity follows from the clock, even if the event loop is blocked.
 
-    `time_left`, `check`, `enter`, `leave`, `interrupt` and `detach` are thread-safe. The rest runs on the event loop.
-    No method waits for a mutex, because a signal handler that interrupts its owner may wait for the event loop.
+    `time_left`, `check`, `enter`, `leave`, `interrupt` and `detach` are thread-safe. They wait for no mutex, because
+    a signal handler that interrupts its owner may wait for the event loop. A renewal may run on a helper thread, and
+    the rest runs on the event loop.
     """
 
     #: False if a graceful shutdown must not revoke it.
@@ -79,6 +82,7 @@ class Hold(ABC):
         self._awaits_writes = False
         self._since = since
         self._ttl = ttl
+        self.valid_until = since + ttl * _VALID_SHARE
         #: The least time for which a release keeps trying.
         self._release_timeout = ttl
         self._renewed_at = time.time()
@@ -89,6 +93,10 @@ class Hold(ABC):
         self._end_reason = ""
         self._waiters: set[Callable[[], None]] = set()
         self._renewing: asyncio.Task[None] | None = None
+        #: Set by the keeper.
+        self.renewer: Renewer | None = None
+        self._renewing_on_helper: futures.Future[None] | None = None
+        self._renewal_mutex = threading.Lock()
         self._releasing: asyncio.Task[None] | None = None
 
     @abstractmethod
@@ -103,8 +111,12 @@ class Hold(ABC):
         return self.engine.pid != os.getpid()
 
     @property
-    def valid_until(self) -> float:
-        return self._since + self._ttl * _VALID_SHARE
+    def is_stopping(self) -> bool:
+        return self.seems_lost or "wait" in self.engine.stopped_kinds
+
+    @property
+    def seems_lost(self) -> bool:
+        return self.is_interrupted or self.time_left() == 0
 
     @property
     def is_held(self) -> bool:
@@ -179,15 +191,18 @@ class Hold(ABC):
 
     def end(self, reason: str) -> None:
         self._end_reason = self._end_reason or reason
-        if self._renewing is not None and not self._awaits_writes:
-            self._renewing.cancel()
+        for renewal in (self._renewing, self._renewing_on_helper):
+            if renewal is not None and not self._awaits_writes:
+                renewal.cancel()
+        self.wake_waiters()
+
+    def wake_waiters(self) -> None:
         for wake in self._waiters:
             wake()
 
     def end_from_any_loop(self, reason: str) -> None:
         self._end_reason = self._end_reason or reason
-        if not self.engine.loop.is_closed():
-            self.engine.loop.call_soon_threadsafe(self.end, reason)
+        call_from_thread(self.engine.loop, self.end, reason)
 
     def note_missing(self, release: Operation) -> None:
         """Records that the release found nothing to delete, so the hold had been lost earlier."""
@@ -202,14 +217,15 @@ class Hold(ABC):
         self.end("it was released")
         if self._releasing is None:
             cleanup = cleanup_for(self.engine, max(self._ttl, self._release_timeout))
-            self._releasing = self.engine.start(cleanup, self._release_after_writes)
+            self._releasing = self.engine.start(cleanup, self._release_after_writes, for_caller=True)
         return self._releasing
 
     async def _release_after_writes(self, operation: Operation) -> None:
         try:
             # This runs in a new task, so the writes of tasks that were created before the release have begun.
             for write in list(self.engine.writes):
-                write.releases += (operation,)
+                if write in self.engine.writes:
+                    write.releases += (operation,)
                 while write in self.engine.writes and self.is_kept:
                     self.renew_if_due()
                     stand_in_for_suspended_borrower(self.engine)
@@ -228,12 +244,13 @@ class Hold(ABC):
         if self.is_owned and self not in self.engine.blocks:
             engine.start(cleanup_for(engine, self._ttl), self.send_release)
 
-    async def wait_lost(self, timeout: float) -> None:
+    async def wait_until(self, has_ended: Callable[[], bool], timeout: float) -> None:
+        """Waits for `seems_lost` or `is_stopping`."""
         operation = Operation(self.engine, "cleanup", timeout)
         self._waiters.add(operation.wake)
         try:
-            while (left := self.time_left()) > 0 and operation.time_left > 0 and not self.is_interrupted:
-                await operation.pause(left)
+            while not has_ended() and operation.time_left > 0:
+                await operation.pause(self.time_left())
         finally:
             self._waiters.discard(operation.wake)
 
@@ -277,46 +294,62 @@ class Hold(ABC):
     def renew_if_due(self) -> None:
         # A jump in the time of day may be the only sign that a virtual machine was paused.
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
-        if age + TICK >= self._ttl * RENEW_SHARE and (self._renewing is None or self._renewing.done()):
-            operation = Operation(self.engine, "cleanup", self.valid_until - lease_clock())
+        if age + TICK < self._ttl * RENEW_SHARE or _is_running(self._renewing_on_helper):
+            return
+        now = lease_clock()
+        if self.renewer is not None:
+            # This also overtakes a renewal that began on the event loop before the loop became busy.
+            renew = functools.partial(self._renew_with_backup, latest_start=now)
+            self._renewing_on_helper = self.renewer.start_if_busy(self.valid_until - now, renew)
+        if self._renewing_on_helper is None and not _is_running(self._renewing):
+            operation = Operation(self.engine, "cleanup", self.valid_until - now)
             self._renewing = self.engine.start(operation, self._renew_with_backup)
 
-    async def _renew_with_backup(self, operation: Operation) -> None:
+    async def _renew_with_backup(self, operation: Operation, latest_start: float = math.inf) -> None:
         """Sends a backup call to the next server if the response is late, and takes the first result (rule 6.1).
 
         The first call continues meanwhile. If the cluster's disks are slow, no other server responds sooner, and a
         renewal that started again each time would never finish.
+
+        The validity counts from no later than `latest_start`, so a helper thread cannot prolong it during a stall.
         """
-        endpoint = self.engine.servers.preferred
+        engine = operation.engine
+        endpoint = engine.servers.preferred
         try_timeout = self._ttl * ATTEMPT_SHARE + 2 * endpoint.rtt
 
         def start_call(limit: float) -> asyncio.Task[None]:
-            call = Operation(self.engine, "cleanup", operation.time_left)
-            return self.engine.start(call, functools.partial(self._renew, try_timeout=limit))
+            call = Operation(engine, "cleanup", operation.time_left)
+            return engine.start(call, functools.partial(self._renew, try_timeout=limit, latest_start=latest_start))
 
         calls = [start_call(math.inf)]
         try:
             done, _ = await asyncio.wait(calls, timeout=try_timeout)
             if not done:
-                self.engine.servers.leave(endpoint)
+                engine.servers.leave(endpoint)
                 calls.append(start_call(try_timeout))
                 await asyncio.wait(calls, return_when=asyncio.FIRST_COMPLETED)
         finally:
             for call in calls:
                 call.cancel()
 
-    async def _renew(self, operation: Operation, try_timeout: float) -> None:
-        since = lease_clock()
+    async def _renew(self, operation: Operation, try_timeout: float, latest_start: float) -> None:
+        since = min(lease_clock(), latest_start)
         renewed_at = time.time()
         ttl = await self.send_renewal(operation, try_timeout)
         if ttl == 0:
             self.note_gone()
-        elif self.is_kept:
-            # In this order, `time_left` never combines the new start with the old TTL.
-            self._ttl = ttl
-            self._since = since
-            self._renewed_at = renewed_at
-            self._was_blocked = False
+            return
+        with self._renewal_mutex:
+            if self.is_kept and since >= self._since:
+                self.valid_until = since + ttl * _VALID_SHARE
+                self._ttl = ttl
+                self._since = since
+                self._renewed_at = renewed_at
+                self._was_blocked = False
+
+
+def _is_running(renewal: asyncio.Task[None] | futures.Future[None] | None) -> bool:
+    return renewal is not None and not renewal.done()
 
 
 def cleanup_for(engine: Engine, ttl: float) -> Operation:

@@ -24,6 +24,11 @@ class Host:
         #: The addresses whose servers have failed, with the latest failure last.
         self._avoided: list[Target] = []
 
+    def continue_from(self, other: Host) -> None:
+        """Starts with the addresses that another event loop has looked up."""
+        self._lookup = other._lookup
+        self._known = other._known
+
     def start_lookup(self) -> futures.Future[list[Target]]:
         if self._lookup is not None:
             if not self._lookup.done():

@@ -7,7 +7,8 @@ import time
 from .._rpc_messages import RpcError, read_result
 from ..gen import kv
 from . import procedures
-from .connection import Attempt, Connection
+from .attempt import Attempt
+from .connection import Connection
 from .endpoint import Endpoint
 from .tasks import call_later
 

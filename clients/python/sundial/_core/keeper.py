@@ -8,8 +8,9 @@ from collections.abc import Collection
 
 from .engine import CLEANUP_WAIT, Engine, wait_until
 from .holds import TICK, Hold, lease_clock
+from .renewer import Renewer
 from .stand_in import stand_in_for_suspended_borrower
-from .tasks import call_later, spawn
+from .tasks import spawn
 
 # A shutdown can wait for a block for a long time, so it checks less often than `wait_until` does.
 _BLOCK_POLL = 0.02
@@ -20,6 +21,7 @@ class Keeper:
 
     def __init__(self, engine: Engine) -> None:
         self.engine = engine
+        self.renewer = Renewer(engine)
         self._holds: set[Hold] = set()
         #: The holds that existed when the shutdown began. It signals their blocks.
         self._holds_to_signal: set[Hold] = set()
@@ -33,6 +35,7 @@ class Keeper:
 
     def add(self, hold: Hold) -> None:
         self._holds.add(hold)
+        hold.renewer = self.renewer
         # Connecting now saves the first renewal several round trips.
         self.engine.servers.connection(self.engine.servers.preferred, "renewals")
         if self._timer is None:
@@ -42,7 +45,7 @@ class Keeper:
         return [hold for hold in list(self._holds) if hold.time_left() > 0]
 
     def _schedule_tick(self) -> None:
-        self._timer = call_later(TICK, self._tick, lease_clock() + TICK)
+        self._timer = self.engine.loop_delay.call_later(TICK, self._tick, lease_clock() + TICK)
 
     def _tick(self, due_at: float) -> None:
         delay = lease_clock() - due_at
@@ -66,7 +69,10 @@ class Keeper:
         """Closes the engine, and leaves the holds to expire (rule 8.3)."""
         for hold in self._holds:
             hold.end("the client is closed")
-        await self.engine.close()
+        try:
+            await self.engine.close()
+        finally:
+            await self.renewer.close()
 
     async def shut_down(self, timeout: float, callers: list[object]) -> None:
         """Starts a shutdown, and waits up to `timeout` for it. It goes on while a lock's block runs (rule 8.5)."""
@@ -75,6 +81,8 @@ class Keeper:
         if engine.shutting_down is None:
             engine.stop("wait")
             self._holds_to_signal = set(self._holds)
+            for hold in self._holds:
+                hold.wake_waiters()
             self._signal_blocks()
             engine.shutting_down = spawn(self._finish(max(timeout, CLEANUP_WAIT)))
         finishing = engine.shutting_down

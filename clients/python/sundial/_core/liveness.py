@@ -10,7 +10,8 @@ from typing import Protocol
 from .._rpc_messages import RpcError
 from .._sockets import Target
 from .endpoint import Endpoint
-from .tasks import call_later, spawn
+from .loop_delay import LoopDelay, wait_for_round_trip
+from .tasks import spawn
 
 _SLOWEST_BYTES_PER_SECOND = 64 << 10
 _UNCONFIRMED_BYTES_MAX = 2 << 20
@@ -39,7 +40,8 @@ class Monitored(Protocol):
 class Liveness:
     """Monitors one connection. A busy connection costs one timer, and an idle connection costs nothing."""
 
-    def __init__(self, connection: Monitored, endpoint: Endpoint, target: Target) -> None:
+    def __init__(self, connection: Monitored, endpoint: Endpoint, target: Target, loop_delay: LoopDelay) -> None:
+        self._loop_delay = loop_delay
         self._connection = connection
         self._endpoint = endpoint
         self._target = target
@@ -51,12 +53,12 @@ class Liveness:
         #: Runs from the first probe until a byte arrives or the connection is closed.
         self.probing: asyncio.Task[None] | None = None
 
-    def note_sent(self, seconds_ago: float) -> None:
+    def note_sent(self, sent_at: float) -> None:
         if not self._is_waiting:
-            self._silent_since = time.monotonic() - seconds_ago
+            self._silent_since = sent_at
         self._awaits_bytes = True
         if self._timer is None:
-            self._timer = call_later(self._interval - seconds_ago, self._check)
+            self._timer = self._loop_delay.call_later(sent_at + self._interval - time.monotonic(), self._check)
 
     def received(self) -> None:
         self._silent_since = time.monotonic()
@@ -88,7 +90,7 @@ class Liveness:
             self._timer = None
             return
         left = self._silent_since + self._interval - time.monotonic()
-        self._timer = call_later(left if left > 0 else self._interval, self._check)
+        self._timer = self._loop_delay.call_later(left if left > 0 else self._interval, self._check)
         if left > 0 or self.probing is not None:
             return
         if self._has_pinged:
@@ -97,7 +99,7 @@ class Liveness:
             self._has_pinged = True
             self._connection.ping()
             delay = _INQUIRY_DELAY + 2 * self._endpoint.rtt
-            self._inquiry_timer = call_later(delay, self._inquire_if_silent, time.monotonic())
+            self._inquiry_timer = self._loop_delay.call_later(delay, self._inquire_if_silent, time.monotonic())
 
     def _inquire_if_silent(self, pinged_at: float) -> None:
         if self._endpoint.received_at < pinged_at:
@@ -118,7 +120,7 @@ class Liveness:
         # Before Python 3.12, wait_for can swallow a cancellation, which would close a healthy connection.
         probe = spawn(self._probe())
         try:
-            await asyncio.wait([probe], timeout=1 + 8 * self._endpoint.rtt + min(self._upload_time, _QUEUE_DELAY_MAX))
+            await wait_for_round_trip([probe], 1 + 8 * self._endpoint.rtt + min(self._upload_time, _QUEUE_DELAY_MAX))
             return not probe.done() and self._endpoint.received_at < began
         finally:
             probe.cancel()

@@ -107,7 +107,7 @@ class LockWaiter:
                 return await self._wait_for_turn(operation)
             except (Exception, asyncio.CancelledError):
                 self._limit_join()
-                leaving = self._engine.start(cleanup_for(self._engine, self._ttl), self._leave)
+                leaving = self._engine.start(cleanup_for(self._engine, self._ttl), self._leave, for_caller=True)
                 # The program may exit next. If the servers are slow, leaving continues in the background.
                 await asyncio.wait([leaving], timeout=0.5 + 4 * self._engine.servers.preferred.rtt)
                 raise
@@ -146,7 +146,7 @@ class LockWaiter:
         self._join_error = None
         request = Operation(self._engine, "cleanup", operation.time_left, outlives_cancel=True)
         request.extension = self._ttl
-        task = self._engine.start(request, self._send_join)
+        task = self._engine.start(request, self._send_join, for_caller=True)
         self._joining = (request, task)
         await operation.wait_for(task)
         if not task.done():

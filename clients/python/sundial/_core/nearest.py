@@ -12,7 +12,7 @@ from collections.abc import Callable
 from .._rpc_messages import RpcError, read_result
 from ..gen import kv
 from . import procedures
-from .connection import Attempt
+from .attempt import Attempt
 from .endpoint import Endpoint
 from .servers import Servers
 from .tasks import call_later

@@ -27,6 +27,7 @@ Lane = Literal["data", "watches", "renewals"]
 
 @dataclass(frozen=True)
 class Procedure(Generic[Args, Res]):
+    name: str
     number: int
     write_args: Callable[[xdr.Writer, Args], None]
     read_response: Callable[[xdr.Reader], Res]
@@ -41,6 +42,10 @@ class Procedure(Generic[Args, Res]):
         """Whether an attempt without a response may have changed the application's keys."""
         return self.uses_session or self.number == LEASE_REVOKE.number
 
+    @property
+    def is_poll(self) -> bool:
+        return self.number in (WATCH.number, LOCK_WAIT.number)
+
 
 NO_SESSION = bytes(kv.KV_SESSION_SIZE)
 
@@ -48,23 +53,23 @@ NULL = 0
 STATUS = 5
 MEMBERS = 10
 
-PUT = Procedure(1, kv.write_kv_put_args, kv.read_kv_put_res, uses_session=True)
-GET = Procedure(2, kv.write_kv_get_args, kv.read_kv_get_res)
-DELETE = Procedure(3, kv.write_kv_delete_args, kv.read_kv_delete_res, uses_session=True)
-WATCH = Procedure(17, kv.write_kv_watch_args, kv.read_kv_watch_res, "watches")
-LIST = Procedure(18, kv.write_kv_list_args, kv.read_kv_list_res)
-TXN = Procedure(19, kv.write_kv_txn_args, kv.read_kv_txn_res, uses_session=True)
+PUT = Procedure("put", 1, kv.write_kv_put_args, kv.read_kv_put_res, uses_session=True)
+GET = Procedure("get", 2, kv.write_kv_get_args, kv.read_kv_get_res)
+DELETE = Procedure("delete", 3, kv.write_kv_delete_args, kv.read_kv_delete_res, uses_session=True)
+WATCH = Procedure("watch", 17, kv.write_kv_watch_args, kv.read_kv_watch_res, "watches")
+LIST = Procedure("list", 18, kv.write_kv_list_args, kv.read_kv_list_res)
+TXN = Procedure("txn", 19, kv.write_kv_txn_args, kv.read_kv_txn_res, uses_session=True)
 SPARING_TXN = replace(TXN, needs_new_server=True)
-LEASE_GRANT = Procedure(20, kv.write_kv_lease_grant_args, kv.read_kv_lease_grant_res)
-LEASE_RENEW = Procedure(21, kv.write_kv_lease_renew_args, kv.read_kv_lease_renew_res, "renewals")
-LEASE_REVOKE = Procedure(22, kv.write_kv_lease_revoke_args, kv.read_kv_lease_revoke_res, "renewals")
-LOCK = Procedure(32, kv.write_kv_lock_args, kv.read_kv_lock_res, uses_session=True)
-LOCK_WAIT = Procedure(33, kv.write_kv_lock_wait_args, kv.read_kv_lock_res, "renewals")
-ENTRIES = Procedure(34, kv.write_kv_entries_args, kv.read_kv_entries_res)
-HISTORY = Procedure(35, kv.write_kv_history_args, kv.read_kv_history_res)
-LIST_DATA = replace(LIST, number=39)
-STAMPS = Procedure(41, kv.write_kv_stamps_args, kv.read_kv_stamps_res)
-REVISION_AT = Procedure(42, kv.write_kv_revision_at_args, kv.read_kv_revision_at_res)
-LOG = Procedure(43, kv.write_kv_log_args, kv.read_kv_log_res)
+LEASE_GRANT = Procedure("lease_grant", 20, kv.write_kv_lease_grant_args, kv.read_kv_lease_grant_res)
+LEASE_RENEW = Procedure("lease_renew", 21, kv.write_kv_lease_renew_args, kv.read_kv_lease_renew_res, "renewals")
+LEASE_REVOKE = Procedure("lease_revoke", 22, kv.write_kv_lease_revoke_args, kv.read_kv_lease_revoke_res, "renewals")
+LOCK = Procedure("lock", 32, kv.write_kv_lock_args, kv.read_kv_lock_res, uses_session=True)
+LOCK_WAIT = Procedure("lock_wait", 33, kv.write_kv_lock_wait_args, kv.read_kv_lock_res, "renewals")
+ENTRIES = Procedure("entries", 34, kv.write_kv_entries_args, kv.read_kv_entries_res)
+HISTORY = Procedure("history", 35, kv.write_kv_history_args, kv.read_kv_history_res)
+LIST_DATA = replace(LIST, name="list_data", number=39)
+STAMPS = Procedure("stamps", 41, kv.write_kv_stamps_args, kv.read_kv_stamps_res)
+REVISION_AT = Procedure("revision_at", 42, kv.write_kv_revision_at_args, kv.read_kv_revision_at_res)
+LOG = Procedure("log", 43, kv.write_kv_log_args, kv.read_kv_log_res)
 #: Deletes an entry of a lock's queue. Such a key is never created again, so a repeated deletion is harmless.
-UNLOCK = Procedure(DELETE.number, DELETE.write_args, DELETE.read_response, "renewals")
+UNLOCK = Procedure(DELETE.name, DELETE.number, DELETE.write_args, DELETE.read_response, "renewals")

@@ -12,15 +12,19 @@ from .connection import Connection
 from .endpoint import Endpoint
 from .inquiry import Inquiry
 from .loan import Loan
+from .loop_delay import LoopDelay
+from .loop_end import LoopEnd
 from .procedures import Lane
+from .rotation import Rotation
 
 # Long polls and renewals must not queue, so their lanes open another connection at this load.
 _UNQUEUED_CALLS_MAX = 500
 
 
 class Servers:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, loop_delay: LoopDelay) -> None:
         self._cluster = cluster
+        self._loop_delay = loop_delay
         self.is_closed = False
         #: The latest loan. Only one connection is lent at a time.
         self.loan: Loan[Connection] | None = None
@@ -30,6 +34,17 @@ class Servers:
         self.failed_over_at = -math.inf
         self._stalled_since = -math.inf
         self._connections: dict[tuple[Endpoint, Lane], list[Connection]] = {}
+        self._rotation = None if cluster.certificates is None else Rotation(cluster.certificates, self)
+        self._loop_end = LoopEnd(self._drain)
+
+    def continue_from(self, other: Servers) -> None:
+        """Starts with what the client has learned about the servers on another event loop."""
+        known = {endpoint.address: endpoint for endpoint in other.endpoints}
+        for endpoint in self.endpoints:
+            if (same := known.get(endpoint.address)) is not None:
+                endpoint.host.continue_from(same.host)
+                if same is other.preferred:
+                    self.preferred = endpoint
 
     def update_endpoints(self) -> None:
         """Follows a change of the learned addresses. Calls in flight on a dropped server can still finish."""
@@ -83,11 +98,34 @@ class Servers:
                 return loan.connection
         if not self._connections:
             self._resolve_others(endpoint)
+        return self._open(endpoint, lane)
+
+    def _open(self, endpoint: Endpoint, lane: Lane) -> Connection:
         connection = Connection(
-            endpoint, on_timeout=lambda: self.leave(endpoint), on_silence=lambda silent: self._inquire(silent, endpoint)
+            endpoint,
+            self._loop_delay,
+            on_timeout=lambda: self.leave(endpoint),
+            on_silence=lambda silent: self._inquire(silent, endpoint),
         )
+        existing = self._connections.get((endpoint, lane), ())
         self._connections[endpoint, lane] = [*(other for other in existing if not other.is_closed), connection]
+        if self._rotation is not None:
+            self._rotation.start()
         return connection
+
+    def open_connections(self) -> list[Connection]:
+        return [connection for lane in self._connections.values() for connection in lane if not connection.is_closed]
+
+    def replace_connections_without(self, chain: bytes) -> bool:
+        """Opens a successor for each connection that has presented another certificate. Returns False if none has."""
+        being_replaced = {connection.replaces for connection in self.open_connections()}
+        has_opened = False
+        for (endpoint, lane), connections in list(self._connections.items()):
+            for connection in connections:
+                if connection.accepts_calls and connection.has_other_chain(chain) and connection not in being_replaced:
+                    self._open(endpoint, lane).replaces = connection
+                    has_opened = True
+        return has_opened
 
     def retire_denied_connections(self) -> None:
         """Moves new calls to new connections after a denial, because only a handshake shows a renewed certificate."""
@@ -119,9 +157,20 @@ class Servers:
             if endpoint is not first and endpoint.host.name != "localhost":
                 endpoint.host.start_lookup()
 
+    def _drain(self) -> None:
+        for connection in self.open_connections():
+            connection.drain()
+
+    def close_without_loop(self) -> None:
+        """Closes the sockets that a closed event loop has left open."""
+        for lane in self._connections.values():
+            for connection in lane:
+                connection.close_without_loop()
+
     def close(self) -> list[Connection]:
         """Closes all connections and returns them."""
         self.is_closed = True
+        self._loop_end.cancel()
         connections = [connection for lane in self._connections.values() for connection in lane]
         self._connections.clear()
         for connection in connections:

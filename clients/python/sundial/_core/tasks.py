@@ -21,6 +21,15 @@ def call_later(delay: float, callback: Callable[..., object], *args: object) -> 
     return asyncio.get_running_loop().call_later(delay, callback, *args, context=Context())
 
 
+def call_from_thread(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *args: object) -> bool:
+    """Schedules a callback from any thread. Returns False if the loop is closed."""
+    try:
+        loop.call_soon_threadsafe(callback, *args, context=Context())
+    except RuntimeError:
+        return False
+    return True
+
+
 def running_task() -> asyncio.Task[Any] | None:
     """Returns the current task. Unlike `asyncio.current_task`, it also works in a thread without an event loop."""
     return asyncio.current_task() if asyncio._get_running_loop() else None

@@ -13,6 +13,7 @@ _RECORD_BYTES_MAX = 16 << 10
 
 class Tls:
     def __init__(self, context: ssl.SSLContext, host: str) -> None:
+        self.context = context
         self._host = host
         self._incoming = ssl.MemoryBIO()
         self._outgoing = ssl.MemoryBIO()

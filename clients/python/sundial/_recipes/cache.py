@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
 
 from .._core.engine import Engine, Operation
+from .._core.holds import lease_clock
 from .._core.lists import Listing
 from .._core.watch import poll
 from .._errors import ClosedError, CompactedError, Error, LimitError, RefusedError, WaitTimeoutError
@@ -25,6 +26,8 @@ V = TypeVar("V")
 
 DEFAULT_MAX_BYTES = 64 << 20
 _POLL_TIME = 2
+#: A poll is overdue this long after the previous response (rule 13.6).
+_OVERDUE_AFTER = _POLL_TIME + 3
 _CATCH_UP_INTERVAL = 0.05
 #: How long the first read after a fork waits for the changes that the inherited copy lacks.
 _RESUME_WAIT = 2
@@ -77,6 +80,9 @@ class CacheFeed(Service):
         self.revision = 0
         #: The revision at which the cache has caught up. After a failure, it is infinite until a server responds.
         self.target_revision = math.inf
+        self._response_due = lease_clock() + _OVERDUE_AFTER
+        #: When an overdue response was last processed. Only a later poll can show that the cache is current.
+        self._was_overdue_at = -math.inf
         self.backlogs: set[weakref.ref[Backlog[Any]]] = set()
         self.span = span
         self._without_locks = without_locks
@@ -122,7 +128,7 @@ class CacheFeed(Service):
 
     @property
     def is_current(self) -> bool:
-        is_served = self.is_running and self.job.denial is None
+        is_served = self.is_running and self.job.denial is None and lease_clock() <= self._response_due
         return is_served and self.revision >= self.target_revision and not self.lag.is_behind
 
     async def catch_up(self) -> None:
@@ -171,6 +177,7 @@ class CacheFeed(Service):
 
     async def _poll(self, operation: Operation, wait: float) -> bool:
         """Applies the next changes, and returns False if the cache must be reloaded. Polls may overlap."""
+        sent_at = lease_clock()
         try:
             header, polled = await poll(
                 operation, self.span, self.revision + 1, wait, without_locks=self._without_locks
@@ -186,9 +193,19 @@ class CacheFeed(Service):
         if polled.next - 1 > self.revision:
             self.revision = polled.next - 1
             self.notify()
-        self.target_revision = min(self.target_revision, header.revision)
+        self._note_response(sent_at, header.revision)
         self.lag.note(polled.events, self.revision, header.revision)
         return not self.lag.is_worth_reloading(self._bytes)
+
+    def _note_response(self, sent_at: float, store_revision: int) -> None:
+        now = lease_clock()
+        if now > self._response_due:
+            # The response may have waited in the socket while the process was paused.
+            self._was_overdue_at = now
+            self._fall_behind()
+        elif sent_at >= self._was_overdue_at:
+            self.target_revision = min(self.target_revision, store_revision)
+        self._response_due = now + _OVERDUE_AFTER
 
     async def _load(self, operation: Operation) -> None:
         while True:
@@ -202,6 +219,7 @@ class CacheFeed(Service):
         changed.update((key, pair) for key, pair in loaded.items() if pair != self.pairs.get(key))
         self._apply(revision, changed)
         self.target_revision = revision
+        self._response_due = lease_clock() + _OVERDUE_AFTER
         self.lag = _Lag()
 
     async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
@@ -269,7 +287,7 @@ class CacheHandle(ABC, Generic[V]):
 
     @property
     def is_current(self) -> bool:
-        """False until the cache has caught up after a failed request or a large backlog, and once it has ended."""
+        """False until the cache has caught up after a failed or overdue poll or a large backlog, and at its end."""
         return self._feed.is_current
 
     def get(self, key: Bytes) -> TypedPair[V] | None:

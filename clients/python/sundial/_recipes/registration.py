@@ -13,8 +13,9 @@ from typing import Generic, TypeVar
 from .. import check, op
 from .._core import leases, reads
 from .._core.cluster import checked_timeout, seconds
-from .._core.engine import Engine, Operation, Write
+from .._core.engine import Operation, Write
 from .._core.holds import ATTEMPT_SHARE, RENEW_SHARE, cleanup_for, lease_clock
+from .._core.keeper import Keeper
 from .._core.transactions import Branch, transact
 from .._core.watch import poll
 from .._errors import ClosedError, CompactedError, Error, LimitError, LostError, TakenError
@@ -45,9 +46,10 @@ class RegisteredKey(Service):
     """One task watches the key and puts it again. Another task renews the current lease."""
 
     def __init__(
-        self, engine: Engine, key: bytes, value: bytes, ttl: float, on_loss: OnLoss | None, *, shared: bool
+        self, keeper: Keeper, key: bytes, value: bytes, ttl: float, on_loss: OnLoss | None, *, shared: bool
     ) -> None:
-        super().__init__(engine, f"the registration of {key!r}")
+        super().__init__(keeper.engine, f"the registration of {key!r}")
+        self._renewer = keeper.renewer
         self._key = key
         self._value = LatestValue(value)
         self._ttl = seconds("ttl", ttl)
@@ -260,6 +262,7 @@ class RegisteredKey(Service):
         finally:
             self.stop()
             with contextlib.suppress(Error), cleanup_for(self.engine, 0) as cleanup:
+                cleanup.is_background = True
                 if self._is_shared:
                     await self._hand_over(cleanup)
                 await self._revoke(cleanup)
@@ -270,7 +273,7 @@ class RegisteredKey(Service):
         since = lease_clock()
         try_timeout = self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt
         try:
-            is_renewed = await leases.renew(operation, lease, try_timeout) > 0
+            is_renewed = await self._renewer.run(operation, lambda own: leases.renew(own, lease, try_timeout)) > 0
         except Error as error:
             # Servers whose disks are full refuse even renewals.
             if error.code != "NO_SPACE":

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-import logging
+import asyncio
 import math
 import random
 import time
 import weakref
-from collections import deque
 
 from .._core.cluster import checked_timeout
 from .._core.engine import Engine, Operation
-from .._errors import UnavailableError
+from .._core.tasks import call_from_thread, call_later
+from .._errors import UnavailableError, UncertainError
 from .update_attempt import Snapshot, UpdateAttempt
+from .update_queues import Turn, UpdateQueues
 
 # How many attempts follow each other without a pause. More conflicts indicate a crowd of contenders.
 _EAGER_ATTEMPTS = 32
@@ -30,16 +31,12 @@ _FIRST_STREAK_COMMITS = 4
 _STREAK_COMMITS_MAX = 32
 # The pause lasts this many commits, because a loser needs one to learn the values and one to win.
 _STREAK_PAUSE_FACTOR = 2
-# An update logs a warning when it has had this many conflicts and has taken this many seconds.
+# An update logs a warning when it has had this many conflicts and has taken this many seconds outside a queue.
 _WARNING_CONFLICTS = 10
 _WARNING_DELAY = 10
 
-_logger = logging.getLogger("sundial")
 _random = random.SystemRandom()
-#: For each client and contended key, the updates that take turns. The first one is running.
-_queues: weakref.WeakKeyDictionary[Engine, dict[bytes, deque[Updater]]] = weakref.WeakKeyDictionary()
-#: For each client and contended key, the time until which the key is left to other clients.
-_rest_ends: weakref.WeakKeyDictionary[Engine, dict[bytes, float]] = weakref.WeakKeyDictionary()
+_queues: weakref.WeakKeyDictionary[Engine, UpdateQueues] = weakref.WeakKeyDictionary()
 
 
 class Updater:
@@ -47,34 +44,32 @@ class Updater:
 
     def __init__(self, engine: Engine, caller: object, timeout: float | None) -> None:
         self._engine = engine
+        self._queues = _queues.get(engine) or _queues.setdefault(engine, UpdateQueues(engine.cluster))
         self._caller = caller
         self._timeout = None if timeout is None else checked_timeout(timeout)
         self._began = time.monotonic()
         self._deadline = self._began + (self._timeout or math.inf)
         self._conflicts = 0
         self._has_warned = False
-        #: The pause between this update and the next update in its queue.
-        self._handover_delay = 0.0
+        self._time_queued = 0.0
         self._attempt_began = 0.0
         #: When the update began to wait for other clients. Waiting for other updates of this client does not count.
         self._contest_began = self._began
         self._attempts = 0
         self._snapshot: Snapshot | None = None
-        #: The snapshot of the previous update in the queue.
-        self._inherited: Snapshot | None = None
-        #: The key whose queue this update has joined, and the operation that waits there.
-        self._turn: tuple[bytes, Operation] | None = None
+        self._turn: Turn | None = None
 
     def __enter__(self) -> Updater:
         self._engine.updates[self] = self._caller
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _kind: object, error: object, _traceback: object) -> None:
         del self._engine.updates[self]
-        if self._turn is not None:
-            key, operation = self._turn
-            loop = operation.engine.loop
-            loop.call_soon_threadsafe(loop.call_later, self._handover_delay, self._leave_queue, operation.engine, key)
+        if self._turn is None:
+            return
+        if isinstance(error, (UnavailableError, UncertainError)) and time.monotonic() < self._deadline:
+            call_from_thread(self._engine.loop, self._queues.note_outage, self._turn)
+        call_from_thread(self._engine.loop, self._leave_queue)
 
     def attempt(self) -> UpdateAttempt:
         self._attempts += 1
@@ -85,20 +80,31 @@ class Updater:
         """Returns True if the update is done. Otherwise, returns when the next attempt should start."""
         if not attempt.is_void and not attempt.writes:
             return True
-        queues = _queues.setdefault(self._engine, {})
-        contended = attempt.contended_keys() if self._turn is None else []
-        queued = [key for key in contended if key in queues or self._rest_left(key) > 0]
-        if attempt.is_void or queued:
+        contended = attempt.contended_keys()
+        has_had_turn = self._turn is not None
+        if contended and not has_had_turn:
+            if (busy_key := next(filter(self._queues.must_wait, contended), None)) is not None:
+                await self._wait_for_turn(busy_key, attempt.revision or 0)
+                return False
+            self._join_queue(contended[0])
+        if attempt.is_void:
             self._snapshot = None
         elif await self._commit(attempt):
             return True
-        if contended:
-            current = self._snapshot or Snapshot(attempt.revision or 0, attempt.reads)
-            changed = [key for key in contended if current.keys.get(key) != attempt.reads.get(key)]
-            await self._wait_for_turn((queued or changed or contended)[0], current.revision)
+        await self._prepare_retry(attempt, contended, has_had_turn)
+        return False
+
+    async def _prepare_retry(self, attempt: UpdateAttempt, contended: list[bytes], has_had_turn: bool) -> None:
+        current = self._snapshot or Snapshot(attempt.revision or 0, attempt.reads)
+        changed = [key for key in contended if current.keys.get(key) != attempt.reads.get(key)]
+        turn = self._turn
+        if turn is not None and turn.state == "displaced":
+            await self._wait_for_turn(turn.key, current.revision)
+        elif turn is not None and not has_had_turn and changed and turn.key not in changed:
+            self._leave_queue()
+            await self._wait_for_turn(changed[0], current.revision)
         else:
             await self._back_off()
-        return False
 
     async def _commit(self, attempt: UpdateAttempt) -> bool:
         began = time.monotonic()
@@ -110,63 +116,73 @@ class Updater:
             return False
         duration = time.monotonic() - began
         rest = min(_REST_FACTOR * (self._attempt_began - self._contest_began), _REST_FACTOR_MAX * duration)
+        handover_delay = 0.0
         if self._turn is not None and rest > duration:
-            self._start_rest(self._turn[0], min(rest, _PAUSE_MAX))
+            self._queues.start_rest(self._turn.key, min(rest, _PAUSE_MAX))
         elif self._snapshot is not None:
             _extend_streak(base, self._snapshot)
             if self._snapshot.commits_left == 0:
-                self._handover_delay = min(_STREAK_PAUSE_FACTOR * duration, _PAUSE_MAX)
+                handover_delay = min(_STREAK_PAUSE_FACTOR * duration, _PAUSE_MAX)
+        self._leave_queue(handover_delay)
         return True
-
-    def _start_rest(self, key: bytes, duration: float) -> None:
-        now = time.monotonic()
-        rest_ends = {other: end for other, end in _rest_ends.get(self._engine, {}).items() if end > now}
-        rest_ends[key] = now + duration
-        _rest_ends[self._engine] = rest_ends
-
-    def _rest_left(self, key: bytes) -> float:
-        return max(_rest_ends.get(self._engine, {}).get(key, -math.inf) - time.monotonic(), 0)
 
     def _note_conflict(self) -> None:
         self._conflicts += 1
-        is_starving = self._conflicts >= _WARNING_CONFLICTS and time.monotonic() - self._began >= _WARNING_DELAY
-        if is_starving and not self._has_warned:
+        elapsed = time.monotonic() - self._began - self._time_queued
+        if self._conflicts >= _WARNING_CONFLICTS and elapsed >= _WARNING_DELAY and not self._has_warned:
             self._has_warned = True
-            _logger.warning(
+            self._engine.cluster.warnings.log(
                 "an update has had %d conflicts, and keeps retrying; its keys change faster than its callback runs. "
                 "Shorten the callback, or let all writers of these keys take a lock",
                 self._conflicts,
             )
 
+    def _join_queue(self, key: bytes) -> Turn:
+        turn = self._turn = Turn(key, self._timeout or math.inf, self._deadline)
+        self._queues.join(turn)
+        return turn
+
+    def _leave_queue(self, delay: float = 0) -> None:
+        if (turn := self._turn) is None:
+            return
+        self._turn = None
+        if delay > 0:
+            call_later(delay, self._queues.leave, turn, self._snapshot)
+        else:
+            self._queues.leave(turn, self._snapshot)
+
     async def _wait_for_turn(self, key: bytes, seen_revision: int) -> None:
-        with self._new_operation(Operation) as operation:
-            queue = _queues[operation.engine].setdefault(key, deque())
-            is_behind_others = len(queue) > 0
-            queue.append(self)
-            self._turn = (key, operation)
-            # The wait is limited, so that a callback that hangs does not block other updates.
-            while queue[0] is not self and operation.time_left > 0:
-                await operation.pause()
-        # An older snapshot could lack writes that had completed before this update began.
-        if self._inherited is not None and self._inherited.revision >= seen_revision:
-            self._snapshot = self._inherited
-        if is_behind_others:
-            self._contest_began = time.monotonic()
-        if (rest := self._rest_left(key)) > 0:
+        turn = self._join_queue(key)
+        if turn.state == "waiting":
+            await self._wait_in_queue(turn)
+            # An older snapshot could lack writes that had completed before this update began.
+            is_usable = turn.inherited is not None and turn.inherited.revision >= seen_revision
+            self._snapshot = turn.inherited if is_usable else None
+        if turn.state == "dismissed":
+            self._turn = None
+        elif (rest := self._queues.rest_left(key)) > 0:
             self._snapshot = None
             with self._new_operation(Operation) as operation:
                 # The rest must leave the update time to commit.
                 await operation.pause(min(rest, (self._deadline - time.monotonic()) / 2))
             self._contest_began = time.monotonic()
 
-    def _leave_queue(self, engine: Engine, key: bytes) -> None:
-        queue = _queues[engine][key]
-        queue.remove(self)
-        if not queue:
-            del _queues[engine][key]
-        elif (turn := queue[0]._turn) is not None:
-            queue[0]._inherited = self._snapshot
-            turn[1].wake()
+    async def _wait_in_queue(self, turn: Turn) -> None:
+        began = time.monotonic()
+        try:
+            with Operation(self._engine, "call", self._deadline - began) as operation:
+                turn.wake = operation.wake
+                while turn.state == "waiting" and operation.time_left > 0:
+                    await operation.pause()
+            if turn.state in ("waiting", "too late"):
+                raise self._timed_out()
+        except (Exception, asyncio.CancelledError):
+            # The turn may have been granted together with the cancellation.
+            self._snapshot = turn.inherited
+            self._leave_queue()
+            raise
+        self._contest_began = time.monotonic()
+        self._time_queued += self._contest_began - began
 
     async def _back_off(self) -> None:
         # Even in a crowd, every other attempt starts at once, because a pause makes the refetched keys useless.
@@ -180,8 +196,11 @@ class Updater:
     def _new_operation(self, kind: type[Operation]) -> Operation:
         left = self._deadline - time.monotonic()
         if left <= 0:
-            raise UnavailableError(f"the update was not committed within {self._timeout:g} seconds")
+            raise self._timed_out()
         return kind(self._engine, "call", None if self._timeout is None else left)
+
+    def _timed_out(self) -> UnavailableError:
+        return UnavailableError(f"the update was not committed within {self._timeout:g} seconds")
 
 
 def _extend_streak(base: Snapshot, result: Snapshot) -> None:

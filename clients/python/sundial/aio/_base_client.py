@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from .. import op
 from .._callbacks import require_plain_function
 from .._core import leases, reads, stamps, transactions, writes
+from .._core.call_hooks import OnCall, hooks_for
 from .._core.certificates import Certificates
 from .._core.cluster import Cluster, checked_addresses, checked_timeout
 from .._core.engine import Engine, Operation, Write
@@ -54,8 +55,10 @@ class BaseClient:
         prefer_nearest: bool = False,
         discover_members: bool = False,
         on_outage: OnOutage | None = None,
+        on_call: OnCall | None = None,
     ) -> None:
         require_plain_function("on_outage", on_outage)
+        require_plain_function("on_call", on_call)
         self._cluster = Cluster(
             addresses=checked_addresses(servers),
             certificates=None if certs is None else Certificates(certs),
@@ -64,6 +67,7 @@ class BaseClient:
             prefer_nearest=prefer_nearest,
             discover_members=discover_members,
             on_outage=on_outage,
+            call_hooks=hooks_for(on_call),
         )
         # Each event loop has its own connections and sessions. That includes the new loop of a forked child.
         self._keepers: dict[asyncio.AbstractEventLoop, Keeper] = {}
@@ -319,12 +323,17 @@ class BaseClient:
         if self._is_closed and not (loop in self._keepers and self._keepers[loop].engine.serves_blocks):
             raise ClosedError("the client is closed")
         if loop not in self._keepers:
-            for other, keeper in list(self._keepers.items()):
-                if other.is_closed() and not keeper.valid_holds():
-                    self._keepers.pop(other, None)
+            self._forget_closed_loops()
             own_locks = self._own_locks.setdefault(os.getpid(), OwnLocks())
             self._keepers[loop] = Keeper(Engine(self._cluster, own_locks))
         return self._keepers[loop]
+
+    def _forget_closed_loops(self) -> None:
+        for loop, keeper in list(self._keepers.items()):
+            if loop.is_closed():
+                keeper.engine.servers.close_without_loop()
+                if not keeper.valid_holds():
+                    self._keepers.pop(loop, None)
 
     async def _shut_down(self, timeout: float | None, callers: list[object]) -> None:
         limit = self._cluster.timeout if timeout is None else checked_timeout(timeout)
@@ -335,6 +344,7 @@ class BaseClient:
 
     async def _close_with(self, close: Callable[[Keeper], Coroutine[Any, Any, None]]) -> None:
         self._is_closed = True
+        self._forget_closed_loops()
         current = asyncio.get_running_loop()
         for loop, keeper in list(self._keepers.items()):
             if loop is not current and loop.is_running() and keeper.engine.pid == os.getpid():

@@ -3,7 +3,7 @@ from __future__ import annotations
 import asyncio
 import math
 import weakref
-from collections.abc import Coroutine, Generator
+from collections.abc import Callable, Coroutine, Generator
 from contextlib import AbstractAsyncContextManager
 from contextvars import ContextVar
 from typing import Any, TypeVar
@@ -52,10 +52,13 @@ class AsyncHandle(Handle):
 
     async def wait_lost(self, timeout: float = math.inf) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
+        return await self._wait_until(lambda: self._hold.seems_lost, timeout)
+
+    async def _wait_until(self, has_ended: Callable[[], bool], timeout: float) -> bool:
         if self._hold.time_left() > 0:
             self._require_own_loop()
-            await self._hold.wait_lost(seconds("timeout", timeout))
-        return self._hold.is_interrupted or self._hold.time_left() == 0
+            await self._hold.wait_until(has_ended, seconds("timeout", timeout))
+        return has_ended()
 
     async def release(self, *, timeout: float | None = None) -> None:
         """Releases the lock or revokes the lease, once the client's earlier writes have finished.
@@ -84,6 +87,10 @@ class Lease(AsyncHandle, LeaseHandle):
 
 class Lock(AsyncHandle, LockHandle):
     """A held lock, which is renewed automatically until it is released."""
+
+    async def wait_stopping(self, timeout: float = math.inf) -> bool:
+        """Waits up to `timeout` seconds for `stopping` to become True, and returns it."""
+        return await self._wait_until(lambda: self.stopping, timeout)
 
 
 class Acquisition(Coroutine[Any, Any, Resource]):

@@ -178,7 +178,7 @@ class Namespace(Generic[V]):
         data = self.encode(value)
 
         async def put() -> Registration[V]:
-            registered = RegisteredKey(self._client._engine(), full_key, data, ttl, on_loss, shared=shared)
+            registered = RegisteredKey(self._client._keeper(), full_key, data, ttl, on_loss, shared=shared)
             await registered.open(limit, wait_for_cluster=wait_for_cluster)
             return Registration(registered, self._scope)
 

@@ -3,8 +3,10 @@
 import asyncio
 import math
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
+from call_recorder import CallRecorder, label
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
 from log_commands import run_on_log
 from recipe_commands import RecipeCommands
@@ -25,6 +27,23 @@ def new_client(addresses: str = servers, **options: Dynamic) -> Dynamic:
     )
 
 
+async def block_each_turn(seconds: float) -> None:
+    while True:
+        time.sleep(seconds)
+        await asyncio.sleep(0)
+
+
+async def add_until_error(kv: Dynamic, key: str) -> tuple[int, str]:
+    """Returns the number of successes, and the error's code."""
+    successes = 0
+    try:
+        while True:
+            await call(kv.add, key, 1)
+            successes += 1
+    except sundial.Error as error:
+        return successes, error.code
+
+
 class Driver:
     batches: Dynamic
     holders: Dynamic
@@ -37,6 +56,7 @@ class Driver:
         self.kv = new_client()
         self.namespace: Dynamic = None
         self.recipes = RecipeCommands()
+        self.calls = CallRecorder()
         self.outages: list[str] = []
         self.range_options: dict[str, bool] = {}
 
@@ -64,12 +84,29 @@ class Driver:
                 self.kv = new_client(on_outage=self.record_outage_and_fail)
             case ["outages"]:
                 return " ".join(self.outages)
+            case ["report-calls"]:
+                self.kv = new_client(on_call=self.calls.record)
+            case ["report-calls-and-fail"]:
+                self.kv = new_client(on_call=self.calls.record_and_fail)
+            case ["traced", name, *command]:
+                token = label.set(name)
+                try:
+                    return await self.run(command)
+                finally:
+                    label.reset(token)
+            case ["calls"]:
+                return self.calls.take()
+            case ["busy", milliseconds]:
+                if not IS_BLOCKING:
+                    self.load = asyncio.create_task(block_each_turn(int(milliseconds) / 1000))
             case ["namespace", prefix]:
                 self.namespace = (self.namespace or self.kv).namespace(prefix)
             case ["close"]:
                 await call(self.kv.close)
             case ["shutdown"]:
                 await call(self.kv.shutdown)
+            case ["shutdown-soon"]:
+                self.shutting_down = asyncio.create_task(call(self.kv.shutdown))
             case ["shutdown-within", milliseconds]:
                 await call(self.kv.shutdown, timeout=int(milliseconds) / 1000)
             case _:
@@ -116,6 +153,9 @@ class Driver:
                 return await call(kv.add, key, 1, timeout=timeout)
             case ["race", key, count]:
                 return len(set(await asyncio.gather(*(call(kv.add, key, 1) for _ in range(int(count))))))
+            case ["writers", key, count]:
+                ends = await asyncio.gather(*(add_until_error(kv, key) for _ in range(int(count))))
+                return f"{sum(successes for successes, _ in ends)} {','.join(sorted({code for _, code in ends}))}"
             case ["bulk", prefix, count, size]:
                 puts = (call(kv.put, f"{prefix}{index}", bytes(int(size))) for index in range(int(count)))
                 return len(await asyncio.gather(*puts))
@@ -189,6 +229,8 @@ class Driver:
                 await call(self.lease.release)
             case ["held"]:
                 return self.lock.held
+            case ["stopping"]:
+                return self.lock.stopping
             case ["lost"]:
                 await call(self.lock.wait_lost)
             case ["guarded", name, ttl_ms] if IS_BLOCKING:
@@ -252,7 +294,7 @@ class Driver:
 
 
 async def main() -> None:
-    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(40))
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(250))
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.readline):
         try:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import time
 from collections.abc import Callable, Coroutine
 
 from either_client import IS_BLOCKING, Dynamic, call, next_of, value_of
@@ -64,6 +65,8 @@ class RecipeCommands:
                 return " ".join(listed(self.cache.entries()))
             case ["cache-current"]:
                 return self.cache.is_current
+            case ["cache-state", key]:
+                return f"{str(self.cache.is_current).lower()} {value_of(self.cache.get(key)) or '-'}"
             case ["cache-wait", revision]:
                 await call(self.cache.wait_for, int(revision))
             case ["cache-wait-briefly", revision]:
@@ -98,6 +101,12 @@ class RecipeCommands:
                 return len(self.losses)
             case ["deregister"]:
                 await call(self.registration.close)
+            case _:
+                return await self.run_with_callback(kv, words)
+        return None
+
+    async def run_with_callback(self, kv: Dynamic, words: list[str]) -> object:
+        match words:
             case ["runs"]:
                 return self.runs
             case ["paused"]:
@@ -119,6 +128,14 @@ class RecipeCommands:
                 return await call(kv.update, callback(lambda tx: self.run_steps(tx, steps)))
             case ["contend", key, count]:
                 return len(set(await asyncio.gather(*(increment(kv, key) for _ in range(int(count))))))
+            case ["backlog", key, count, milliseconds]:
+                self.runs = 0
+                updates = (self.increment_slowly(kv, key, int(milliseconds) / 1000) for _ in range(int(count)))
+                ends = await asyncio.gather(*updates)
+                return f"{sum(is_committed for is_committed, _ in ends)} {max(runs for _, runs in ends)}"
+            case ["nested", key]:
+                self.runs = 0
+                await call(kv.update, callback(lambda tx: self.run_nested(kv, tx, key)))
             case _:
                 raise ValueError(words)
         return None
@@ -147,6 +164,38 @@ class RecipeCommands:
 
         await asyncio.to_thread(block)
 
+    async def increment_slowly(self, kv: Dynamic, key: str, seconds: float) -> tuple[bool, int]:
+        """Returns whether the update was committed, and how often its callback ran."""
+        runs = 0
+
+        def count_run() -> None:
+            nonlocal runs
+            runs += 1
+            self.runs += 1
+
+        def blocking_work(tx: Dynamic) -> None:
+            count_run()
+            put_sum(tx, key, tx.get(key))
+            time.sleep(seconds)
+
+        async def work(tx: Dynamic) -> None:
+            count_run()
+            put_sum(tx, key, await tx.get(key))
+            await asyncio.sleep(seconds)
+
+        try:
+            await call(kv.update, blocking_work if IS_BLOCKING else work)
+        except sundial.Error:
+            return False, runs
+        return True, runs
+
+    async def run_nested(self, kv: Dynamic, tx: Dynamic, key: str) -> None:
+        self.runs += 1
+        pair = await uncancelled(tx.get, key)
+        if self.runs <= 2:
+            await increment(kv, key)
+        put_sum(tx, key, pair)
+
     async def run_steps(self, tx: Dynamic, steps: list[str]) -> str:
         self.runs += 1
         read = []
@@ -167,13 +216,14 @@ class RecipeCommands:
         return " ".join(read)
 
 
+def put_sum(tx: Dynamic, key: str, pair: Dynamic) -> int:
+    total = int(value_of(pair) or 0) + 1
+    tx.put(key, str(total))
+    return total
+
+
 async def increment(kv: Dynamic, key: str) -> object:
-    def put_sum(tx: Dynamic, pair: Dynamic) -> int:
-        total = int(value_of(pair) or 0) + 1
-        tx.put(key, str(total))
-        return total
-
     async def work(tx: Dynamic) -> int:
-        return put_sum(tx, await tx.get(key))
+        return put_sum(tx, key, await tx.get(key))
 
-    return await call(kv.update, (lambda tx: put_sum(tx, tx.get(key))) if IS_BLOCKING else work)
+    return await call(kv.update, (lambda tx: put_sum(tx, key, tx.get(key))) if IS_BLOCKING else work)

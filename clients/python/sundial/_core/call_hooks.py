@@ -1,0 +1,111 @@
+"""Reports each call to the application's `on_call` hook and to the debug output (section 20)."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import re
+import sys
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from typing import TypeVar
+
+from .attempt import Attempt
+from .rare_warnings import RareWarnings
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+_DEBUG_NAME = "sundial:client:calls"
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """One request to the cluster, with all of its attempts. A method such as `update` makes several calls."""
+
+    #: The procedure's name in lower case and without KV_, such as "put" or "lease_renew".
+    operation: str
+    #: True for long polls, and for the calls that the client makes by itself, such as renewals.
+    background: bool
+
+
+@dataclass(frozen=True, slots=True)
+class CallResult:
+    """How a `Call` has ended."""
+
+    #: "OK", another status of the response such as "NOT_FOUND", or the `code` of the client's error.
+    outcome: str
+    #: The address of the last attempt, or None if there was no attempt.
+    server: str | None
+    #: The number of attempts, including those that could not connect.
+    attempts: int
+    #: The seconds spent waiting behind other calls of this client.
+    queued: float
+    #: The total time in seconds.
+    duration: float
+
+
+#: Runs at the start of a call. It can return a function, which runs at the end.
+OnCall = Callable[[Call], Callable[[CallResult], object] | None]
+
+
+def hooks_for(on_call: OnCall | None) -> list[OnCall]:
+    hooks = [] if on_call is None else [on_call]
+    return [*hooks, _print_call] if _is_debug_enabled() else hooks
+
+
+def _is_debug_enabled() -> bool:
+    """Interprets DEBUG as the TypeScript client does."""
+    patterns = re.split(r"[\s,]+", os.environ.get("DEBUG", ""))
+    matching = [pattern for pattern in patterns if fnmatchcase(_DEBUG_NAME, pattern.removeprefix("-"))]
+    return bool(matching) and not any(pattern.startswith("-") for pattern in matching)
+
+
+def _print_call(call: Call) -> Callable[[CallResult], None]:
+    def print_result(result: CallResult) -> None:
+        sys.stderr.write(
+            f"{_DEBUG_NAME} {call.operation} {result.outcome} server={result.server or '-'} attempts={result.attempts} "
+            f"queued={result.queued * 1000:.1f}ms total={result.duration * 1000:.1f}ms"
+            f"{' background' if call.background else ''}\n"
+        )
+
+    return print_result
+
+
+class CallReport:
+    """Reports the start of a call when it is created, and collects the fields of the result."""
+
+    def __init__(self, call: Call, hooks: Sequence[OnCall], warnings: RareWarnings) -> None:
+        self._warnings = warnings
+        self._server: str | None = None
+        self._attempts = 0
+        self._queued = 0.0
+        self._end_hooks = [end for hook in hooks if (end := self._run(hook, call)) is not None]
+        self._began = time.monotonic()
+
+    def note_attempt(self, server: str) -> None:
+        self._server = server
+        self._attempts += 1
+
+    def note_submitted(self, attempt: Attempt, server: str, queued_at: float) -> None:
+        """Records an attempt that has ended. `queued_at` is infinite if its connection has never become ready."""
+        self._queued += max(min(attempt.sent_at, time.monotonic()) - queued_at, 0)
+        has_ended_in_queue = attempt.xid is None and attempt.outcome is None and queued_at < math.inf
+        if not has_ended_in_queue:
+            self.note_attempt(server)
+
+    def end(self, outcome: str) -> None:
+        """Reports the end, unless it has been reported already."""
+        result = CallResult(outcome, self._server, self._attempts, self._queued, time.monotonic() - self._began)
+        while self._end_hooks:
+            self._run(self._end_hooks.pop(), result)
+
+    def _run(self, hook: Callable[[T], R], argument: T) -> R | None:
+        try:
+            return hook(argument)
+        except (Exception, asyncio.CancelledError):
+            self._warnings.log("the call hook (on_call) raised an exception, which is ignored", exc_info=True)
+            return None

@@ -1,0 +1,138 @@
+"""The handshakes of a new connection: TCP, TLS, and the request for the server's cluster id (rules 1.3 and 2.1)."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from .. import _rpc_messages as messages
+from .. import xdr
+from .._rpc_messages import RpcError
+from .._sockets import Target
+from ..gen import kv
+from . import procedures
+from .cluster import other_cluster_failure
+from .endpoint import Endpoint
+from .helper_thread import HelperThread
+from .loop_delay import LoopDelay, RoundTripTimer
+from .tasks import call_from_thread, spawn
+from .tls import Tls
+
+#: The transaction id of the last request of the handshakes.
+STATUS_XID = 1
+
+
+@dataclass
+class Link:
+    """A socket that is ready for calls."""
+
+    sock: socket.socket
+    target: Target
+    tls: Tls | None
+    header: kv.KvHeader
+
+
+class Dial:
+    """Starts when it is created. `on_link` then takes over the socket, or `on_failure` must call `cancel`.
+
+    The handshakes need about 25 iterations of an event loop, so they run on a helper thread if the loop is busy.
+    """
+
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        loop_delay: LoopDelay,
+        on_link: Callable[[Link], None],
+        on_failure: Callable[[RpcError], None],
+    ) -> None:
+        self._endpoint = endpoint
+        self._loop_delay = loop_delay
+        self._on_link = on_link
+        self._on_failure = on_failure
+        self._loop = asyncio.get_running_loop()
+        self._timer: RoundTripTimer | None = None
+        #: The connected socket, and the address that has accepted it.
+        self.sock: socket.socket | None = None
+        self.target: Target | None = None
+        self._is_done = False
+        self._helper = self._start_helper_if_busy()
+        self._task = spawn(self._run(time.monotonic()))
+        self._task.add_done_callback(self._fail_if_cancelled)
+
+    @property
+    def is_on_helper_thread(self) -> bool:
+        return self._helper is not None and not self._is_done
+
+    def cancel(self) -> None:
+        self._task.cancel()
+        if self._helper is not None:
+            self._helper.stop()
+
+    async def wait_ended(self) -> None:
+        await asyncio.wait([self._task] if self._helper is None else [self._task, self._helper.ended])
+
+    def _start_helper_if_busy(self) -> HelperThread | None:
+        return HelperThread.start(self._shake_hands) if self._loop_delay.is_busy else None
+
+    async def _run(self, created_at: float) -> None:
+        # An eager task factory would otherwise run this inside the constructor.
+        await asyncio.sleep(0)
+        self._loop_delay.note_callback(created_at)
+        self._helper = self._helper or self._start_helper_if_busy()
+        if self._helper is None:
+            await self._shake_hands()
+        else:
+            await asyncio.wait([self._helper.ended])
+
+    def _fail_if_cancelled(self, task: asyncio.Task[None]) -> None:
+        """Handles an application that cancels all tasks, as `asyncio.run` does at its end."""
+        if task.cancelled() and not self._is_done:
+            self._on_failure(RpcError("CONNECT_FAILED", "connecting was cancelled"))
+
+    async def _shake_hands(self) -> None:
+        is_handed_over = False
+        try:
+            self.sock, self.target = await self._endpoint.connect()
+            tls = await self._endpoint.secure(self.sock, self._restart_timer)
+            self._restart_timer()
+            link = Link(self.sock, self.target, tls, await self._confirm_cluster(self.sock, tls))
+            is_handed_over = call_from_thread(self._loop, self._on_link, link)
+            self._is_done = True
+        except RpcError as error:
+            self._fail(error)
+        except Exception as error:
+            self._fail(messages.socket_failure(error, "CONNECT_FAILED", False))
+        finally:
+            self._stop_timer()
+            if self.sock is not None and not is_handed_over:
+                self.sock.close()
+
+    async def _confirm_cluster(self, sock: socket.socket, tls: Tls | None) -> kv.KvHeader:
+        request = messages.encode_call(STATUS_XID, kv.KV_PROGRAM, kv.KV_V1, procedures.STATUS, b"")
+        try:
+            record, _ = await self._endpoint.exchange(sock, request, tls)
+        except OSError as error:
+            raise messages.socket_failure(error, "CONNECTION_LOST", False) from error
+        # The first eight bytes are the xid and the message type.
+        header = messages.read_result(xdr.Reader(record[8:]), kv.read_kv_status_res).header
+        if header.cluster == 0:
+            raise RpcError("KV_UNAVAILABLE", "the server has not joined a cluster yet")
+        self._endpoint.cluster.has_reached_server = True
+        if self._endpoint.cluster.is_other(header.cluster):
+            raise other_cluster_failure()
+        return header
+
+    def _fail(self, failure: RpcError) -> None:
+        call_from_thread(self._loop, self._on_failure, failure)
+
+    def _restart_timer(self) -> None:
+        self._stop_timer()
+        timeout = 2 + 2 * self._endpoint.rtt
+        self._timer = RoundTripTimer(timeout, lambda: self._fail(RpcError("TIMEOUT", "the server hangs")))
+
+    def _stop_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()

@@ -1,0 +1,128 @@
+"""The queues in which one client's updates of a key take turns (rules 16.5 and 16.6)."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+from collections import OrderedDict
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Literal
+
+from .._core.cluster import Cluster
+from .._core.tasks import call_later
+from .update_attempt import Snapshot
+
+# A waiter is skipped if it has less time left than this many turns need, and less than this share of its timeout.
+_TURNS_NEEDED = 2
+_LAST_TIMEOUT_SHARE = 0.1
+
+
+@dataclass(eq=False)
+class Turn:
+    """One update's entry in the queue of a key."""
+
+    key: bytes
+    #: The update's own time limit and its end, which may be infinite.
+    timeout: float
+    deadline: float
+    #: A "displaced" update has held the turn for too long. A "dismissed" update must start again outside the queue.
+    state: Literal["waiting", "holding", "displaced", "dismissed", "too late"] = "waiting"
+    #: Called when the wait ends.
+    wake: Callable[[], None] = lambda: None
+    granted_at: float = math.inf
+    #: The snapshot of the previous holder.
+    inherited: Snapshot | None = None
+
+
+@dataclass
+class _Queue:
+    holder: Turn
+    waiters: OrderedDict[Turn, None] = field(default_factory=OrderedDict)
+    #: Limits the holder's turn. The waiters have no timers, because a long queue that advances is not a failure.
+    timer: asyncio.TimerHandle | None = None
+
+
+class UpdateQueues:
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._queues: dict[bytes, _Queue] = {}
+        #: For each contended key, the time until which it is left to other clients. The latest rest is last.
+        self._rest_ends: OrderedDict[bytes, float] = OrderedDict()
+
+    def must_wait(self, key: bytes) -> bool:
+        return key in self._queues or self.rest_left(key) > 0
+
+    def rest_left(self, key: bytes) -> float:
+        return max(self._rest_ends.get(key, -math.inf) - time.monotonic(), 0)
+
+    def start_rest(self, key: bytes, duration: float) -> None:
+        while self._rest_ends and self.rest_left(next(iter(self._rest_ends))) == 0:
+            self._rest_ends.popitem(last=False)
+        self._rest_ends[key] = time.monotonic() + duration
+        self._rest_ends.move_to_end(key)
+
+    def join(self, turn: Turn) -> None:
+        if (queue := self._queues.get(turn.key)) is None:
+            self._queues[turn.key] = _Queue(turn)
+            _grant(turn, None)
+        else:
+            queue.waiters[turn] = None
+            self._limit_turn(queue)
+
+    def leave(self, turn: Turn, snapshot: Snapshot | None) -> None:
+        if (queue := self._queues.get(turn.key)) is None:
+            return
+        if queue.holder is turn:
+            self._pass_on(queue, snapshot)
+        else:
+            queue.waiters.pop(turn, None)
+
+    def note_outage(self, failed: Turn) -> None:
+        """Dismisses the waiters, which would otherwise fail one after another, each after a whole timeout."""
+        queue = self._queues.get(failed.key)
+        if queue is None or time.monotonic() - failed.granted_at < self._cluster.timeout / 2:
+            return
+        for turn in queue.waiters:
+            turn.state = "dismissed"
+            turn.wake()
+        queue.waiters.clear()
+
+    def _pass_on(self, queue: _Queue, snapshot: Snapshot | None) -> None:
+        now = time.monotonic()
+        needed = _TURNS_NEEDED * (now - queue.holder.granted_at)
+        while queue.waiters:
+            turn, _ = queue.waiters.popitem(last=False)
+            if turn.deadline - now >= min(needed, turn.timeout * _LAST_TIMEOUT_SHARE):
+                queue.holder = turn
+                _grant(turn, snapshot)
+                return
+            turn.state = "too late"
+            turn.wake()
+        del self._queues[queue.holder.key]
+        if queue.timer is not None:
+            queue.timer.cancel()
+
+    def _limit_turn(self, queue: _Queue) -> None:
+        if queue.timer is None and queue.waiters:
+            left = queue.holder.granted_at + self._cluster.timeout - time.monotonic()
+            queue.timer = call_later(left, self._displace, queue, queue.holder)
+
+    def _displace(self, queue: _Queue, turn: Turn) -> None:
+        queue.timer = None
+        if queue.holder is turn and queue.waiters:
+            turn.state = "displaced"
+            self._pass_on(queue, None)
+            self._cluster.warnings.log(
+                "an update has kept other updates of its key waiting for the client's timeout, so the next update "
+                "starts; its callback may be stuck, or wait for another update of that key, or no server responds"
+            )
+        self._limit_turn(queue)
+
+
+def _grant(turn: Turn, snapshot: Snapshot | None) -> None:
+    turn.state = "holding"
+    turn.granted_at = time.monotonic()
+    turn.inherited = snapshot
+    turn.wake()
