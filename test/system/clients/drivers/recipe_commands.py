@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import time
 from collections.abc import Callable, Coroutine
 
@@ -134,8 +135,7 @@ class RecipeCommands:
                 ends = await asyncio.gather(*updates)
                 return f"{sum(is_committed for is_committed, _ in ends)} {max(runs for _, runs in ends)}"
             case ["nested", key]:
-                self.runs = 0
-                await call(kv.update, callback(lambda tx: self.run_nested(kv, tx, key)))
+                await increment_nested(kv, key)
             case _:
                 raise ValueError(words)
         return None
@@ -189,13 +189,6 @@ class RecipeCommands:
             return False, runs
         return True, runs
 
-    async def run_nested(self, kv: Dynamic, tx: Dynamic, key: str) -> None:
-        self.runs += 1
-        pair = await uncancelled(tx.get, key)
-        if self.runs <= 2:
-            await increment(kv, key)
-        put_sum(tx, key, pair)
-
     async def run_steps(self, tx: Dynamic, steps: list[str]) -> str:
         self.runs += 1
         read = []
@@ -220,6 +213,18 @@ def put_sum(tx: Dynamic, key: str, pair: Dynamic) -> int:
     total = int(value_of(pair) or 0) + 1
     tx.put(key, str(total))
     return total
+
+
+async def increment_nested(kv: Dynamic, key: str) -> None:
+    runs = itertools.count(1)
+
+    async def work(tx: Dynamic) -> None:
+        pair = await uncancelled(tx.get, key)
+        if next(runs) <= 2:
+            await increment(kv, key)
+        put_sum(tx, key, pair)
+
+    await call(kv.update, callback(work))
 
 
 async def increment(kv: Dynamic, key: str) -> object:

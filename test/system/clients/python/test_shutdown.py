@@ -26,6 +26,20 @@ class Shutdown(unittest.TestCase):
             self.assertRaises(sundial.ClosedError, client.get, "shutdown/own")
         self.assertIsNone(self.kv.get("shutdown/own"))
 
+    def test_a_shutdown_ends_the_wait_for_stopping_while_the_lock_is_still_held(self) -> None:
+        async def main() -> None:
+            client = sundial.aio.Client([ADDRESS], timeout=60)
+            lock = await client.lock("shutdown/stopping", ttl=LONG)
+            waiting = asyncio.create_task(lock.wait_stopping())
+            self.assertFalse(await lock.wait_stopping(0.01))
+            with contextlib.suppress(sundial.LostError):
+                async with client.lock("shutdown/block", ttl=LONG):
+                    await client.shutdown()
+                    self.assertTrue(await asyncio.wait_for(waiting, 60))
+                    self.assertTrue(lock.held)
+
+        asyncio.run(main())
+
     def test_leases_are_revoked_after_the_end_of_asyncio_run_has_cancelled_a_block(self) -> None:
         async def work(client: sundial.aio.Client, entered: asyncio.Event) -> None:
             async with client.lock("shutdown/cancelled", ttl=LONG):

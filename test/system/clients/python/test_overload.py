@@ -1,0 +1,65 @@
+"""The queues of calls and updates during a burst."""
+
+import asyncio
+import math
+import time
+import unittest
+from unittest import mock
+
+from support import ADDRESS
+
+import sundial
+from sundial._core import connection
+from sundial._recipes.update_attempt import Snapshot
+from sundial._recipes.update_queues import Turn, UpdateQueues
+
+
+class Overload(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        asyncio.get_running_loop().set_debug(False)
+        self.results: list[sundial.CallResult] = []
+        self.kv = sundial.aio.Client([ADDRESS], timeout=60, try_timeout=60, on_call=lambda _: self.results.append)
+        self.addAsyncCleanup(self.kv.close)
+
+    async def test_a_burst_of_updates_needs_one_read_and_one_commit_each(self) -> None:
+        async def increment(tx: sundial.aio.Update[bytes]) -> None:
+            pair = await tx.get("overload/total")
+            tx.put("overload/total", str(int(pair.value if pair else 0) + 1))
+
+        await asyncio.gather(*(self.kv.update(increment) for _ in range(100)))
+        # An update reads again after a rest, and one that finds no queue any more has a conflict.
+        self.assertLess(len(self.results), 250)
+        self.assertEqual(await self.kv.add("overload/total", 0), 100)
+
+    async def test_a_queued_call_is_not_sent_if_its_response_would_be_late(self) -> None:
+        await self.kv.get("missing")
+        [busy] = self.kv._engine().servers.open_connections()
+        with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 0):
+            put = asyncio.create_task(self.kv.put("overload/late", "", timeout=1))
+            await asyncio.sleep(0)
+            [operation] = self.kv._engine().operations
+            while operation.time_left > 0.4:
+                await asyncio.sleep(0.01)
+        busy.latency = 1
+        self.assertIsNone(await self.kv.get("missing"))
+        with self.assertRaises(sundial.UnavailableError):
+            await put
+        [result] = [result for result in self.results if result.outcome == "UNAVAILABLE"]
+        self.assertEqual((result.attempts, result.server), (0, None))
+        self.assertGreater(result.queued, 0)
+
+    async def test_the_turn_and_the_snapshot_skip_waiters_that_have_left_or_cannot_finish(self) -> None:
+        queues = UpdateQueues(self.kv._cluster)
+        first, cancelled, next_up, last = (Turn(b"k", math.inf, math.inf) for _ in range(4))
+        hurried = Turn(b"k", timeout=200, deadline=time.monotonic() + 10)
+        for turn in (first, cancelled, hurried, next_up, last):
+            queues.join(turn)
+        first.granted_at -= 10
+        snapshot = Snapshot(7, {})
+        queues.leave(cancelled, None)
+        queues.leave(first, snapshot)
+        self.assertEqual([hurried.state, next_up.state, last.state], ["too late", "holding", "waiting"])
+        self.assertIs(next_up.inherited, snapshot)
+        queues.leave(next_up, None)
+        queues.leave(last, None)
+        self.assertFalse(queues.must_wait(b"k"))
