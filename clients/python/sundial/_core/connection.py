@@ -7,7 +7,6 @@ import itertools
 import math
 import ssl
 import time
-from collections import OrderedDict
 from collections.abc import Callable
 from typing import cast
 
@@ -17,6 +16,7 @@ from .._rpc_messages import RpcError
 from ..gen import kv
 from . import procedures
 from .attempt import Attempt
+from .call_queue import CallQueue
 from .certificates import chain_of
 from .cluster import other_cluster_failure
 from .dial import STATUS_XID, Dial, Link
@@ -64,7 +64,7 @@ class Connection(asyncio.Protocol):
         self._liveness: Liveness | None = None
         self._records = messages.RecordReader()
         self._output: list[bytes] = []
-        self._queued: OrderedDict[Attempt, None] = OrderedDict()
+        self.queue = CallQueue()
         self._sent: dict[int, Attempt] = {}
         #: The size and end offset of each request without a reply, including those that were withdrawn.
         self._in_flight: dict[int, tuple[int, int]] = {}
@@ -74,8 +74,6 @@ class Connection(asyncio.Protocol):
         self._bulk_moved_at = -math.inf
         self._xid = STATUS_XID
         self.ready_at = math.inf
-        #: How long the server took for the latest reply.
-        self.latency = 0.0
         #: The connection that this one will replace. Until then, it gets no calls, and its failure has no effect.
         self.replaces: Connection | None = None
         #: False once new calls must use another connection.
@@ -101,7 +99,7 @@ class Connection(asyncio.Protocol):
 
     @property
     def load(self) -> int:
-        return len(self._queued) + len(self._in_flight)
+        return self.queue.size + len(self._in_flight)
 
     @property
     def has_calls(self) -> bool:
@@ -118,9 +116,10 @@ class Connection(asyncio.Protocol):
         return time.monotonic() if self.unconfirmed_bytes > _BULK_BYTES else self._bulk_moved_at
 
     def submit(self, attempt: Attempt, *, goes_first: bool = False) -> None:
-        self._queued[attempt] = None
-        if goes_first:
-            self._queued.move_to_end(attempt, last=False)
+        if self.queue.size == 0 and self._has_room() and self.cluster_id == self._endpoint.cluster.id:
+            self._send(attempt)
+            return
+        self.queue.add(attempt, goes_first)
         if self.loan is not None:
             self.loan.recall()
         self._send_queued()
@@ -159,7 +158,7 @@ class Connection(asyncio.Protocol):
     def withdraw(self, attempt: Attempt) -> None:
         """Ensures that the request is not sent any more, or that its reply is discarded."""
         if attempt.xid is None:
-            self._queued.pop(attempt, None)
+            self.queue.remove(attempt)
         else:
             self._sent.pop(attempt.xid, None)
         self._close_if_drained()
@@ -186,7 +185,7 @@ class Connection(asyncio.Protocol):
             self._endpoint.host.avoid(self._dial.target)
 
     def _close_if_drained(self) -> None:
-        if not self.accepts_calls and not self._sent and not self._queued and self.loan is None:
+        if not self.accepts_calls and not self._sent and self.queue.size == 0 and self.loan is None:
             self.close(RpcError("CLOSED"))
 
     def ping(self) -> None:
@@ -219,10 +218,11 @@ class Connection(asyncio.Protocol):
             self._transport.abort()
         if failure.code == "TIMEOUT" and self.replaces is None:
             self._on_timeout()
-        for attempt in [*self._sent.values(), *self._queued]:
+        for attempt in list(self._sent.values()):
             attempt.finish(failure)
         self._sent.clear()
-        self._queued.clear()
+        while self.queue.size:
+            self.queue.take().finish(failure)
 
     def close_without_loop(self) -> None:
         """Closes the socket after the event loop was closed, when the transport cannot do so any more."""
@@ -253,23 +253,23 @@ class Connection(asyncio.Protocol):
 
     def _reject_queued(self) -> None:
         """Gives up a connection that was opened before the client was bound to a different cluster."""
-        while self._queued:
-            attempt, _ = self._queued.popitem(last=False)
-            attempt.finish(other_cluster_failure())
+        while self.queue.size:
+            self.queue.take().finish(other_cluster_failure())
         self.retire()
 
-    def _send_queued(self) -> None:
-        if self._queued and self._endpoint.cluster.is_other(self.cluster_id):
-            self._reject_queued()
-        while (
-            self._queued
-            and self._liveness is not None
+    def _has_room(self) -> bool:
+        return (
+            self._liveness is not None
             and self.loan is None
             and len(self._in_flight) < _CALLS_IN_FLIGHT_MAX
             and self._bytes_in_flight < _BYTES_IN_FLIGHT_MAX
-        ):
-            attempt, _ = self._queued.popitem(last=False)
-            self._send(attempt)
+        )
+
+    def _send_queued(self) -> None:
+        if self.queue.size and self._endpoint.cluster.is_other(self.cluster_id):
+            self._reject_queued()
+        while self.queue.size and self._has_room():
+            self._send(self.queue.take())
 
     def _send(self, attempt: Attempt) -> None:
         if (args := attempt.encode()) is None:
@@ -350,7 +350,7 @@ class Connection(asyncio.Protocol):
         self._records.feed(data)
         try:
             while (record := self._records.take()) is not None:
-                self._dispatch(xdr.Reader(record), now)
+                self._dispatch(xdr.Reader(record))
         except (RpcError, xdr.XdrError) as error:
             self.close(RpcError("BAD_REPLY", error.args[1]))
         if was_uploading or not self._records.is_empty:
@@ -358,7 +358,7 @@ class Connection(asyncio.Protocol):
         self._send_queued()
         self._close_if_drained()
 
-    def _dispatch(self, reply: xdr.Reader, now: float) -> None:
+    def _dispatch(self, reply: xdr.Reader) -> None:
         xid = reply.uint32()
         if reply.uint32() != messages.REPLY or xid not in self._in_flight:
             return
@@ -366,5 +366,4 @@ class Connection(asyncio.Protocol):
         self._bytes_in_flight -= size
         self._bytes_confirmed = max(self._bytes_confirmed, end)
         if (attempt := self._sent.pop(xid, None)) is not None:
-            self.latency = now - attempt.sent_at
             attempt.finish(reply)

@@ -37,8 +37,6 @@ from .sessions import Session
 _STALL_TIMEOUT = 3.5
 # However short the deadline is, a stalled first attempt leaves time for another server.
 _FIRST_ATTEMPT_SHARE = 0.7
-# A call that has queued is sent only if it has this multiple of the server's latency left.
-_LATENCY_MARGIN = 1.5
 _TURNED_AWAY = (KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY)
 _RETRY_STATUSES = (*_TURNED_AWAY, KvStatus.KV_UNCERTAIN)
 _SESSION_LOST = (KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_SEQUENCE_OLD)
@@ -139,8 +137,8 @@ class _Delivery(Generic[Args, Res]):
         #: An attempt that the caller's thread has sent, and the time at which it did so.
         self._adopted: tuple[Connection, Attempt, float] | None = None
         self._is_settled = False
-        #: Whether the current attempt has had to wait for its connection.
-        self._has_queued = False
+        #: The server in whose queue the attempt waits, if the operation outlasts that queue.
+        self._queued_for: Endpoint | None = None
         #: The id of the cluster that may have applied the write, or 0.
         self._written_cluster = 0
         self.is_uncertain = False
@@ -266,12 +264,16 @@ class _Delivery(Generic[Args, Res]):
     def _submit(self, endpoint: Endpoint) -> tuple[Connection, Attempt, float]:
         operation = self._operation
         operation.require_running()
-        connection = self._connection = self._engine.servers.connection(endpoint, self._procedure.lane)
+        connection = self._engine.servers.connection(endpoint, self._procedure.lane)
         attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
-        self._has_queued = False
         # An operation that has begun must not queue again behind a burst, while its lease or session ages.
-        connection.submit(attempt, goes_first=operation.has_sent)
-        self._has_queued = attempt.xid is None
+        goes_first = operation.has_sent or operation.is_continuation
+        connection.submit(attempt, goes_first=goes_first)
+        if attempt.xid is None and not goes_first:
+            if operation.outlasts_queue:
+                self._queued_for = endpoint
+            elif operation.timeout < math.inf:
+                attempt.yields_at = operation.deadline - operation.timeout / 2
         return connection, attempt, time.monotonic()
 
     async def _wait_for_reply(
@@ -281,19 +283,19 @@ class _Delivery(Generic[Args, Res]):
         try:
             # The event loop has read its sockets up to the time for which the timer was set, but perhaps no further.
             checked_at = began
-            now = time.monotonic()
             while attempt.outcome is None and (end := self._end_of(attempt, endpoint, connection, due_at)) > checked_at:
-                await self._operation.pause(end - now)
+                await self._operation.pause(end - time.monotonic())
                 if attempt.outcome is None:
                     self._engine.loop_delay.note_callback(end)
-                    now = time.monotonic()
-                    checked_at = min(end, now)
+                    checked_at = min(end, time.monotonic())
         except (asyncio.CancelledError, ClosedError):
             if attempt.xid is not None:
                 self._mark_uncertain()
             raise
         finally:
             if attempt.outcome is None:
+                if self._operation.time_left <= 0:
+                    connection.queue.note_timeout()
                 connection.withdraw(attempt)
                 self._engine.servers.note_unfinished(endpoint, due_at)
             if self.report is not None:
@@ -308,26 +310,24 @@ class _Delivery(Generic[Args, Res]):
             due_at = time.monotonic()
         elif connection.has_calls:
             due_at = max(due_at, endpoint.completed_at)
+            if self._queued_for is endpoint:
+                self._operation.restart_timeout_at(endpoint.completed_at)
         progress_at = max(due_at, endpoint.completed_at, connection.transferred_at)
         stalls_at = progress_at + max(self._stall_timeout, 8 * endpoint.rtt)
         return min(stalls_at, due_at + self._try_timeout, self._deadline)
 
     def _prepare_to_send(self) -> bytearray | None:
         """Takes a session only now, so that queued writes use none. Returns None if it is too late to send."""
-        if self._operation.is_ending or self._is_too_old_to_resend() or (self._has_queued and self._would_be_late()):
+        if self._queued_for is not None:
+            self._operation.restart_timeout_at(self._queued_for.completed_at)
+            self._queued_for = None
+        if self._operation.is_ending or self._is_too_old_to_resend():
             return None
         if self._procedure.uses_session and self._session is None:
             self._session = self._engine.sessions.take()
             self._session.write_into(self._args)
         self._operation.note_sent()
         return self._args
-
-    def _would_be_late(self) -> bool:
-        """Under overload, the oldest call is always about to expire. If each were sent, none would succeed."""
-        if self._connection is None or self._operation.has_sent:
-            return False
-        waited = time.monotonic() - self._began
-        return self._operation.time_left < min(_LATENCY_MARGIN * self._connection.latency, waited)
 
     def _record_failure(self, endpoint: Endpoint, failure: RpcError) -> None:
         if failure.may_have_run:

@@ -125,6 +125,10 @@ class Operation:
     on_failure: Callable[[], None] | None = None
     #: Whether the client has started the operation by itself.
     is_background = False
+    #: Whether the operation continues work that has already sent a request, and so must not queue again.
+    is_continuation = False
+    #: Whether the timeout restarts while a request waits in a queue that advances.
+    outlasts_queue = False
 
     def __init__(
         self, engine: Engine, kind: Kind, timeout: float | None = None, *, outlives_cancel: bool = False
@@ -171,6 +175,9 @@ class Operation:
 
     def restart_timeout(self) -> None:
         self.deadline = time.monotonic() + self.timeout
+
+    def restart_timeout_at(self, progress_at: float) -> None:
+        self.deadline = max(self.deadline, progress_at + self.timeout)
 
     def require_running(self) -> None:
         if self._is_stopped or self.kind in self.engine.stopped_kinds:

@@ -49,6 +49,7 @@ class Updater:
         self._timeout = None if timeout is None else checked_timeout(timeout)
         self._began = time.monotonic()
         self._deadline = self._began + (self._timeout or math.inf)
+        self._has_begun = False
         self._conflicts = 0
         self._has_warned = False
         self._time_queued = 0.0
@@ -197,7 +198,11 @@ class Updater:
         left = self._deadline - time.monotonic()
         if left <= 0:
             raise self._timed_out()
-        return kind(self._engine, "call", None if self._timeout is None else left)
+        operation = kind(self._engine, "call", None if self._timeout is None else left)
+        operation.outlasts_queue = self._timeout is None
+        operation.is_continuation = self._has_begun
+        self._has_begun = True
+        return operation
 
     def _timed_out(self) -> UnavailableError:
         return UnavailableError(f"the update was not committed within {self._timeout:g} seconds")

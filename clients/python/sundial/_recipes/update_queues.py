@@ -14,7 +14,7 @@ from .._core.cluster import Cluster
 from .._core.tasks import call_later
 from .update_attempt import Snapshot
 
-# A waiter is skipped if it has less time left than this many turns need, and less than this share of its timeout.
+# While others wait, an update is skipped if it has less time left than this many turns, and this share of its timeout.
 _TURNS_NEEDED = 2
 _LAST_TIMEOUT_SHARE = 0.1
 
@@ -94,7 +94,7 @@ class UpdateQueues:
         needed = _TURNS_NEEDED * (now - queue.holder.granted_at)
         while queue.waiters:
             turn, _ = queue.waiters.popitem(last=False)
-            if turn.deadline - now >= min(needed, turn.timeout * _LAST_TIMEOUT_SHARE):
+            if not queue.waiters or turn.deadline - now >= min(needed, turn.timeout * _LAST_TIMEOUT_SHARE):
                 queue.holder = turn
                 _grant(turn, snapshot)
                 return

@@ -31,22 +31,30 @@ class Overload(unittest.IsolatedAsyncioTestCase):
         self.assertLess(len(self.results), 250)
         self.assertEqual(await self.kv.add("overload/total", 0), 100)
 
-    async def test_a_queued_call_is_not_sent_if_its_response_would_be_late(self) -> None:
+    async def test_after_a_timeout_in_the_queue_old_calls_yield_to_young_calls(self) -> None:
         await self.kv.get("missing")
-        [busy] = self.kv._engine().servers.open_connections()
+        [full] = self.kv._engine().servers.open_connections()
         with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 0):
-            put = asyncio.create_task(self.kv.put("overload/late", "", timeout=1))
+            old, young = (asyncio.create_task(self.kv.add("overload/order", 1)) for _ in range(2))
+            with self.assertRaises(sundial.UnavailableError):
+                await asyncio.create_task(self.kv.put("overload/late", "", timeout=0.05))
+            next(iter(full.queue._waiting)).yields_at -= 30
+        timed_out = self.results[-1]
+        self.assertEqual((timed_out.outcome, timed_out.attempts, timed_out.server), ("UNAVAILABLE", 0, None))
+        self.assertGreater(timed_out.queued, 0)
+        with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 1):
+            await self.kv.get("missing")
+            self.assertEqual([await young, await old], [1, 2])
+
+    async def test_the_read_of_an_update_does_not_time_out_in_a_queue_that_advances(self) -> None:
+        await self.kv.get("missing")
+        with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 0):
+            update = asyncio.create_task(self.kv.update(lambda tx: tx.get("missing")))
             await asyncio.sleep(0)
-            [operation] = self.kv._engine().operations
-            while operation.time_left > 0.4:
-                await asyncio.sleep(0.01)
-        busy.latency = 1
-        self.assertIsNone(await self.kv.get("missing"))
-        with self.assertRaises(sundial.UnavailableError):
-            await put
-        [result] = [result for result in self.results if result.outcome == "UNAVAILABLE"]
-        self.assertEqual((result.attempts, result.server), (0, None))
-        self.assertGreater(result.queued, 0)
+        [read] = self.kv._engine().operations
+        read.deadline = time.monotonic()
+        await self.kv.get("missing")
+        self.assertIsNone(await update)
 
     async def test_the_turn_and_the_snapshot_skip_waiters_that_have_left_or_cannot_finish(self) -> None:
         queues = UpdateQueues(self.kv._cluster)
