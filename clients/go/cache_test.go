@@ -9,7 +9,7 @@ import (
 
 func applyEvent(state *cacheState, kind wire.KvEventKind, key string, revision uint64) {
 	event := wire.KvEvent{Kind: kind, Pair: Pair{Key: []byte(key), ModRevision: revision}}
-	state.apply(&wire.KvWatchOk{Events: []wire.KvEvent{event}, Next: revision + 1}, revision)
+	state.apply(&wire.KvWatchOk{Events: []wire.KvEvent{event}, Next: revision + 1}, revision, now())
 }
 
 func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
@@ -20,6 +20,21 @@ func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
 	state.replace(&cachedPairs{revision: 1, byKey: map[string]*Pair{"k": {}}})
 	if pair := state.get("k"); pair != nil || state.pairs.revision != 2 || state.pairs.bytes != 0 {
 		t.Fatal(state.pairs)
+	}
+}
+
+func TestOnlyAPollFromAfterAPauseMakesACacheCurrentAgain(t *testing.T) {
+	state := newCacheState(defaultCacheBytes)
+	state.dueAt = now() - overdueAfter
+	sentAt := state.dueAt
+	for responses := range 3 {
+		if state.isCurrent() {
+			t.Fatalf("the cache is current after %d old responses", responses)
+		}
+		state.apply(&wire.KvWatchOk{Next: 2}, 1, sentAt)
+	}
+	if state.apply(&wire.KvWatchOk{Next: 2}, 1, now()); !state.isCurrent() {
+		t.Fatal("the cache is not current after a new poll")
 	}
 }
 

@@ -17,6 +17,10 @@ import (
 // defaultTTL applies to locks and registrations.
 const defaultTTL = 10 * time.Second
 
+// Further contenders wait in the client, where their TTL has not started. In a longer backlog at the server, their
+// entries would expire before the responses arrive, and all of them would join again.
+const maxJoinsInFlight = 500
+
 // LockOptions configures Client.Lock.
 type LockOptions struct {
 	// TTL is how long the lock lasts without a renewal. The default is 10 seconds, and the minimum is 2 seconds.
@@ -69,12 +73,24 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			wait := min(20*time.Second, ttl/5*2)
 			return c.askTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5})
 		}
+		if !options.NoWait {
+			select {
+			case c.joins <- struct{}{}:
+				defer func() { <-c.joins }()
+			case <-ctx.Done():
+				return wire.KvLockRes{}, contextError(ctx)
+			}
+			since = now()
+		}
 		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
 		join := func(ctx context.Context) (wire.KvLockRes, error) {
-			return write(ctx, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence, joining)
+			return write(ctx, c, procLock, &args, &args.Session, &args.Sequence, joining)
 		}
-		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) { c.abandon(ctx, res.Result.Ok.Place, ttl) })
+		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) {
+			c.abandon(inBackground(ctx), res.Result.Ok.Place, ttl)
+		})
 	}
+	hasRejoined := false
 	for err == nil && ctx.Err() == nil {
 		var res wire.KvLockRes
 		if options.NoWait {
@@ -88,6 +104,11 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		switch ok := res.Result.Ok; {
 		case res.Result.Status == wire.KV_GONE:
 			place, err = nil, nil
+			if !hasRejoined && !options.NoWait {
+				hasRejoined = true
+				leave := c.rejoins.admit(ctx, name)
+				defer leave()
+			}
 		case err != nil:
 		case ctx.Err() == context.Canceled:
 			place = ok.Place
@@ -128,6 +149,15 @@ func (c *Client) WithLock(
 	return err
 }
 
+// Stopping returns a channel that is closed when the lock is lost or released, or the client starts to shut down.
+// The work under the lock should then end.
+func (l *Lock) Stopping() <-chan struct{} {
+	if l.left() == 0 || l.interruptible != nil {
+		return l.signal().Done()
+	}
+	return l.stopping.Done()
+}
+
 // loss returns why the lock was lost, or nil if it is held or the application has released it.
 func (l *Lock) loss() error {
 	if lost, isLost := l.endCause().(*lostError); isLost && !lost.isDeliberate {
@@ -149,13 +179,13 @@ func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
 // leaveQueue deletes the queue entry of a holder or waiter.
 func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
 	args := wire.KvDeleteArgs{Key: place}
-	_, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, releaseOptions)
+	_, err := write(ctx, c, procDelete, &args, &args.Session, &args.Sequence, releaseOptions)
 	return err
 }
 
 // askTurn renews a place, and says whether it is first.
 func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire.KvLockRes, error) {
-	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
+	return call(ctx, c, procLockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
 func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {
@@ -174,7 +204,7 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 		if !errors.Is(err, ErrNotFound) {
 			if err != nil && isFirst {
 				// The entry survives an outage, and would block the lock for its whole TTL.
-				go c.abandon(ctx, ok.Place, ttl)
+				go c.abandon(inBackground(ctx), ok.Place, ttl)
 			}
 			return err
 		}
@@ -191,6 +221,10 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 	}
 	if section.hasWork && !section.isLeader {
 		held.interruptible, held.interrupt = context.WithCancelCause(held.ctx)
+	} else {
+		stopping, stop := context.WithCancel(c.accepting)
+		context.AfterFunc(held.ctx, stop)
+		held.stopping = stopping
 	}
 	c.releaseOnShutdown(held)
 	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, string(ok.Place)}})
