@@ -21,8 +21,7 @@ export const FROM_RELEASE: readonly string[] = [
   "bench",
   "tsconfig.json",
 ];
-/** `dist` comes last, because the release's test runner rebuilds it if it is older than `src`. */
-const FROM_BUILD = ["package.json", "bin", "clients", "page", "man", "src", "dist"];
+const FROM_BUILD = ["bin", "clients", "page", "man", "src", "dist"];
 /**
  * These start programs and the virtual machine of the NFS tests, and assert nothing. Today's versions are used, because the
  * release's do not suit conda-forge's Node.js, which is linked dynamically and has no startup snapshot.
@@ -31,6 +30,9 @@ export const LAUNCHERS: readonly string[] = [
   "test/support/child-programs.ts",
   "test/nfs/kernel/kernel-client.sh",
 ];
+/** Release 1.0.0 gives fast-check no seed, so its tests get today's seeded copy. */
+const FAST_CHECK = "test/support/fast-check.ts";
+const SEED_MODULES = [FAST_CHECK, "test/support/seeds.ts", "test/support/variants.ts"];
 /** The folder for the release's own `src`. */
 const RELEASED = "released";
 
@@ -43,7 +45,11 @@ export async function buildMixedTree(tree: string, commit: string, build: string
   extract(commit, FROM_RELEASE, tree);
   extract(commit, ["src"], join(tree, RELEASED));
   for (const name of FROM_BUILD) cpSync(join(build, name), join(tree, name), { recursive: true });
-  for (const path of LAUNCHERS) cpSync(join(ROOT, path), join(tree, path));
+  for (const path of [...LAUNCHERS, ...SEED_MODULES]) cpSync(join(ROOT, path), join(tree, path));
+  // The release's runner can take the copied build for an outdated one, and must not replace it.
+  const manifest = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
+  manifest.scripts.build = "true";
+  writeFileSync(join(tree, "package.json"), JSON.stringify(manifest, null, 2));
   symlinkSync(join(ROOT, "node_modules"), join(tree, "node_modules"));
 
   // Nothing is written until all files are planned, because `PublicNames` loads the release's source on demand.
@@ -70,6 +76,8 @@ async function redirectImports(file: string, original: string, names: PublicName
   const folder = dirname(file);
   const internals: string[] = [];
   let text = original;
+  if (file !== FAST_CHECK)
+    text = text.replace(/from "fast-check"/, `from "./${relative(folder, FAST_CHECK)}"`);
   for (const [statement, keyword, clause, path] of original.matchAll(IMPORT)) {
     const source = join(folder, path!).replace(`${RELEASED}/src/`, "src/");
     if (!source.startsWith("src/")) continue;
