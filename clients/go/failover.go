@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ func (c *Client) leave(failed *server) {
 func (d *delivery) attemptContext(caller context.Context, l *link) (context.Context, func()) {
 	server := l.server
 	left := time.Until(d.deadline)
-	timeout := min(left, d.attemptTimeout(server.RoundTrip()))
+	timeout := min(left, d.forThisRound(cmp.Or(d.client.config.TryTimeout, maxTimeout)))
 	// A short call leaves a third of its time for the next server, unless this server responds to a ping.
 	isShort := d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second
 	var checkAfter time.Duration
@@ -55,6 +56,10 @@ func (d *delivery) attemptContext(caller context.Context, l *link) (context.Cont
 			l.awaitIdle(ctx)
 		}
 	})
+	if d.failOverAfter > 0 && len(d.servers) > 1 {
+		limit := d.forThisRound(max(d.failOverAfter, 3*server.RoundTrip()))
+		go d.progressOn(l).onStall(ctx, d.wait, limit-d.wait, cancel)
+	}
 	detach := func() bool { return false }
 	if caller.Done() != nil {
 		detach = context.AfterFunc(caller, cancel)
@@ -66,16 +71,11 @@ func (d *delivery) attemptContext(caller context.Context, l *link) (context.Cont
 	}
 }
 
-// attemptTimeout returns the limit that applies to an attempt even while it is transferring data.
-func (d *delivery) attemptTimeout(roundTrip time.Duration) time.Duration {
-	timeout := maxTimeout
-	if configured := d.client.config.TryTimeout; configured > 0 {
-		timeout = configured
+func (d *delivery) progressOn(l *link) *progress {
+	if d.isWrite {
+		return &l.writes
 	}
-	if d.failOverAfter > 0 && len(d.servers) > 1 {
-		timeout = min(timeout, max(d.failOverAfter, 3*roundTrip))
-	}
-	return d.forThisRound(timeout)
+	return &l.reads
 }
 
 // forThisRound doubles a timeout for each completed round, and adds the time that the server is asked to wait.
@@ -100,15 +100,40 @@ func (l *link) awaitIdle(ctx context.Context) {
 type progress struct {
 	mu          sync.Mutex
 	completedAt time.Time
+	// completedDue is when the response to the last completed call was due.
+	completedDue time.Time
 	// stalledSince is when the response to the first abandoned call was due. It is zero after a completed call.
 	stalledSince time.Time
 }
 
-func (p *progress) complete() {
+func (p *progress) complete(due time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.completedAt = time.Now()
+	p.completedDue = due
 	p.stalledSince = time.Time{}
+}
+
+// onStall calls react when a response that is due after wait is late by limit, unless ctx ends first. It keeps waiting
+// while the server completes earlier calls, because a repeated request would only add to the cluster's backlog.
+func (p *progress) onStall(ctx context.Context, wait, limit time.Duration, react func()) {
+	due := time.Now().Add(wait)
+	for left := wait + limit; left > 0; left = p.patienceLeft(due, limit) {
+		if sleep(ctx, left); ctx.Err() != nil {
+			return
+		}
+	}
+	react()
+}
+
+// patienceLeft returns how much of limit is left since the last completed call, or 0 if that call was due later.
+func (p *progress) patienceLeft(due time.Time, limit time.Duration) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.completedDue.After(due) {
+		return 0
+	}
+	return limit - time.Since(p.completedAt)
 }
 
 // abandon records a call that ended without the response that was expected from the time due. It reports whether the

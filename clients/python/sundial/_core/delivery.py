@@ -22,8 +22,10 @@ from .._errors import (
 from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
 from ..gen.kv import KvStatus
 from . import direct
+from .attempt import Attempt
+from .call_hooks import Call, CallReport
 from .cluster import other_cluster_failure
-from .connection import Attempt, Connection
+from .connection import Connection
 from .endpoint import Endpoint
 from .engine import Operation
 from .loan import Loan
@@ -69,24 +71,31 @@ async def call(
     If the task is cancelled after a write was sent, the cause of the CancelledError is an UncertainError.
     """
     data = _encode(procedure, args)
-    if (loan := operation.loan) is not None:
-        if (response := direct.attempt(operation, loan, procedure, data)) is not None:
-            return response
-        await direct.move_to_loop()
-    delivery = _Delivery(operation, procedure, data, wait, try_timeout)
-    delivery.args_without_wait = args_without_wait
+    report = _report_start(operation, procedure) if operation.engine.cluster.call_hooks else None
     try:
-        return await delivery.run(None if loan is None else delivery.take_over(loan))
-    except asyncio.CancelledError as cancelled:
-        if delivery.is_uncertain and operation.kind == "call":
-            cancelled.__cause__ = _uncertain("the call was cancelled")
+        loan = operation.loan
+        if loan is None or (response := direct.attempt(operation, loan, procedure, data)) is None:
+            if loan is not None:
+                await direct.move_to_loop()
+            delivery = _Delivery(operation, procedure, data, wait, try_timeout)
+            delivery.args_without_wait = args_without_wait
+            delivery.report = report
+            response = await delivery.run(loan)
+        elif report is not None:
+            report.note_attempt(loan.endpoint.address)
+    except BaseException as error:
+        if report is not None:
+            report.end(error.code if isinstance(error, Error) else "ABORTED")
         raise
-    except ClosedError as closed:
-        if delivery.is_uncertain:
-            raise _uncertain("the client was closed") from closed
-        raise
-    finally:
-        delivery.release_session()
+    if report is not None:
+        report.end(response.result.status.name.removeprefix("KV_"))
+    return response
+
+
+def _report_start(operation: Operation, procedure: Procedure[Args, Res]) -> CallReport:
+    cluster = operation.engine.cluster
+    started = Call(procedure.name, operation.is_background or procedure.is_poll)
+    return CallReport(started, cluster.call_hooks, cluster.warnings)
 
 
 def _encode(procedure: Procedure[Args, Res], args: Args) -> bytearray:
@@ -119,6 +128,8 @@ class _Delivery(Generic[Args, Res]):
         if len(engine.servers.endpoints) > 1:
             self._stall_timeout = min(self._stall_timeout, operation.timeout * _FIRST_ATTEMPT_SHARE)
         self._failures: dict[str, RpcError] = {}
+        self._failures_in_round = 0
+        self._backoff = 0.05
         #: The longest time that a server took to report that it has no quorum.
         self._no_quorum_delay = 0.0
         self._session: Session | None = None
@@ -126,12 +137,15 @@ class _Delivery(Generic[Args, Res]):
         #: An attempt that the caller's thread has sent, and the time at which it did so.
         self._adopted: tuple[Connection, Attempt, float] | None = None
         self._is_settled = False
+        #: The server in whose queue the attempt waits, if the operation outlasts that queue.
+        self._queued_for: Endpoint | None = None
         #: The id of the cluster that may have applied the write, or 0.
         self._written_cluster = 0
         self.is_uncertain = False
         self.args_without_wait: Args | None = None
+        self.report: CallReport | None = None
 
-    def take_over(self, loan: Loan[Connection]) -> Endpoint | None:
+    def _take_over(self, loan: Loan[Connection]) -> Endpoint | None:
         """Continues a call that began on the caller's thread. Returns the server that has its request, if any."""
         self._operation.loan = None
         # A stand-in may have removed the operation from the engine.
@@ -147,25 +161,41 @@ class _Delivery(Generic[Args, Res]):
         loan.end()
         return None if self._adopted is None else loan.endpoint
 
-    async def run(self, first: Endpoint | None) -> Res:
-        servers = self._engine.servers
-        if first is None and self._engine.nearest is not None:
-            await self._find_nearest(self._engine.nearest)
-        endpoint = first or servers.preferred
-        backoff = 0.05
-        while True:
-            for _ in servers.endpoints:
+    async def run(self, loan: Loan[Connection] | None) -> Res:
+        try:
+            first = None if loan is None else self._take_over(loan)
+            if first is None and self._engine.nearest is not None:
+                await self._find_nearest(self._engine.nearest)
+            endpoint = first or self._engine.servers.preferred
+            while True:
                 try:
                     return await self._call_server(endpoint)
                 except RpcError as failure:
                     self._record_failure(endpoint, failure)
                     if self._must_give_up():
                         raise self._error() from failure
-                endpoint = servers.after(endpoint)
-            await self._pause_after_round(backoff * _random.uniform(0.5, 1))
-            backoff = min(2 * backoff, 0.4)
+                endpoint = await self._next_server(endpoint)
+        except asyncio.CancelledError as cancelled:
+            if self.is_uncertain and self._operation.kind == "call":
+                cancelled.__cause__ = _uncertain("the call was cancelled")
+            raise
+        except ClosedError as closed:
+            if self.is_uncertain:
+                raise _uncertain("the client was closed") from closed
+            raise
+        finally:
+            self._release_session()
 
-    def release_session(self) -> None:
+    async def _next_server(self, failed: Endpoint) -> Endpoint:
+        servers = self._engine.servers
+        self._failures_in_round += 1
+        if self._failures_in_round >= len(servers.endpoints):
+            self._failures_in_round = 0
+            await self._pause_after_round(self._backoff * _random.uniform(0.5, 1))
+            self._backoff = min(2 * self._backoff, 0.4)
+        return servers.after(failed)
+
+    def _release_session(self) -> None:
         # A first write that was abandoned may still open its session at any time.
         if self._session is not None and (self._is_settled or self._session.sequence > 1):
             self._engine.sessions.give_back(self._session)
@@ -190,7 +220,7 @@ class _Delivery(Generic[Args, Res]):
         while True:
             self._connection, attempt, began = self._adopted or self._submit(endpoint)
             self._adopted = None
-            reply = await self._wait_for_reply(endpoint, self._connection, attempt, began + self._wait)
+            reply = await self._wait_for_reply(endpoint, self._connection, attempt, began)
             response = read_result(reply, self._procedure.read_response)
             status = response.result.status
             self._require_cluster(response.header.cluster, status)
@@ -237,32 +267,60 @@ class _Delivery(Generic[Args, Res]):
         connection = self._engine.servers.connection(endpoint, self._procedure.lane)
         attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
         # An operation that has begun must not queue again behind a burst, while its lease or session ages.
-        connection.submit(attempt, goes_first=operation.has_sent)
+        goes_first = operation.has_sent or operation.is_continuation
+        connection.submit(attempt, goes_first=goes_first)
+        if attempt.xid is None and not goes_first:
+            if operation.outlasts_queue:
+                self._queued_for = endpoint
+            elif operation.timeout < math.inf:
+                attempt.yields_at = operation.deadline - operation.timeout / 2
         return connection, attempt, time.monotonic()
 
     async def _wait_for_reply(
-        self, endpoint: Endpoint, connection: Connection, attempt: Attempt, due_at: float
+        self, endpoint: Endpoint, connection: Connection, attempt: Attempt, began: float
     ) -> xdr.Reader:
+        due_at = began + self._wait
         try:
-            while attempt.outcome is None and (left := self._attempt_time_left(endpoint, connection, due_at)) > 0:
-                await self._operation.pause(left)
+            # The event loop has read its sockets up to the time for which the timer was set, but perhaps no further.
+            checked_at = began
+            while attempt.outcome is None and (end := self._end_of(attempt, endpoint, connection, due_at)) > checked_at:
+                await self._operation.pause(end - time.monotonic())
+                if attempt.outcome is None:
+                    self._engine.loop_delay.note_callback(end)
+                    checked_at = min(end, time.monotonic())
         except (asyncio.CancelledError, ClosedError):
             if attempt.xid is not None:
                 self._mark_uncertain()
             raise
         finally:
             if attempt.outcome is None:
+                if self._operation.time_left <= 0:
+                    connection.queue.note_timeout()
                 connection.withdraw(attempt)
                 self._engine.servers.note_unfinished(endpoint, due_at)
+            if self.report is not None:
+                self.report.note_submitted(attempt, endpoint.address, max(began, connection.ready_at))
         return attempt.reply()
 
-    def _attempt_time_left(self, endpoint: Endpoint, connection: Connection, due_at: float) -> float:
+    def _end_of(self, attempt: Attempt, endpoint: Endpoint, connection: Connection, due_at: float) -> float:
+        """Returns when the attempt times out. A wait for the event loop or in a moving queue does not count."""
+        if attempt.xid is not None:
+            due_at = attempt.sent_at + self._wait
+        elif connection.waits_for_loop:
+            due_at = time.monotonic()
+        elif connection.has_calls:
+            due_at = max(due_at, endpoint.completed_at)
+            if self._queued_for is endpoint:
+                self._operation.restart_timeout_at(endpoint.completed_at)
         progress_at = max(due_at, endpoint.completed_at, connection.transferred_at)
         stalls_at = progress_at + max(self._stall_timeout, 8 * endpoint.rtt)
-        return min(stalls_at, due_at + self._try_timeout, self._deadline) - time.monotonic()
+        return min(stalls_at, due_at + self._try_timeout, self._deadline)
 
     def _prepare_to_send(self) -> bytearray | None:
         """Takes a session only now, so that queued writes use none. Returns None if it is too late to send."""
+        if self._queued_for is not None:
+            self._operation.restart_timeout_at(self._queued_for.completed_at)
+            self._queued_for = None
         if self._operation.is_ending or self._is_too_old_to_resend():
             return None
         if self._procedure.uses_session and self._session is None:
