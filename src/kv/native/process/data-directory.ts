@@ -35,11 +35,9 @@ import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource 
 import { survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
 
+const CONTAINER_BYTES = process.constrainedMemory() || Number.POSITIVE_INFINITY;
 /** The memory of the machine or container. */
-export const MEMORY_BYTES: number = Math.min(
-  totalmem(),
-  process.constrainedMemory() || Number.POSITIVE_INFINITY,
-);
+export const MEMORY_BYTES: number = Math.min(totalmem(), CONTAINER_BYTES);
 
 export const MEMORY_LIMITS: MemoryLimits = memoryLimits(MEMORY_BYTES);
 

@@ -1,3 +1,8 @@
+/**
+ * Recovers the content of a data directory as a backup, without starting its server.
+ * Tested in `test/cli/kv-server/examine.test.ts` and `test/system/e2e/assertions.test.ts`.
+ */
+
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stepByStep } from "../../../base/steps.ts";

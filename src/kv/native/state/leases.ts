@@ -87,7 +87,7 @@ export class LeaseTable implements Section {
   }
 
   /**
-   * Returns up to `limit` overdue leases, earliest first. Those of lock entries precede all others, so that a mass
+   * Returns up to `limit` overdue leases, earliest first. Lock entries precede all other leases, so that a mass
    * expiry of keys does not delay the release of a lock.
    */
   overdue(nowMs: number, limit: number): Lease[] {
