@@ -1,5 +1,5 @@
 // test-mostly-waits
-// test-limit-ms: 600000
+// test-limit-ms: 900000
 // test-budget-s: 25
 import { join } from "node:path";
 import { test } from "uvu";

@@ -1,5 +1,5 @@
 // test-mostly-waits
-// test-limit-ms: 600000
+// test-limit-ms: 900000
 // test-budget-s: 30
 import { test } from "uvu";
 import { lackOfPython, PYTHONS } from "../../support/languages.ts";

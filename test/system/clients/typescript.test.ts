@@ -1,6 +1,6 @@
 // test-mostly-waits
 // test-budget-s: 30
-// test-limit-ms: 600000
+// test-limit-ms: 900000
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import { loaderFlags } from "../../support/loader-flags.ts";

@@ -20,18 +20,38 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
   "leases-fit-memory": {
     wrongResult: "New leases and locks were granted until a server ran out of memory and aborted.",
     concerns: /lease|memory/,
+    row: [
+      "creates so many leases, locks or keys with a TTL that a server would run out of memory",
+      "gets KV_NO_SPACE for new ones until some have ended",
+      "Give the servers [more memory](../operations/capacity.md#expiring-keys-and-locks).",
+    ],
   },
   "status-reports-refusals": {
     wrongResult: "`status` reported a healthy cluster while a server kept refusing work at a limit.",
     concerns: /status|monitoring/,
+    row: [
+      "runs `kv_client status --check`",
+      "also gets exit code 1 while a server keeps refusing work at a [limit](limits.md#resources)",
+      "Follow the advice in the message. The probes do not change.",
+    ],
   },
   "go-shutdown-waits": {
     wrongResult: "Go's `Shutdown` cut off calls that it had admitted, and returned nil.",
     concerns: /shutdown|_test\.go$/,
+    row: [
+      "calls Go's `Shutdown` while a function of `Lead` or `WithLock` runs",
+      "also waits for the calls that start before that function returns",
+      "None. The context still limits the wait.",
+    ],
   },
   "overdue-cache": {
     wrongResult: "A cache whose poll was overdue reported that it was current.",
     concerns: /cache/,
+    row: [
+      "asks whether a cache is current after its process was paused, or while its server is silent",
+      "gets false while the cache's poll is overdue. Reads still succeed.",
+      "None.",
+    ],
   },
   "serve-rpc-stops": {
     wrongResult:

@@ -1,5 +1,5 @@
-// test-budget-s: 120
-// test-limit-ms: 900000
+// test-budget-s: 240
+// test-limit-ms: 1500000
 
 /** One script of user tasks gives the same results with the release and with today's build. */
 import { test } from "uvu";

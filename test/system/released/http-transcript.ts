@@ -18,7 +18,7 @@ export interface HttpExchange {
 const PORT = 9101;
 const COMPARED_HEADERS = /^(content-type|etag|sundial-.*)$/;
 /** These bodies describe the moment. The compatibility tasks compare the names of the metrics. */
-const VARYING_BODIES = /\/(metrics|cluster\.json)$/;
+const VARYING_BODIES = /\/(metrics|cluster\.json|clients\.json)$/;
 /** Only the type of these fields is compared: they are random, depend on the time, or are messages for people. */
 const VARYING_FIELDS = new Set([
   "id",

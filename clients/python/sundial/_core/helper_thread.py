@@ -1,4 +1,4 @@
-"""A temporary thread for work that would need too many iterations of the application's busy event loop (ADR 54)."""
+"""A temporary thread for work that would need too many iterations of the application's busy event loop (ADR 53)."""
 
 from __future__ import annotations
 

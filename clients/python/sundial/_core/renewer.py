@@ -1,4 +1,4 @@
-"""Sends renewals from a helper thread while the application's event loop is busy (ADR 54).
+"""Sends renewals from a helper thread while the application's event loop is busy (ADR 53).
 
 The application's loop still starts each renewal, so a stalled application loses its locks.
 """

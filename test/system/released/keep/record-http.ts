@@ -83,6 +83,7 @@ export const REQUESTS: readonly HttpRequest[] = [
   ["GET /readyz"],
   ["GET /metrics"],
   ["GET /cluster.json"],
+  ["GET /clients.json"],
 ];
 
 export async function recordHttp(release: Release): Promise<void> {

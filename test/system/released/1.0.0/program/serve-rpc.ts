@@ -8,10 +8,10 @@ import {
   serveRpc,
   tcpTransport,
 } from "sundial-kv/oncrpc";
-import { ZooV1Client, type ZooV1Handlers, zooV1Service } from "./zoo.ts";
+import { ZooV1Client, zooV1Service } from "./zoo.ts";
 
 export async function useServeRpc(): Promise<void> {
-  const handlers = { int: (value: number) => value / 2 } as ZooV1Handlers;
+  const handlers = { int: (value: number) => value / 2 };
   const options: ServeRpcOptions = {
     services: [zooV1Service(handlers)],
     host: "127.0.0.1",
