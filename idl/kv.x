@@ -26,7 +26,8 @@
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
- *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+ *     Clients            KV_CLIENTS (who uses a server)
+ *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
  */
@@ -976,6 +977,7 @@ const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved 
 const KV_ALARM_CERTIFICATE_FILES = 16777216;    /* the certificate files are unusable, so the next start would fail */
 const KV_ALARM_AUTHORITY = 8388608; /* the expiring certificate is a CA; KV_ALARM_CERTIFICATE is set too */
 const KV_ALARM_HISTORY_SHORT = 33554432;    /* KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS */
+const KV_ALARM_AT_LIMIT = 67108864; /* the server keeps refusing work at a limit, which KV_RESOURCES names */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
@@ -1083,6 +1085,73 @@ struct kv_round_trip {
 struct kv_round_trips_res {
     kv_header header;
     kv_round_trip round_trips<KV_MEMBERS_MAX>;
+};
+
+/*
+ * KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called server.
+ * docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot measure, and
+ * later releases can add names.
+ */
+const KV_RESOURCES_MAX = 256;
+
+struct kv_resources_args {
+    bool with_holders;              /* name the largest holders; ignored without the admin permission */
+};
+
+struct kv_resource_holder {
+    string name<KV_TEXT_MAX>;       /* a user, an address or both, as text for people */
+    unsigned hyper used;
+};
+
+struct kv_resource {
+    string name<KV_TEXT_MAX>;
+    unsigned hyper used;            /* a count or bytes; a reserve can let it exceed the limit */
+    unsigned hyper *limit;          /* absent if the resource has no limit of its own */
+    bool refusing;                  /* this resource raises KV_ALARM_AT_LIMIT */
+    kv_resource_holder *holder;     /* the client that holds most; absent if it is unknown or was not requested */
+};
+
+struct kv_resources_res {
+    kv_header header;
+    kv_resource resources<KV_RESOURCES_MAX>;
+};
+
+/*
+ * KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It needs the admin
+ * permission, or the certificate of another member. It needs no quorum.
+ */
+const KV_CLIENTS_MAX = 2000;
+
+/* All connections of one user from one address. The rates cover the last 10 to 20 seconds. */
+struct kv_client_use {
+    string user<KV_USER_MAX>;       /* empty without a certificate; cert:SERIAL if the certificate names no user */
+    string address<KV_TEXT_MAX>;    /* without a port */
+    unsigned int rpc_connections;
+    unsigned int http_connections;
+    unsigned int watches;           /* the key ranges in the watch requests that are waiting now */
+    unsigned int lock_waiters;
+    double calls_per_second;
+    double bytes_per_second;        /* requests and responses */
+    unsigned hyper refusals;        /* calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed */
+    unsigned hyper absent_ms;       /* the time since the last connection closed; 0 while there is one */
+    unsigned hyper *certificate_end_ms;     /* the first expiry among the connections, or that of the last one */
+};
+
+struct kv_clients_ok {
+    kv_client_use clients<KV_CLIENTS_MAX>;  /* busiest first */
+    unsigned int omitted;                   /* the number of further clients */
+};
+
+union kv_clients_result switch (kv_status status) {
+case KV_OK:
+    kv_clients_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_clients_res {
+    kv_header header;
+    kv_clients_result result;
 };
 
 /* Whether a member votes. */
@@ -1562,5 +1631,7 @@ program KV_PROGRAM {
         kv_stamps_res KV_STAMPS(kv_stamps_args) = 41;
         kv_revision_at_res KV_REVISION_AT(kv_revision_at_args) = 42;
         kv_log_res KV_LOG(kv_log_args) = 43;
+        kv_resources_res KV_RESOURCES(kv_resources_args) = 44;
+        kv_clients_res KV_CLIENTS(void) = 45;
     } = 1;
 } = 0x20004B56;

@@ -115,7 +115,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "native/members": [...SHARED, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
-    "native/handlers": BELOW_HANDLERS,
+    "native/handlers": [...BELOW_HANDLERS, "front/monitor"],
     "native/process": [...BELOW_HANDLERS, "native/handlers", "snapshot-file", "front/monitor"],
   },
 };
@@ -354,6 +354,18 @@ function numbersOf(text: string): number[] {
 function ascending(a: number, b: number): number {
   return a - b;
 }
+
+test("tests take their seeds from test/support/seeds.ts", () => {
+  const unseeded = filesUnder("test").filter(
+    ({ path, text }) =>
+      /^import .* from "fast-check";/m.test(text) ||
+      (path.endsWith(".test.ts") && /Math\.random\(/.test(code(text))),
+  );
+  assert.equal(
+    unseeded.map(({ path }) => path),
+    ["test/support/fast-check.ts"],
+  );
+});
 
 test("launchers have at most ten lines", () => {
   for (const name of readdirSync(join(ROOT, "bin"))) {

@@ -1,4 +1,6 @@
 /**
+ * The states and the flow control of an RPC server's stream connection.
+ *
  * Tested in `test/oncrpc/server/server-flow.test.ts`, `test/oncrpc/server/both-directions.test.ts` and
  * `test/oncrpc/server/linger.test.ts`.
  */
@@ -563,6 +565,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.load.release();
     }
     this.owner.onClosed(this);
+    this.budget?.closed?.();
     for (const write of this.deferredReplies.splice(0)) write();
     for (const notify of this.roomWaiters.splice(0)) notify();
     this.reverse?.close();

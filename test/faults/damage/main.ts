@@ -7,11 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { withCluster } from "../../support/real-cluster.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import { runDamage } from "./damage-run.ts";
 import { damageServers } from "./damaged-servers.ts";
 import { makeSpecimens } from "./specimens.ts";
 import { DamageTally } from "./tally.ts";
 import type { Verdict } from "./verdict.ts";
+
+isolateEnvironment();
 
 const USAGE = `npm run damage -- [options]
   --cases N    how many (1000)

@@ -11,10 +11,13 @@ import { eventually } from "../../support/eventually.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import { leaveBehind, PATIENCE_MS, requireAgreement } from "./left-behind.ts";
 import { measuresOf, PROBE_FLAGS } from "./server-measures.ts";
 import { SteadyWriters } from "./steady-writers.ts";
 import { TransferKills } from "./transfer-kills.ts";
+
+isolateEnvironment();
 
 const USAGE = `npm run large-snapshot -- [options]
   --mib N      so much is written while a server is down (1024)

@@ -11,11 +11,14 @@ import { Workspace } from "../../../bench/harness/workspace.ts";
 import { prepareSundial } from "../../../bench/sundial/sundial.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { type LinkShape, parseLinkShape } from "../../support/network/link-shape.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import type { FaultKind } from "./faults/fault.ts";
 import { FAULT_KINDS } from "./faults/kinds.ts";
 import { reportText } from "./report-text.ts";
 import type { FaultsAtOnce } from "./schedule.ts";
 import { torture } from "./torture.ts";
+
+isolateEnvironment();
 
 const USAGE = `npm run torture -- [options]
   --minutes M       how long; the last round is ended (10)

@@ -5,6 +5,7 @@ import { timedOut } from "../../../src/kv/etcd/errors.ts";
 import { type EtcdEvent, EtcdHealth } from "../../../src/kv/etcd/health.ts";
 import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
+import { WatcherSlots } from "../../../src/kv/front/watcher-slots.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { callHandler } from "../../../src/kv/protocol/handlers.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
@@ -15,17 +16,19 @@ function engineWithoutEtcd(): EtcdEngine {
     etcd: { urls: [], tls: {}, user: undefined },
     requestTimeoutMs: 1_000,
     limits: { valueBytes: 1_024, rangeBytes: 1_024 },
-    watchersLimit: 1,
+    watcherSlots: new WatcherSlots(1),
     clock: new ProcessClock(new SimulatedClock(), 0),
     random: realRandom,
     reports: NO_REPORTS,
-    certificateAlarms: () => 0,
+    portAlarms: () => 0,
     onEvent: () => {},
   });
 }
 
 test("a gateway serves its reports without etcd", async () => {
   const engine = engineWithoutEtcd();
+  // Without the permissions, the gateway cannot know who may list its clients.
+  assert.is((await callHandler(engine.kv, "clients", undefined)).result.status, KvStatus.KV_UNAVAILABLE);
   assert.equal(await callHandler(engine.kv, "journal", undefined), { header: engine.header, lines: [] });
 });
 

@@ -9,8 +9,11 @@ import { brokenInHistory } from "../../faults/torture/verdict.ts";
 import { Workload } from "../../faults/torture/workload.ts";
 import { eventually } from "../../support/eventually.ts";
 import { RealEtcd } from "../../support/real-etcd.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
 import { CompactingClient, withCompactedDetails } from "./compacted-details.ts";
 import { locksAcrossRestore } from "./restores.ts";
+
+isolateEnvironment();
 
 const WORKERS = 6;
 const WRITES_PER_STEP = 100;

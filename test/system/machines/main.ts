@@ -10,6 +10,9 @@ import { buildDeb } from "../../../tools/package/deb.ts";
 import { buildTree } from "../../../tools/package/tree.ts";
 import { ROOT } from "../../support/child-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
+
+isolateEnvironment();
 
 const CACHE = join(homedir(), ".cache/sundial/machines");
 const DEBIAN_PACKAGES = "systemd,systemd-sysv,dbus,iproute2,libstdc++6,curl";

@@ -11,6 +11,9 @@ import { ROOT, type RunningProgram, run, start } from "../../support/child-progr
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { isolateEnvironment } from "../../support/user-settings.ts";
+
+isolateEnvironment();
 
 const directory = scratchDirectory();
 const [etcdPort, peerPort, apiPort] = await freePorts(3);

@@ -27,7 +27,8 @@
 //     Locks              KV_LOCK, KV_LOCK_WAIT
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
 //                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
-//     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+//     Clients            KV_CLIENTS (who uses a server)
+//     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
 //     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
 
@@ -2857,6 +2858,9 @@ const KV_ALARM_AUTHORITY = 8388608
 // KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS
 const KV_ALARM_HISTORY_SHORT = 33554432
 
+// the server keeps refusing work at a limit, which KV_RESOURCES names
+const KV_ALARM_AT_LIMIT = 67108864
+
 type KvServerStatus struct {
 	// name and version
 	Software string
@@ -3201,6 +3205,208 @@ func ReadKvRoundTripsRes(r *xdr.Reader) (v KvRoundTripsRes) {
 func WriteKvRoundTripsRes(w *xdr.Writer, v KvRoundTripsRes) {
 	WriteKvHeader(w, v.Header)
 	xdr.WriteArray(w, v.RoundTrips, KV_MEMBERS_MAX, WriteKvRoundTrip, "kv_round_trips_res.round_trips")
+}
+
+// KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called server.
+// docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot measure, and
+// later releases can add names.
+const KV_RESOURCES_MAX = 256
+
+type KvResourcesArgs struct {
+	// name the largest holders; ignored without the admin permission
+	WithHolders bool
+}
+
+func ReadKvResourcesArgs(r *xdr.Reader) (v KvResourcesArgs) {
+	v.WithHolders = r.Bool()
+	return v
+}
+
+func WriteKvResourcesArgs(w *xdr.Writer, v KvResourcesArgs) {
+	w.Bool(v.WithHolders)
+}
+
+type KvResourceHolder struct {
+	// a user, an address or both, as text for people
+	Name string
+	Used uint64
+}
+
+func ReadKvResourceHolder(r *xdr.Reader) (v KvResourceHolder) {
+	v.Name = r.Text(KV_TEXT_MAX, "kv_resource_holder.name")
+	v.Used = r.Uint64()
+	return v
+}
+
+func WriteKvResourceHolder(w *xdr.Writer, v KvResourceHolder) {
+	w.Text(v.Name, KV_TEXT_MAX, "kv_resource_holder.name")
+	w.Uint64(v.Used)
+}
+
+type KvResource struct {
+	Name string
+	// a count or bytes; a reserve can let it exceed the limit
+	Used uint64
+	// absent if the resource has no limit of its own
+	Limit *uint64
+	// this resource raises KV_ALARM_AT_LIMIT
+	Refusing bool
+	// the client that holds most; absent if it is unknown or was not requested
+	Holder *KvResourceHolder
+}
+
+func ReadKvResource(r *xdr.Reader) (v KvResource) {
+	v.Name = r.Text(KV_TEXT_MAX, "kv_resource.name")
+	v.Used = r.Uint64()
+	v.Limit = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_resource.limit")
+	v.Refusing = r.Bool()
+	v.Holder = xdr.ReadOptional(r, 12, ReadKvResourceHolder, "kv_resource.holder")
+	return v
+}
+
+func WriteKvResource(w *xdr.Writer, v KvResource) {
+	w.Text(v.Name, KV_TEXT_MAX, "kv_resource.name")
+	w.Uint64(v.Used)
+	xdr.WriteOptional(w, v.Limit, (*xdr.Writer).Uint64)
+	w.Bool(v.Refusing)
+	xdr.WriteOptional(w, v.Holder, WriteKvResourceHolder)
+}
+
+type KvResourcesRes struct {
+	Header    KvHeader
+	Resources []KvResource
+}
+
+func ReadKvResourcesRes(r *xdr.Reader) (v KvResourcesRes) {
+	v.Header = ReadKvHeader(r)
+	v.Resources = xdr.ReadArray(r, KV_RESOURCES_MAX, 24, ReadKvResource, "kv_resources_res.resources")
+	return v
+}
+
+func WriteKvResourcesRes(w *xdr.Writer, v KvResourcesRes) {
+	WriteKvHeader(w, v.Header)
+	xdr.WriteArray(w, v.Resources, KV_RESOURCES_MAX, WriteKvResource, "kv_resources_res.resources")
+}
+
+// KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It needs the admin
+// permission, or the certificate of another member. It needs no quorum.
+const KV_CLIENTS_MAX = 2000
+
+// All connections of one user from one address. The rates cover the last 10 to 20 seconds.
+type KvClientUse struct {
+	// empty without a certificate; cert:SERIAL if the certificate names no user
+	User string
+	// without a port
+	Address         string
+	RpcConnections  uint32
+	HttpConnections uint32
+	// the key ranges in the watch requests that are waiting now
+	Watches        uint32
+	LockWaiters    uint32
+	CallsPerSecond float64
+	// requests and responses
+	BytesPerSecond float64
+	// calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed
+	Refusals uint64
+	// the time since the last connection closed; 0 while there is one
+	AbsentMs uint64
+	// the first expiry among the connections, or that of the last one
+	CertificateEndMs *uint64
+}
+
+func ReadKvClientUse(r *xdr.Reader) (v KvClientUse) {
+	v.User = r.Text(KV_USER_MAX, "kv_client_use.user")
+	v.Address = r.Text(KV_TEXT_MAX, "kv_client_use.address")
+	v.RpcConnections = r.Uint32()
+	v.HttpConnections = r.Uint32()
+	v.Watches = r.Uint32()
+	v.LockWaiters = r.Uint32()
+	v.CallsPerSecond = r.Float64()
+	v.BytesPerSecond = r.Float64()
+	v.Refusals = r.Uint64()
+	v.AbsentMs = r.Uint64()
+	v.CertificateEndMs = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_client_use.certificate_end_ms")
+	return v
+}
+
+func WriteKvClientUse(w *xdr.Writer, v KvClientUse) {
+	w.Text(v.User, KV_USER_MAX, "kv_client_use.user")
+	w.Text(v.Address, KV_TEXT_MAX, "kv_client_use.address")
+	w.Uint32(v.RpcConnections)
+	w.Uint32(v.HttpConnections)
+	w.Uint32(v.Watches)
+	w.Uint32(v.LockWaiters)
+	w.Float64(v.CallsPerSecond)
+	w.Float64(v.BytesPerSecond)
+	w.Uint64(v.Refusals)
+	w.Uint64(v.AbsentMs)
+	xdr.WriteOptional(w, v.CertificateEndMs, (*xdr.Writer).Uint64)
+}
+
+type KvClientsOk struct {
+	// busiest first
+	Clients []KvClientUse
+	// the number of further clients
+	Omitted uint32
+}
+
+func ReadKvClientsOk(r *xdr.Reader) (v KvClientsOk) {
+	v.Clients = xdr.ReadArray(r, KV_CLIENTS_MAX, 60, ReadKvClientUse, "kv_clients_ok.clients")
+	v.Omitted = r.Uint32()
+	return v
+}
+
+func WriteKvClientsOk(w *xdr.Writer, v KvClientsOk) {
+	xdr.WriteArray(w, v.Clients, KV_CLIENTS_MAX, WriteKvClientUse, "kv_clients_ok.clients")
+	w.Uint32(v.Omitted)
+}
+
+type KvClientsResult struct {
+	Status  KvStatus
+	Ok      *KvClientsOk
+	Message string
+}
+
+func ReadKvClientsResult(r *xdr.Reader) (v KvClientsResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(8, "kv_clients_result.ok") {
+			v.Ok = new(KvClientsOk)
+			*v.Ok = ReadKvClientsOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_clients_result.message")
+	}
+	return v
+}
+
+func WriteKvClientsResult(w *xdr.Writer, v KvClientsResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_clients_result.ok") {
+			WriteKvClientsOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_clients_result.message")
+	}
+}
+
+type KvClientsRes struct {
+	Header KvHeader
+	Result KvClientsResult
+}
+
+func ReadKvClientsRes(r *xdr.Reader) (v KvClientsRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvClientsResult(r)
+	return v
+}
+
+func WriteKvClientsRes(w *xdr.Writer, v KvClientsRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvClientsResult(w, v.Result)
 }
 
 // Whether a member votes.
@@ -4778,4 +4984,15 @@ func (c KvV1Client) Log(ctx context.Context, args KvLogArgs) (KvLogRes, error) {
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 43, func(w *xdr.Writer) {
 		WriteKvLogArgs(w, args)
 	}, ReadKvLogRes)
+}
+
+func (c KvV1Client) Resources(ctx context.Context, args KvResourcesArgs) (KvResourcesRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 44, func(w *xdr.Writer) {
+		WriteKvResourcesArgs(w, args)
+	}, ReadKvResourcesRes)
+}
+
+func (c KvV1Client) Clients(ctx context.Context) (KvClientsRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 45, func(w *xdr.Writer) {
+	}, ReadKvClientsRes)
 }

@@ -26,7 +26,8 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Locks              KV_LOCK, KV_LOCK_WAIT
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
-    Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+    Clients            KV_CLIENTS (who uses a server)
+    Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
 """
@@ -2498,6 +2499,8 @@ KV_ALARM_CERTIFICATE_FILES: Final = 16777216
 KV_ALARM_AUTHORITY: Final = 8388608
 # KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS
 KV_ALARM_HISTORY_SHORT: Final = 33554432
+# the server keeps refusing work at a limit, which KV_RESOURCES names
+KV_ALARM_AT_LIMIT: Final = 67108864
 
 
 @dataclass(slots=True)
@@ -2823,6 +2826,215 @@ def write_kv_round_trips_res(w: xdr.Writer, v: KvRoundTripsRes) -> None:
     write_kv_header(w, v.header)
     for _item_round_trips in w.array(v.round_trips, KV_MEMBERS_MAX, "kv_round_trips_res.round_trips"):
         write_kv_round_trip(w, _item_round_trips)
+
+
+# KV_RESOURCES returns the use and the limit of everything that clients or time can make grow in the called server.
+# docs/reference/limits.md lists the names. A server omits the resources that it does not have or cannot measure, and
+# later releases can add names.
+KV_RESOURCES_MAX: Final = 256
+
+
+@dataclass(slots=True)
+class KvResourcesArgs:
+    # name the largest holders; ignored without the admin permission
+    with_holders: bool
+
+
+def read_kv_resources_args(r: xdr.Reader) -> KvResourcesArgs:
+    return KvResourcesArgs(r.boolean())
+
+
+def write_kv_resources_args(w: xdr.Writer, v: KvResourcesArgs) -> None:
+    w.boolean(v.with_holders)
+
+
+@dataclass(slots=True)
+class KvResourceHolder:
+    # a user, an address or both, as text for people
+    name: str
+    used: int
+
+
+def read_kv_resource_holder(r: xdr.Reader) -> KvResourceHolder:
+    return KvResourceHolder(r.string(KV_TEXT_MAX, "kv_resource_holder.name"), r.uint64())
+
+
+def write_kv_resource_holder(w: xdr.Writer, v: KvResourceHolder) -> None:
+    w.string(v.name, KV_TEXT_MAX, "kv_resource_holder.name")
+    w.uint64(v.used)
+
+
+@dataclass(slots=True)
+class KvResource:
+    name: str
+    # a count or bytes; a reserve can let it exceed the limit
+    used: int
+    # absent if the resource has no limit of its own
+    limit: int | None
+    # this resource raises KV_ALARM_AT_LIMIT
+    refusing: bool
+    # the client that holds most; absent if it is unknown or was not requested
+    holder: KvResourceHolder | None
+
+
+def read_kv_resource(r: xdr.Reader) -> KvResource:
+    return KvResource(
+        r.string(KV_TEXT_MAX, "kv_resource.name"),
+        r.uint64(),
+        r.uint64() if r.boolean() else None,
+        r.boolean(),
+        read_kv_resource_holder(r) if r.boolean() else None,
+    )
+
+
+def write_kv_resource(w: xdr.Writer, v: KvResource) -> None:
+    w.string(v.name, KV_TEXT_MAX, "kv_resource.name")
+    w.uint64(v.used)
+    w.boolean(v.limit is not None)
+    if v.limit is not None:
+        w.uint64(v.limit)
+    w.boolean(v.refusing)
+    w.boolean(v.holder is not None)
+    if v.holder is not None:
+        write_kv_resource_holder(w, v.holder)
+
+
+@dataclass(slots=True)
+class KvResourcesRes:
+    header: KvHeader
+    resources: list[KvResource]
+
+
+def read_kv_resources_res(r: xdr.Reader) -> KvResourcesRes:
+    return KvResourcesRes(
+        read_kv_header(r),
+        [read_kv_resource(r) for _ in range(r.count(KV_RESOURCES_MAX, 24, "kv_resources_res.resources"))],
+    )
+
+
+def write_kv_resources_res(w: xdr.Writer, v: KvResourcesRes) -> None:
+    write_kv_header(w, v.header)
+    for _item_resources in w.array(v.resources, KV_RESOURCES_MAX, "kv_resources_res.resources"):
+        write_kv_resource(w, _item_resources)
+
+
+# KV_CLIENTS returns who uses the called server, over RPC and HTTP, and who has used it within a day. It needs the admin
+# permission, or the certificate of another member. It needs no quorum.
+KV_CLIENTS_MAX: Final = 2000
+
+
+@dataclass(slots=True)
+class KvClientUse:
+    """All connections of one user from one address. The rates cover the last 10 to 20 seconds."""
+    # empty without a certificate; cert:SERIAL if the certificate names no user
+    user: str
+    # without a port
+    address: str
+    rpc_connections: int
+    http_connections: int
+    # the key ranges in the watch requests that are waiting now
+    watches: int
+    lock_waiters: int
+    calls_per_second: float
+    # requests and responses
+    bytes_per_second: float
+    # calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed
+    refusals: int
+    # the time since the last connection closed; 0 while there is one
+    absent_ms: int
+    # the first expiry among the connections, or that of the last one
+    certificate_end_ms: int | None
+
+
+def read_kv_client_use(r: xdr.Reader) -> KvClientUse:
+    return KvClientUse(
+        r.string(KV_USER_MAX, "kv_client_use.user"),
+        r.string(KV_TEXT_MAX, "kv_client_use.address"),
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+        r.float64(),
+        r.float64(),
+        r.uint64(),
+        r.uint64(),
+        r.uint64() if r.boolean() else None,
+    )
+
+
+def write_kv_client_use(w: xdr.Writer, v: KvClientUse) -> None:
+    w.string(v.user, KV_USER_MAX, "kv_client_use.user")
+    w.string(v.address, KV_TEXT_MAX, "kv_client_use.address")
+    w.uint32(v.rpc_connections)
+    w.uint32(v.http_connections)
+    w.uint32(v.watches)
+    w.uint32(v.lock_waiters)
+    w.float64(v.calls_per_second)
+    w.float64(v.bytes_per_second)
+    w.uint64(v.refusals)
+    w.uint64(v.absent_ms)
+    w.boolean(v.certificate_end_ms is not None)
+    if v.certificate_end_ms is not None:
+        w.uint64(v.certificate_end_ms)
+
+
+@dataclass(slots=True)
+class KvClientsOk:
+    # busiest first
+    clients: list[KvClientUse]
+    # the number of further clients
+    omitted: int
+
+
+def read_kv_clients_ok(r: xdr.Reader) -> KvClientsOk:
+    return KvClientsOk(
+        [read_kv_client_use(r) for _ in range(r.count(KV_CLIENTS_MAX, 60, "kv_clients_ok.clients"))],
+        r.uint32(),
+    )
+
+
+def write_kv_clients_ok(w: xdr.Writer, v: KvClientsOk) -> None:
+    for _item_clients in w.array(v.clients, KV_CLIENTS_MAX, "kv_clients_ok.clients"):
+        write_kv_client_use(w, _item_clients)
+    w.uint32(v.omitted)
+
+
+@dataclass(slots=True)
+class KvClientsResult:
+    status: KvStatus
+    ok: KvClientsOk | None = None
+    message: str | None = None
+
+
+def read_kv_clients_result(r: xdr.Reader) -> KvClientsResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvClientsResult(tag, ok=read_kv_clients_ok(r))
+    return KvClientsResult(tag, message=r.string(KV_TEXT_MAX, "kv_clients_result.message"))
+
+
+def write_kv_clients_result(w: xdr.Writer, v: KvClientsResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_clients_ok(w, xdr.chosen(v.ok, "kv_clients_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_clients_result.message"), KV_TEXT_MAX, "kv_clients_result.message")
+
+
+@dataclass(slots=True)
+class KvClientsRes:
+    header: KvHeader
+    result: KvClientsResult
+
+
+def read_kv_clients_res(r: xdr.Reader) -> KvClientsRes:
+    return KvClientsRes(read_kv_header(r), read_kv_clients_result(r))
+
+
+def write_kv_clients_res(w: xdr.Writer, v: KvClientsRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_clients_result(w, v.result)
 
 
 class KvStanding(IntEnum):
@@ -4218,3 +4430,12 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_log_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 43, w, read_kv_log_res, timeout)
+
+    def resources(self, args: KvResourcesArgs, timeout: float | None = None) -> KvResourcesRes:
+        w = xdr.Writer()
+        write_kv_resources_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 44, w, read_kv_resources_res, timeout)
+
+    def clients(self, timeout: float | None = None) -> KvClientsRes:
+        w = xdr.Writer()
+        return self._rpc.call(KV_PROGRAM, KV_V1, 45, w, read_kv_clients_res, timeout)

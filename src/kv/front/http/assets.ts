@@ -23,6 +23,8 @@ const LIBRARY_AGE_SECONDS = 86_400;
 const SCRIPTS = [
   "page",
   "charts",
+  "resources",
+  "clients",
   "elements",
   "words",
   "keys",

@@ -4,6 +4,7 @@ import { KvUnavailableError } from "../../client/errors.ts";
 import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Clock, Link } from "../../platform/ports.ts";
+import { type ClientList, listClients } from "../diagnosis/client-list.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
 import { CLUSTER_POLL_MS, CLUSTER_POLL_TIMEOUT_MS, CLUSTER_POLLS_KEPT } from "../policy.ts";
 import { type Figures, figuresBetween } from "./figures.ts";
@@ -61,6 +62,18 @@ export class ClusterWatch {
     return this.past;
   }
 
+  /** Asks all members for their clients. The caller must check the viewer's permission. */
+  async clients(): Promise<ClientList> {
+    const { monitor } = this.parts;
+    const [{ self }] = await Promise.all([monitor.seats(), this.firstLook]);
+    const own = this.seen.find(({ seat }) => seat?.server === self)?.report.address;
+    return listClients(this.seen, (address) => {
+      if (address === own) return monitor.askForClients();
+      const link = this.linkTo(address);
+      return new KvV1Client(link).clients(distantTimeout(link, CLUSTER_POLL_TIMEOUT_MS));
+    });
+  }
+
   close(): void {
     this.isClosed = true;
     this.cancel();
@@ -101,6 +114,7 @@ export class ClusterWatch {
       address: seat.address,
       ...(await monitor.status()),
       storage: monitor.storage,
+      resources: monitor.resources(false),
     } as const;
     return { seat, report, metrics: await monitor.metrics(), lines: monitor.lines };
   }
@@ -112,11 +126,18 @@ export class ClusterWatch {
     const limits = () => distantTimeout(link, CLUSTER_POLL_TIMEOUT_MS);
     try {
       const status = await client.status(limits());
-      // Tolerate failures of the next three calls, because servers of earlier releases lack some of these procedures.
+      // Tolerate failures of the next four calls, because servers of earlier releases lack some of these procedures.
       const storage = client.storage(limits()).catch(() => undefined);
+      const resources = client.resources({ withHolders: false }, limits()).catch(() => undefined);
       const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);
       const lines = client.journal(limits()).then((res) => res.lines, noneOf<KvLine>);
-      const report = { up: true, address, ...status, storage: (await storage)?.storage } as const;
+      const report = {
+        up: true,
+        address,
+        ...status,
+        storage: (await storage)?.storage,
+        resources: (await resources)?.resources,
+      } as const;
       return { seat, report, metrics: await metrics, lines: await lines };
     } catch (cause) {
       const { reason } = failureOfError(cause);

@@ -22,6 +22,8 @@ export const MONITORING_PROCEDURES: ReadonlySet<string> = new Set<KvName>([
   "storage",
   "metrics",
   "journal",
+  "resources",
+  "clients",
   "members",
 ]);
 

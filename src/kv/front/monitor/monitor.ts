@@ -4,12 +4,16 @@
  * Start reading at `Monitor` below. `meters.ts` takes the measurements, and `families.ts` defines the metrics.
  */
 import type { X509Certificate } from "node:crypto";
+import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import {
   KV_ALARM_DISK_HUNG,
   KV_METRICS_MAX,
+  type KvClientsOk,
+  type KvClientsRes,
   KvConsistency,
   type KvLine,
   type KvMetric,
+  type KvResource,
   type KvSeat,
   type KvSettingsRes,
   KvStanding,
@@ -19,10 +23,13 @@ import {
 } from "../../gen/kv.ts";
 import type { Network } from "../../platform/ports.ts";
 import { callHandler, type KvHandlers } from "../../protocol/handlers.ts";
+import type { ClientTable } from "./client-table.ts";
 import { type DataHoldings, familiesOf, type ProcessHoldings } from "./families.ts";
 import type { Journal } from "./journal.ts";
 import type { Meters } from "./meters.ts";
 import type { Labels, MetricFamily } from "./metric-family.ts";
+import { resourceFamilies } from "./resource-families.ts";
+import type { ResourceWatch } from "./resource-watch.ts";
 
 /** The answer to KV_STORAGE of a server without a data directory. */
 export const NO_STORAGE: KvStorage = { cluster: 0, lastTerm: 0, lastIndex: 0, obstacle: "" };
@@ -45,6 +52,10 @@ export interface MonitoredEngine {
 export interface MonitorParts {
   readonly meters: Meters;
   readonly journal: Journal;
+  readonly resources: Pick<ResourceWatch, "read">;
+  readonly clients: Pick<ClientTable, "list">;
+  /** Whether a caller has the admin permission, as far as this server knows. */
+  readonly mayAdminister: (tls: TlsSession | undefined) => boolean;
   /** Returns the engine that currently serves clients. */
   readonly engine: () => MonitoredEngine;
   readonly holdings: () => ProcessHoldings;
@@ -99,7 +110,8 @@ export class Monitor {
     const members = engine().gateway === undefined ? await this.seats() : undefined;
     const voters = members?.seats.filter(({ standing }) => standing === KvStanding.KV_VOTER).length;
     const common = familiesOf({ meters, status, voters, settings, holdings: { ...holdings(), ...ofData } });
-    return [...common, ...(engine().gateway?.families() ?? [])];
+    const resources = resourceFamilies(this.parts.resources.read(false));
+    return [...common, ...resources, ...(engine().gateway?.families() ?? [])];
   }
 
   /**
@@ -127,6 +139,25 @@ export class Monitor {
         })),
       )
       .slice(0, KV_METRICS_MAX);
+  }
+
+  /** Returns the use of each resource, for KV_RESOURCES. */
+  resources(withHolders: boolean): readonly KvResource[] {
+    return this.parts.resources.read(withHolders);
+  }
+
+  /** Returns this server's clients, for the engine's handler of KV_CLIENTS. */
+  clients(): KvClientsOk {
+    return this.parts.clients.list();
+  }
+
+  /** Calls KV_CLIENTS within the process, without checking permissions. */
+  askForClients(): Promise<KvClientsRes> {
+    return callHandler(this.parts.engine().kv, "clients", undefined);
+  }
+
+  mayAdminister(tls: TlsSession | undefined): boolean {
+    return this.parts.mayAdminister(tls);
   }
 
   /** The state of the data directory, for KV_STORAGE. */

@@ -1,8 +1,13 @@
-/** Tested in `test/kv/native/cluster/`. */
+/**
+ * Assembles a cluster member from its components.
+ *
+ * Tested in `test/kv/native/cluster/`.
+ */
 
 import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";
+import { WatcherSlots } from "../../front/watcher-slots.ts";
 import type { KvHeader } from "../../gen/kv.ts";
 import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
@@ -10,6 +15,7 @@ import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { Access } from "../../protocol/model/access.ts";
 import type { KvLimits } from "../../protocol/procedures.ts";
+import type { Gauges } from "../../protocol/resources.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
@@ -29,6 +35,7 @@ import { FollowerHealth } from "../node/health/follower-health.ts";
 import { Handover } from "../node/health/handover.ts";
 import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
 import { KeyMemory } from "../node/key-memory.ts";
+import { LeaseCapacity } from "../node/lease-capacity.ts";
 import { LogTime } from "../node/log-time.ts";
 import { MajorityClock } from "../node/majority-clock.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
@@ -50,6 +57,7 @@ import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
+import { memberGauges } from "./member-gauges.ts";
 
 export interface MemberOptions {
   readonly membership: Membership;
@@ -66,6 +74,8 @@ export interface MemberOptions {
   readonly limits: KvLimits;
   /** Returns the memory limit for the index of keys and their history. */
   readonly keyMemoryBytes: () => number;
+  /** Returns the memory limit for leases. */
+  readonly leaseMemoryBytes: () => number;
   /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
@@ -74,10 +84,10 @@ export interface MemberOptions {
   readonly snapshotPieceBytes?: number;
   /** Limits the work that reads of past revisions do at a time. The default suits a production server. */
   readonly searchPace?: SearchPace;
-  /** The maximum number of connections that only wait for changes. Default: unlimited. */
-  readonly watchersLimit?: number;
-  /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
-  readonly certificateAlarms?: () => number;
+  /** Limits the connections that only wait for changes. Default: unlimited. */
+  readonly watcherSlots?: WatcherSlots;
+  /** The KV_ALARM_ flags that concern the server's certificates and resources. Default: none. */
+  readonly portAlarms?: () => number;
   /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
   readonly disk?: DiskCondition;
   /** The disk's free space, and how much of it is kept for deletes. */
@@ -114,6 +124,7 @@ export class Member implements KnownRights {
   readonly raft: RaftHandlers;
   readonly levels: FeatureLevels;
   readonly health: ServerHealth;
+  readonly leaseCapacity: LeaseCapacity;
   private readonly options: MemberOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
@@ -153,6 +164,7 @@ export class Member implements KnownRights {
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
     this.memory = new KeyMemory({ store, limitBytes: options.keyMemoryBytes });
+    this.leaseCapacity = new LeaseCapacity({ machine, limitBytes: options.leaseMemoryBytes });
     this.quota = new Quota(machine);
     this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
     this.core = raft;
@@ -223,6 +235,11 @@ export class Member implements KnownRights {
   get secrets(): MemberSecrets {
     const { machine, random } = this.options;
     return new MemberSecrets({ kv: this.kv, machine, reads: this.reads, random });
+  }
+
+  get gauges(): Gauges {
+    const { writes, snapshots, leaseCapacity } = this;
+    return memberGauges({ ...this.options, writes, snapshots, leaseCapacity });
   }
 
   get peerAddresses(): string[] {
@@ -379,6 +396,10 @@ export class Member implements KnownRights {
       backlogLimitBytes,
       room: this.room,
       ...keeping,
+      closeIdleSnapshots: () => {
+        source.closeIdle();
+        this.snapshots.closeIdle();
+      },
       onFailure,
     });
   }
@@ -468,13 +489,14 @@ export class Member implements KnownRights {
       replicas: this.replicas,
       waiters: this.waiters,
       random: this.options.random,
-      watchersLimit: this.options.watchersLimit ?? Number.POSITIVE_INFINITY,
+      watcherSlots: this.options.watcherSlots ?? new WatcherSlots(Number.POSITIVE_INFINITY),
       changes: this.changes,
       peers: this.peers,
       detector: this.detector,
       levels: this.levels,
       memory: this.memory,
       quota: this.quota,
+      leaseCapacity: this.leaseCapacity,
       reserve: this.reserve,
       housekeeper: this.housekeeper,
       reports: this.options.reports,
@@ -484,7 +506,7 @@ export class Member implements KnownRights {
       followers: this.followers,
       snapshots: this.snapshots,
       health: this.health,
-      certificateAlarms: this.options.certificateAlarms,
+      portAlarms: this.options.portAlarms,
       clock,
       limits,
       requestTimeoutMs,

@@ -39,6 +39,7 @@ import {
   closeDataDirectory,
   type DataDirectory,
   type DataDirectoryOptions,
+  MEMORY_BYTES,
   MEMORY_LIMITS,
   openDataDirectory,
 } from "./data-directory.ts";
@@ -50,6 +51,7 @@ import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
 import { Member } from "./member.ts";
+import { leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -177,6 +179,7 @@ export class KvServer {
       rights: this.member,
       clock: this.member,
       secrets: this.member?.secrets,
+      gauges: this.member?.gauges,
       holdings,
       storage,
     });
@@ -334,6 +337,7 @@ export class KvServer {
       clock: realClock,
       random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
+      leaseMemoryBytes: () => leaseLimitBytes(MEMORY_BYTES, machine.store.indexBytes),
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
       space: {
         freeBytes: async () => (await opened.disk.space())?.freeBytes,
@@ -354,8 +358,8 @@ export class KvServer {
           kind: "finding",
           message: `the clock came back from more than a day ahead: later times of changes up to revision ${revision} were corrected to ${new Date(timeMs).toISOString()}`,
         }),
-      watchersLimit: port.watchersLimit,
-      certificateAlarms: () => port.certificateAlarms,
+      watcherSlots: port.watcherSlots,
+      portAlarms: () => port.alarms,
       events: {
         onRoleChange: (role, leader, term) => {
           port.observation.meters.follows(leader);

@@ -99,6 +99,11 @@ export class SnapshotSource {
       : { records: snapshot.recordsFrom(Math.max(1, fromRevision), PIECE_ITEMS, pieceBytes), stateItems: [] };
   }
 
+  /** Frees the snapshots that are no longer being read. */
+  closeIdle(): void {
+    this.open.dropIdle();
+  }
+
   /** @param asked  the requested position, which grows as long as the receiver makes progress */
   private noteProgress(server: ServerId, asked: number): void {
     if (asked > (this.progress.get(server)?.asked ?? -1))
