@@ -1,4 +1,4 @@
-/** The seeds of all randomised tests. They are fixed, so that the source tree alone decides what a run tests. */
+/** The seeds of the random searches. They are fixed, so that the source tree alone decides what a run tests. */
 import { IS_ALL } from "./variants.ts";
 
 /** The number from which all seeds derive. `npm test -- --all` draws a new one, and `SUNDIAL_SEED=N` repeats it. */

@@ -27,6 +27,7 @@ import { freePorts } from "../../support/free-ports.ts";
 import { lackOfIpv6, testThatNeeds } from "../../support/needs.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
+import { SEED } from "../../support/seeds.ts";
 import { turns, until } from "../../support/until.ts";
 
 const A = bytes("61");
@@ -349,7 +350,7 @@ test("a reply that throws when it is half written leaves no memory behind", () =
 
 test("whatever comes, the server goes on, and answers with nothing but replies", () =>
   withServer({}, async (caller) => {
-    const random = seededRandom(6);
+    const random = seededRandom(SEED);
     const draw = (below: number): number => Math.floor(random() * below);
     const valid = [LONG_CALL, echoCall(7, A), words(7, 0, 2, 0x2000_0e40, 3, 0, 0, 0, 0, 0)];
     const mutated = (): Uint8Array => {

@@ -52,6 +52,15 @@ test("a change of a file that is read concerns those that name it, or its direct
   assert.ok(testsFor("idl/log.x").includes("test/kv/native/log/log-from-c.test.ts"));
 });
 
+test("a change deep in a client or the manual concerns the tests that use the whole tree", () => {
+  assert.ok(
+    testsFor("clients/python/sundial/_core/writes.py").includes("test/system/clients/python.test.ts"),
+  );
+  assert.ok(testsFor("clients/go/internal/liveness/conn.go").includes("test/system/clients/go.test.ts"));
+  assert.ok(testsFor("docs/internals/development.md").includes("test/system/e2e/readme.test.ts"));
+  assert.not.ok(testsFor("README.md").includes("test/xdr/writer.test.ts"));
+});
+
 test("a change of what all tests run with concerns all of them, and no change none", () => {
   assert.equal(testsFor("package-lock.json"), TESTS);
   assert.equal(testsFor(), []);

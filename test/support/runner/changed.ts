@@ -13,6 +13,8 @@ const DECLARES_NEED = /(?<!function )\btestThatNeeds\(/;
 const CONCERNED_BY_ALL: readonly string[] = [
   "test/tidy.test.ts",
   "test/comments.test.ts",
+  "test/docs.test.ts",
+  "test/shell-blocks.test.ts",
   "test/support/user-settings.test.ts",
   "test/support/runner/changed.test.ts",
 ];
@@ -111,10 +113,11 @@ function pathsIn({ path, text }: SourceFile): string[] {
   return [...fromRoot, ...fromHere];
 }
 
-/** How a test names a file that it reads, or the directory of which it reads all files. */
+/** How a test names a file that it reads: by itself, by its directory, or by a whole tree such as `docs`. */
 function namesOf(path: string): RegExp {
-  const [name, directory] = [basename(path), basename(dirname(path))].map((part) =>
-    part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"),
-  );
-  return new RegExp(`"(?:[^"\\s]*/)?(?:${name}|${directory})"`);
+  const tree = path.startsWith("test/") ? [] : [path.split("/")[0]!];
+  const names = [basename(path), basename(dirname(path)), ...tree]
+    .filter((name) => name !== ".")
+    .map((name) => name.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"));
+  return new RegExp(`"(?:[^"\\s]*/)?(?:${names.join("|")})"`);
 }

@@ -57,7 +57,6 @@ test("what export writes is read back byte for byte, however it is cut into chun
         all,
       );
     }),
-    { seed: 42 },
   );
 });
 

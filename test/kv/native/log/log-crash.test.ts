@@ -117,8 +117,11 @@ class Life {
   private append(): void {
     const { world, log } = this;
     const before = this.states.at(-1)!;
-    const state = this.nextHardState(before.hardState);
-    const batch = this.nextEntries(state.currentTerm);
+    const drawn = this.nextHardState(before.hardState);
+    const batch = this.nextEntries(drawn.currentTerm);
+    // The batch can shorten the log, and Raft commits nothing beyond its end.
+    const lastIndex = batch.at(-1)?.index ?? log.lastIndex;
+    const state = drawn.commitIndex > lastIndex ? { ...drawn, commitIndex: lastIndex } : drawn;
     const kept =
       batch.length === 0 ? before.entries : before.entries.slice(0, batch[0]!.index - before.first);
     this.states.push({ first: before.first, entries: [...kept, ...batch.map(describe)], hardState: state });

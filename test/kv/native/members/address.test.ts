@@ -47,7 +47,7 @@ test("the stored form of every accepted address is accepted unchanged", () => {
     }
     return memberAddress(stored) === stored && Buffer.byteLength(stored) <= RAFT_ADDRESS_MAX;
   });
-  fc.assert(property, { seed: 1, numRuns: 5_000 });
+  fc.assert(property, { numRuns: 5_000 });
 });
 
 test("a member whose stored address is malformed is merely unreachable", async () => {

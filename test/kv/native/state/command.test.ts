@@ -96,7 +96,6 @@ test("a command keeps its wall-clock time and its user, whatever the length of t
         plain({ logTimeMs: 7, rightsVersion, clockMs, user, name: "put", args }),
       );
     }),
-    { seed: 12 },
   );
 });
 

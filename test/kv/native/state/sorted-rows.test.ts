@@ -3,6 +3,7 @@ import * as assert from "uvu/assert";
 import { NO_ROW, Rows } from "../../../../src/kv/native/state/rows.ts";
 import { SortedRows } from "../../../../src/kv/native/state/sorted-rows.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { SEED } from "../../../support/seeds.ts";
 
 const MAJOR = 0;
 const MINOR = 2;
@@ -17,7 +18,7 @@ const MAJORS: Record<string, (step: number, random: () => number) => number> = {
 
 for (const [name, majorAt] of Object.entries(MAJORS))
   test(`${name} values stay sorted while the index grows and shrinks, and its memory is reused`, () => {
-    const random = seededRandom(52);
+    const random = seededRandom(SEED);
     const rows = new Rows(4);
     const index = new SortedRows(rows, MAJOR, MINOR);
     const model: { row: number; major: number; minor: number }[] = [];

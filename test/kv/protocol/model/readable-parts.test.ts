@@ -21,7 +21,7 @@ test("the readable parts of a range have each granted key that is not denied, on
     const expected = keysIn(span).filter((key) => granted.includes(key) && !denied.includes(key));
     assert.equal(allowance.readableParts(span).flatMap(keysIn), expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  fc.assert(property, { numRuns: 1_000 });
 });
 
 test.run();

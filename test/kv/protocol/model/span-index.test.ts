@@ -4,6 +4,7 @@ import * as assert from "uvu/assert";
 import { SpanIndex, spanMatcher } from "../../../../src/kv/protocol/model/span-index.ts";
 import type { KeySpan } from "../../../../src/kv/protocol/procedures.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
+import { SEED } from "../../../support/seeds.ts";
 
 const RUNS = 300;
 const BYTES = [0, 1, 0x61, 0xfe, 0xff] as const;
@@ -19,7 +20,7 @@ function isIn({ start, end }: KeySpan, key: Uint8Array): boolean {
 }
 
 test("the index finds exactly the spans that contain a key, after any additions and removals", () => {
-  const random = seededRandom(7);
+  const random = seededRandom(SEED);
   const below = (limit: number): number => Math.floor(random() * limit);
   const key = (least: number): Uint8Array =>
     Uint8Array.from({ length: least + below(3) }, () => BYTES[below(BYTES.length)]!);

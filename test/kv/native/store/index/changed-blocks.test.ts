@@ -2,12 +2,13 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KeyIndex } from "../../../../../src/kv/native/store/index/key-index.ts";
 import { seededRandom } from "../../../../support/seeded-random.ts";
+import { SEED } from "../../../../support/seeds.ts";
 
 const KEYS = 3_000;
 const FIRST_KEY = new Uint8Array(0);
 
 test("the block of a changed key is visited, after blocks were loaded, split, joined and dropped (seed 1)", () => {
-  const random = seededRandom(1);
+  const random = seededRandom(SEED);
   const index = new KeyIndex();
   const keyAt = (at: number): Buffer => Buffer.from(`k${1_000 + at}`);
   const stateOf = (recordRevision: number, keyVersion: number) => ({
