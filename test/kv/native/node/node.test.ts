@@ -114,7 +114,9 @@ test("a committed entry that is no command ends the server: it must not go on wi
   const { machine } = server;
   outcome(append(other, server, term + 5, { ...prev, entries }));
   await cluster.until(() => server.failure !== undefined, "the server has failed");
-  assert.instance(server.failure, XdrError);
+  const { message, cause } = server.failure as Error;
+  assert.instance(cause, XdrError);
+  assert.match(message, `while applying log entry ${lastIndex + 1}`);
   assert.is(machine.appliedIndex, lastIndex, "it was not counted as applied");
 });
 
