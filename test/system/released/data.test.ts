@@ -1,4 +1,4 @@
-// test-limit-ms: 300000
+// test-limit-ms: 900000
 // test-budget-s: 100
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its

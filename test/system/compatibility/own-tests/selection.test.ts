@@ -4,7 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../../support/child-programs.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
-import { isKept, publicTests, rewrittenFiles } from "./selection.ts";
+import { isKept, keepsDefinitions, publicTests, rewrittenFiles } from "./selection.ts";
 
 test("a unit test counts only if its subject is public", () => {
   const internals = new Map([
@@ -43,6 +43,17 @@ test("a file is not kept if a line within a test is changed, removed or added", 
   assert.not(isKept(RELEASED, RELEASED.replace("value, 1", "value, 2")));
   assert.not(isKept(RELEASED, RELEASED.replace("  assert.is(value, 1);\n", "")));
   assert.not(isKept(RELEASED, RELEASED.replace("  assert.is", "  return;\n\n  assert.is")));
+});
+
+test("an interface is kept if it gains types and procedures, but not if one of them changes", () => {
+  const idl =
+    "struct a {\n  int b; /* one */\n};\nprogram P { version V {\n  a GET(void) = 1;\n} = 1; } = 9;\n";
+  const keeps = (text: string, instead: string) => keepsDefinitions(idl, idl.replace(text, instead));
+  assert.ok(keeps("one", "two"));
+  assert.ok(keeps("program", "const C = 1;\nprogram"));
+  assert.ok(keeps("= 1;\n", "= 1;\n  void PUT(a) = 2;\n"));
+  assert.not(keeps("int b;", "int b;\n  int c;"));
+  assert.not(keeps("(void) = 1", "(void) = 2"));
 });
 
 test("a moved test counts as repeated, unless it has changed or the runner no longer finds it", () => {

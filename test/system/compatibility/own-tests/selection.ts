@@ -55,7 +55,10 @@ export function rewrittenFiles(altered: AlteredFiles, released: string): string[
   const isRepeated = (file: string, today: string | undefined): boolean =>
     today !== undefined &&
     RUN_BY_SUITE.test(file) === RUN_BY_SUITE.test(today) &&
-    isKept(withTodaysNames(read(released, file)), read(ROOT, today));
+    (file.endsWith(".x") ? keepsDefinitions : isKept)(
+      withTodaysNames(read(released, file)),
+      read(ROOT, today),
+    );
   return [...altered].filter(([file, today]) => !isRepeated(file, today)).map(([file]) => file);
 }
 
@@ -78,6 +81,20 @@ function inputsOf(test: string, root: string): string[] {
 export function isKept(released: string, today: string): boolean {
   const blocks = new Set(blocksOf(today));
   return blocksOf(released).every((block) => blocks.has(block));
+}
+
+/** Whether a `.x` file still has each of its released constants, types and procedures, unchanged. */
+export function keepsDefinitions(released: string, today: string): boolean {
+  const definitions = new Set(definitionsOf(today));
+  return definitionsOf(released).every((definition) => definitions.has(definition));
+}
+
+/** A type or constant begins in the first column, and a procedure ends with its number. */
+function definitionsOf(idl: string): string[] {
+  return idl
+    .replace(/\/\*[\s\S]*?\*\//g, "")
+    .split(/^(?=(?:const|enum|program|struct|typedef|union)\b)|(?<=\)\s*=\s*\d+;)/m)
+    .map((definition) => definition.replace(/\s+/g, " ").trim());
 }
 
 function withTodaysNames(released: string): string {
