@@ -1,7 +1,7 @@
 /**
  * The test runner: `tsx test/run.ts [--full | --rest] [--all] [--changed[=REVISION]] [part-of-a-path …]`.
  *
- * Without arguments it runs the quick suite (`support/runner/suites.ts`). `--rest` runs the other files, and every other
+ * Without arguments it runs the quick suite (`support/runner/suites.ts`). `--rest` runs CI's other files, and every other
  * argument selects among all files.
  *
  * uvu exits 0 for a file that forgot `.run()`, that ran no test, or that threw something other than an Error.
@@ -28,7 +28,7 @@ import { groupsOf, jobOf } from "./support/runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
 import { runJob } from "./support/runner/run-job.ts";
 import { runAll, thisMachine } from "./support/runner/schedule.ts";
-import { isQuick, QUICK_SUITE_BYTES } from "./support/runner/suites.ts";
+import { isQuick, QUICK_SUITE_BYTES, VARIANT_FILES } from "./support/runner/suites.ts";
 import { TestFile } from "./support/runner/test-file.ts";
 import { SEED } from "./support/seeds.ts";
 import { isolateEnvironment } from "./support/user-settings.ts";
@@ -39,7 +39,7 @@ const NEW_SEEDS_END = 100_000;
 const FLAGS = ["--full", "--rest", "--all"];
 const CHANGED = /^--changed(?:=(.+))?$/;
 
-function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
+function chosenFiles(args: readonly string[], reach: Reach, isAll: boolean): TestFile[] {
   const unknown = args.find((arg) => arg.startsWith("-") && !FLAGS.includes(arg) && !CHANGED.test(arg));
   if (unknown !== undefined)
     throw new Error(
@@ -56,7 +56,8 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   if (changed !== undefined) console.log(`${chosen.length} of ${paths.length} files reach what has changed`);
   const files = chosen.map((path) => new TestFile(path));
   if (args.length === 0) return files.filter((file) => isQuick(file, reach));
-  return args.includes("--rest") ? files.filter((file) => !isQuick(file, reach)) : files;
+  if (!args.includes("--rest")) return files;
+  return files.filter((file) => !isQuick(file, reach) && (isAll || !VARIANT_FILES.has(file.path)));
 }
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */
@@ -92,9 +93,10 @@ function chooseSeed(isAll: boolean): string {
 
 async function main(args: readonly string[]): Promise<void> {
   isolateEnvironment();
-  const repeat = chooseSeed(IS_ALL || args.includes("--all"));
+  const isAll = IS_ALL || args.includes("--all");
+  const repeat = chooseSeed(isAll);
   const reach = new Reach();
-  const files = chosenFiles(args, reach);
+  const files = chosenFiles(args, reach, isAll);
   if (reach.startsPrograms(files.map(({ path }) => path))) buildIfOld();
   const outcomes = await runFiles(files, reach, args.length === 0 ? QUICK_SUITE_BYTES : Infinity);
   const sum = (pick: (outcome: Outcome) => number): number =>

@@ -14,3 +14,22 @@ export function isQuick(file: TestFile, reach: Reach): boolean {
   if (file.isMarkedQuick) return true;
   return !SYSTEM_OR_FAULT_TEST.test(file.path) && !file.isSlow && !reach.needsMoreThanNode(file.path);
 }
+
+/**
+ * The files that do not fit the time of `.ci/run`, and that `--rest` runs only with `--all`. Each tests the same part of
+ * the product as the file beside it, with another client, another deployment or a larger load.
+ */
+export const VARIANT_FILES: ReadonlyMap<string, string> = new Map([
+  ["test/faults/fuzz/crowd.test.ts", "test/system/e2e/hostile-connections.test.ts"],
+  ["test/faults/fuzz/planted-defects.test.ts", "test/faults/fuzz/oracle.test.ts"],
+  ["test/nfs/kernel/kernel.test.ts", "test/nfs/libnfs.test.ts"],
+  ["test/system/clients/python.test.ts", "test/system/clients/python-asyncio.test.ts"],
+  ["test/system/clients/services.test.ts", "test/system/clients/applications.test.ts"],
+  ["test/system/e2e/job-examples.test.ts", "test/system/clients/applications.test.ts"],
+  ["test/system/e2e/keys-page-tasks.test.ts", "test/system/e2e/keys-page.test.ts"],
+  ["test/system/links/steady-links.test.ts", "test/system/links/histories.test.ts"],
+  ["test/system/ops/kubernetes-disasters.test.ts", "test/system/e2e/disaster.test.ts"],
+  ["test/system/ops/nginx.test.ts", "test/system/e2e/http.test.ts"],
+  ["test/system/ops/procedures.test.ts", "test/system/e2e/members.test.ts"],
+  ["test/system/ops/systemd-disasters.test.ts", "test/system/e2e/disaster.test.ts"],
+]);

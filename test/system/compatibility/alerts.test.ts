@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
+import { start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
@@ -85,6 +86,26 @@ testThatNeeds(lack, "lost servers and changing leaders", () =>
     await cluster.running[0]!.kill("SIGKILL");
     await expectAlerts(["SundialNobodyAnswers"], scrape);
     await expectAlerts(["SundialNoTargets"], async () => [{ job: "node", text: "" }]);
+  }),
+);
+
+testThatNeeds(lack, "a server that is not a member, beside a working cluster", () =>
+  withCluster(servers(1), async (cluster) => {
+    const scrape = await scrapesOf(cluster);
+    const flags = ["--id=1", "--port=9002", "--http=9102", "--peers=localhost:9003,localhost:9004"];
+    const waiting = start([process.execPath, join(BUILD, "bin/kv_server"), ...flags], {
+      cwd: scratchDirectory(),
+    });
+    const scraper = new Scraper(9102);
+    try {
+      await expectAlerts(["SundialServerWaits"], async () => [
+        ...(await scrape()),
+        { text: await scraper.scrape() },
+      ]);
+    } finally {
+      waiting.process.kill("SIGKILL");
+      await waiting.ended;
+    }
   }),
 );
 

@@ -162,5 +162,5 @@ export function programsUpTo(release: Release): Release[] {
   return [...earlier, release].filter((one) => one.has("program"));
 }
 
-/** The releases that the slower tests use: the oldest and the baseline, or with `--all` every release. */
-export const SAMPLED_RELEASES: readonly Release[] = [...variants(RELEASED.slice(0, -1)), BASELINE];
+/** The releases that the slower tests use: the baseline, or with `--all` every release. */
+export const SAMPLED_RELEASES: readonly Release[] = variants(RELEASED.toReversed());

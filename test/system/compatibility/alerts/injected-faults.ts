@@ -51,6 +51,7 @@ export const INJECTED_FAULTS: Readonly<Record<string, InjectedFault>> = {
 /** The alarms whose constant in `idl/kv.x` has another name than their label. */
 const CONSTANTS: Readonly<Record<string, string>> = {
   store_differs: "differs",
+  authority_ends: "authority",
   certificate_ends: "certificate",
 };
 
