@@ -1,5 +1,6 @@
 /** An amount of memory that several users share. */
 export class ByteBudget {
+  /** @internal */
   readonly limitBytes: number;
   private takenBytes = 0;
 
@@ -7,6 +8,7 @@ export class ByteBudget {
     this.limitBytes = limitBytes;
   }
 
+  /** @internal */
   get usedBytes(): number {
     return this.takenBytes;
   }

@@ -483,7 +483,7 @@ test("the launcher can be executed, and starts what this file tests", () => {
   const launcher = join(ROOT, "bin", "rpcgen-ts");
   assert.ok((statSync(launcher).mode & 0o111) !== 0);
   const text = readFileSync(launcher, "utf8");
-  const module = /from "\.\.\/dist\/cli\/(.*)\.js"/.exec(text)?.[1];
+  const module = /import\("\.\.\/dist\/cli\/(.*)\.js"/.exec(text)?.[1];
   assert.ok(existsSync(join(ROOT, "src", "cli", `${module}.ts`)));
   assert.is(`${basename(launcher)}/program`, module);
   assert.ok(text.split("\n").length <= 10);
