@@ -11,8 +11,11 @@ import type { InternalImports } from "./mixed-tree.ts";
 const SYSTEM_TEST = /^test\/(system\/)?(behaviour|clients|e2e|interop|ops)\//;
 /** Tests of the libraries and commands, which count if they import nothing internal. */
 const UNIT_TEST = /^test\/(cli|embedded|json|kv\/client|nfs|oncrpc|rpcbind|rpcgen|xdr)\//;
-/** Tests of what the promise does not cover: the web page, the text of generated code, and the names of source files. */
-const NOT_COVERED = /\/e2e\/keys-page|\/rpcgen\/golden|\/kv-client\/start-up/;
+/**
+ * Tests of what the promise does not cover: the web page, bugs that are planted in private methods, the text of generated
+ * code, and the names of source files.
+ */
+const NOT_COVERED = /\/e2e\/(keys-page|assertions)|\/rpcgen\/golden|\/kv-client\/start-up/;
 /** Generated stubs and constants are data for a test, and not its subject. */
 const DATA = /\/gen\/|#[A-Z][A-Z0-9_]+$/;
 
