@@ -8,7 +8,7 @@ export const QUICK_SUITE_BYTES: number = 2 * 2 ** 30;
 
 /**
  * Whether a file belongs to the quick suite, which `npm test` runs. That suite needs only Node.js, skips nothing, and takes
- * at most three minutes on two cores. It consists of the unit tests, and of a few other files that are marked as quick.
+ * three to four minutes on two cores. It consists of the unit tests, and of a few other files that are marked as quick.
  */
 export function isQuick(file: TestFile, reach: Reach): boolean {
   if (file.isMarkedQuick) return true;
