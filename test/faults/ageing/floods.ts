@@ -79,7 +79,7 @@ const keyMemory: StartFlood = async (server) => {
     take: (isLarge) =>
       isRefused(KV_NO_SPACE, isLarge ? 100 : 1, () => put(stub, newName(PREFIX).padEnd(4_000, "k"))),
     release: () => deleteKeys(server),
-    report: /memory.* full/,
+    report: /no memory for more keys/,
   };
 };
 
