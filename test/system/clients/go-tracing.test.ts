@@ -1,3 +1,5 @@
+// test-limit-ms: 400000
+// test-budget-s: 25
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,6 +1,6 @@
 // test-mostly-waits
 // test-limit-ms: 900000
-// test-budget-s: 25
+// test-budget-s: 35
 import { join } from "node:path";
 import { test } from "uvu";
 import { ROOT } from "../../support/child-programs.ts";
