@@ -1,5 +1,5 @@
 // test-mostly-waits
-// test-limit-ms: 400000
+// test-limit-ms: 600000
 // test-budget-s: 100
 // With an empty build cache, most of that time goes into compiling Go's standard library for the race detector.
 import { dirname } from "node:path";

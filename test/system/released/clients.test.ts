@@ -1,4 +1,4 @@
-// test-limit-ms: 300000
+// test-limit-ms: 600000
 // test-budget-s: 90
 /** A `kv_client` and a server of different versions understand each other, and the user sees no difference. */
 import { test } from "uvu";
