@@ -56,6 +56,8 @@ test("an edit that cites no change cannot alter a result", () => {
   assert.ok(passes("addition", '"put"', '"put", "du"'));
   assert.ok(passes("addition", "more: false", "cutOff: false, more: false"));
   assert.not(passes("addition", "seen.has(path)", "true || seen.has(path)"));
+
+  assert.not(passes("source of a launcher", "match(stdout, /from here/)", "match(stdout, /from there/)"));
 });
 
 test.run();

@@ -1,7 +1,11 @@
 /** Where today's build differs from the release. `justification.ts` decides whether a difference may pass. */
 
-/** The three kinds of difference that the promise does not cover. Each restricts what an edit may look like. */
-export type Uncovered = "wording of a message" | "call that failed and now works" | "addition";
+/** The kinds of difference that the promise does not cover. Each restricts what an edit may look like. */
+export type Uncovered =
+  | "wording of a message"
+  | "call that failed and now works"
+  | "addition"
+  | "source of a launcher";
 
 /** An edit to one of the release's tests. It changes only the assertion that differs, so the rest of the test still runs. */
 export interface TestEdit {
@@ -24,7 +28,14 @@ export interface TaskDifference {
   readonly today: string;
 }
 
-export const TEST_EDITS: readonly TestEdit[] = [];
+export const TEST_EDITS: readonly TestEdit[] = [
+  {
+    cites: "source of a launcher",
+    file: "test/cli/rpcgen-ts/program.test.ts",
+    released: String.raw`/from "\.\.\/dist\/cli\/`,
+    today: String.raw`/import\("\.\.\/dist\/cli\/`,
+  },
+];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
 

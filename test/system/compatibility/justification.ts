@@ -13,6 +13,8 @@ const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\[exit
 const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
+/** The start of a regular expression that finds the import of a program in the text of a file in `bin/`. */
+const LAUNCHER_IMPORT = /^\/(?:from |import\\\()"\\\.\\\.\\\/dist\\\/cli\\\/$/;
 
 const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   "wording of a message": ({ released, today }) =>
@@ -27,6 +29,8 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   addition: ({ released, today }) =>
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),
+  "source of a launcher": ({ released, today }) =>
+    LAUNCHER_IMPORT.test(released) && LAUNCHER_IMPORT.test(today),
 };
 
 /** Returns why a difference may not pass, or undefined if it may. */
