@@ -7,7 +7,7 @@ export interface OverloadPlan {
   readonly workload: OverloadWorkload;
   /** The client's timeout. */
   readonly timeoutMs: number;
-  /** The duration of the warm-up, and of each steady load. */
+  /** The duration of each steady load. */
   readonly steadyMs: number;
   /** For how long operations arrive faster than they can complete. */
   readonly burstMs: number;

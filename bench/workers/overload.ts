@@ -6,6 +6,8 @@ import type { OverloadPlan, OverloadResult, OverloadWorkload } from "../harness/
 
 /** The arrival rate of the burst, as a multiple of the peak throughput. */
 const BURST_FACTOR = 2;
+/** A throughput that has risen by more than this factor shows that the code is still warming up. */
+const WARMING_FACTOR = 1.02;
 const ARRIVAL_INTERVAL_MS = 10;
 /** If the backlog has not drained after this multiple of the burst's duration, the steady load resumes beside it. */
 const DRAIN_LIMIT_FACTOR = 5;
@@ -85,8 +87,17 @@ async function burst(perSecond: number): Promise<void> {
     await sleep(ARRIVAL_INTERVAL_MS);
 }
 
-await steadyLoad();
-const peak = await throughputDuring(steadyLoad);
+/** Repeats the steady load until the client and the servers are warm, and returns the best throughput. */
+async function peakThroughput(): Promise<number> {
+  let best = 0;
+  for (;;) {
+    const throughput = await throughputDuring(steadyLoad);
+    if (throughput <= best * WARMING_FACTOR) return Math.max(best, throughput);
+    best = throughput;
+  }
+}
+
+const peak = await peakThroughput();
 if (peak === 0)
   throw new Error(`no operation has succeeded within ${plan.timeoutMs} ms, even before the burst`);
 const before = { ...counts };

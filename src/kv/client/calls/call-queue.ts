@@ -1,6 +1,7 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
+import { KvUnavailableError, type ServerFailure } from "../errors.ts";
 import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX, LATE_SHARE } from "../policy.ts";
 import { Tasks } from "./tasks.ts";
 import { WaitingList } from "./waiting-list.ts";
@@ -11,6 +12,20 @@ import { WaitingList } from "./waiting-list.ts";
  */
 export function bypassesQueue(proc: number): boolean {
   return renewsLease(proc) || isLongPoll(proc);
+}
+
+/**
+ * Returns the error of a call that has timed out in a queue. It has no stack trace, because capturing one costs more than
+ * a successful call, and an overloaded client would spend its time on that.
+ */
+export function queueTimeoutError(reason: string, failures: readonly ServerFailure[]): KvUnavailableError {
+  const message = `${reason}; make fewer calls at a time, or allow a longer timeout`;
+  const { stackTraceLimit } = Error;
+  // An assignment would throw under --frozen-intrinsics.
+  Reflect.set(Error, "stackTraceLimit", 0);
+  const error = new KvUnavailableError(message, failures);
+  Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  return error;
 }
 
 interface QueuedCall {

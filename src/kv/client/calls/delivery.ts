@@ -20,13 +20,14 @@ import {
   KvCancelledError,
   type KvDeniedError,
   KvRefusedError,
-  KvUnavailableError,
+  type KvUnavailableError,
   type KvUncertainError,
 } from "../errors.ts";
 import { CLUSTER_ID_TIMEOUT_MS, FIRST_TRY_SHARE, QUEUE_SHARE, ROUND_BACKOFF } from "../policy.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
+import { queueTimeoutError } from "./call-queue.ts";
 import { areCallsObserved, CallReport } from "./call-report.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -135,7 +136,8 @@ export class Delivery implements TimeoutExtender {
     return report.follow(this.deliver(recipient, procedure, args, report));
   }
 
-  private async deliver<Args, Res extends StatusResult, Outcome>(
+  /** This is no `async` function, because a backlog can hold many thousands of calls, and each would keep a frame. */
+  private deliver<Args, Res extends StatusResult, Outcome>(
     recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
     args: Args,
@@ -144,12 +146,26 @@ export class Delivery implements TimeoutExtender {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     const bytes = queue === undefined ? 0 : payloadBytes(args);
     const endWrite = this.limits.isWrite ? this.limits.writes?.begin() : undefined;
-    try {
-      if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes, report);
-    } catch (error) {
+    if (queue === undefined || queue.tryAdmit(bytes))
+      return this.tryServers(recipient, procedure, args, bytes, endWrite, report);
+    return this.waitInQueue(bytes).then((isAdmitted) => {
+      const queuedMs = this.leaveQueue();
+      if (report !== undefined) report.queuedMs = queuedMs;
+      if (isAdmitted) return this.tryServers(recipient, procedure, args, bytes, endWrite, report);
       endWrite?.();
-      throw error;
-    }
+      throw this.notAdmitted(queuedMs);
+    });
+  }
+
+  private async tryServers<Args, Res extends StatusResult, Outcome>(
+    recipient: Recipient<Args, Res, Outcome>,
+    procedure: Procedure<Args, Res>,
+    args: Args,
+    bytes: number,
+    endWrite: (() => void) | undefined,
+    report: CallReport | undefined,
+  ): Promise<Outcome> {
+    const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     try {
       recipient.begin(args);
       const survey = this.servers.survey?.refresh();
@@ -235,28 +251,36 @@ export class Delivery implements TimeoutExtender {
     this.attemptStartedMs = world.nowMs();
   }
 
-  /** @throws KvCancelledError or KvUnavailableError if the call leaves the queue without being admitted */
-  private async waitInQueue(bytes: number, report: CallReport | undefined): Promise<void> {
-    const { servers } = this;
-    const { timeoutMs, options } = this.limits;
-    const signal = options?.queueSignal ?? this.limits.signal;
-    const lastProgressMs = options?.outlastsQueue === true ? servers.lastCompletedMs : undefined;
-    const queuedAtMs = servers.world.nowMs();
-    const isAdmitted = await servers.queue.wait(bytes, timeoutMs * QUEUE_SHARE, signal, lastProgressMs);
+  /** Resolves to false if the call leaves the queue without being admitted. */
+  private waitInQueue(bytes: number): Promise<boolean> {
+    const { servers, limits } = this;
+    const lastProgressMs = limits.options?.outlastsQueue === true ? servers.lastCompletedMs : undefined;
+    this.attemptStartedMs = servers.world.nowMs();
+    return servers.queue.wait(bytes, limits.timeoutMs * QUEUE_SHARE, this.queueSignal, lastProgressMs);
+  }
+
+  private get queueSignal(): AbortSignal | undefined {
+    return this.limits.options?.queueSignal ?? this.limits.signal;
+  }
+
+  /** Prepares the attempt that follows a wait in the queue. Returns the duration of the wait. */
+  private leaveQueue(): number {
+    const { servers, attemptStartedMs: queuedAtMs } = this;
     this.endpoint = servers.preferred;
     this.attemptStartedMs = servers.world.nowMs();
-    if (report !== undefined) report.queuedMs = this.attemptStartedMs - queuedAtMs;
-    if (lastProgressMs !== undefined && !this.mayBeApplied) {
-      this.startedMs = Math.max(this.startedMs, lastProgressMs());
+    if (this.limits.options?.outlastsQueue === true && !this.mayBeApplied) {
+      this.startedMs = Math.max(this.startedMs, servers.lastCompletedMs());
       this.startedAtMs = servers.world.timeOfDayMs();
     }
-    if (isAdmitted) return;
-    if (signal?.aborted) throw new KvCancelledError("ABORTED", false, signal.reason);
-    if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
-    const reason = `the call was not sent, because it waited ${Math.round(this.attemptStartedMs - queuedAtMs)} ms behind earlier calls`;
-    throw new KvUnavailableError(`${reason}; make fewer calls at a time, or allow a longer timeout`, [
-      { server: this.endpoint.address, reason },
-    ]);
+    return this.attemptStartedMs - queuedAtMs;
+  }
+
+  private notAdmitted(queuedMs: number): KvCancelledError | KvUnavailableError {
+    const signal = this.queueSignal;
+    if (signal?.aborted) return new KvCancelledError("ABORTED", false, signal.reason);
+    if (this.servers.isClosed) return new KvCancelledError("CLOSED", false);
+    const reason = `the call was not sent, because it waited ${Math.round(queuedMs)} ms behind earlier calls`;
+    return queueTimeoutError(reason, [{ server: this.endpoint.address, reason }]);
   }
 
   /**

@@ -7,6 +7,7 @@ import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes
 import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { mayBeApplied } from "../calls/call-failures.ts";
+import { queueTimeoutError } from "../calls/call-queue.ts";
 import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
@@ -138,10 +139,7 @@ async function expiringWrite<Result>(
   const queue = core.expiringWrites;
   if (!queue.tryAdmit(bytes) && !(await queue.wait(bytes, deadline.leftMs * QUEUE_SHARE, deadline.signal))) {
     throwIfAborted(deadline);
-    throw new KvUnavailableError(
-      "the write was not sent, because it waited too long behind earlier writes; make fewer calls at a time, or allow a longer timeout",
-      [],
-    );
+    throw queueTimeoutError("the write was not sent, because it waited too long behind earlier writes", []);
   }
   try {
     for (;;) {

@@ -27,6 +27,16 @@ simulated("late calls are still sent, in order, when no other call waits", async
   for (const [at, { keyVersion }] of (await Promise.all(puts)).entries()) assert.is(keyVersion, at + 1);
 });
 
+simulated("a timeout in the queue captures no stack trace, and other errors still do", async ({ kv }) => {
+  throttle(kv, { ...SLOW, callsInFlight: 1 });
+  const admitted = kv.put("k", "v");
+  const error = await kv.get("k", { timeoutMs: 10 }).catch((error) => error);
+  assert.is(error.code, "UNAVAILABLE");
+  assert.not.match(error.stack, "\n");
+  assert.match(new Error("later").stack!, "\n");
+  await admitted;
+});
+
 simulated("a backlog of locks causes no outage report and no further requests", async ({ connect }) => {
   const outages: unknown[] = [];
   const kv = connect("busy", { timeoutMs: 1_000, onOutage: (error) => outages.push(error) });
