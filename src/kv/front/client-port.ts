@@ -38,7 +38,7 @@ import { ResourceWatch } from "./monitor/resource-watch.ts";
 import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
 import { TimeSpent } from "./monitor/time-spent.ts";
 import { connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
-import { IDLE_TIMEOUT_MS, RESOURCE_CHECK_MS } from "./policy.ts";
+import { IDLE_TIMEOUT_MS, NEW_CONNECTION_MS, RESOURCE_CHECK_MS } from "./policy.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, namesOf, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
@@ -169,6 +169,7 @@ export class ClientPort {
         // `budgetFor` limits the memory of clients' calls, and peers must not wait for that memory.
         allInFlightLimitBytes: Number.POSITIVE_INFINITY,
       },
+      newConnectionMs: NEW_CONNECTION_MS,
       // Clients and peers reconnect, so a dead connection can be dropped early.
       tcpKeepAlive: "fast",
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
@@ -327,7 +328,7 @@ export class ClientPort {
       connections: () => ({
         ...fairness.connections,
         limit: connectionsLimit,
-        refusals: rpc.stats.connectionsRefused,
+        refusals: rpc.connectionsTurnedAway,
       }),
       watchers: () => this.watcherSlots.use,
       partial_requests: () => bufferUse(rpc.buffers.unfinished),

@@ -9,6 +9,8 @@ import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 
 /** Idle connections are closed after this time. The clients of the store reconnect automatically. */
 export const IDLE_TIMEOUT_MS = 600_000;
+/** A full server gives a new connection this time for its handshake and its first calls, before it evicts it as idle. */
+export const NEW_CONNECTION_MS = 1_000;
 /**
  * The share of RPC or HTTP connections that long polls and streams may occupy. Unlike idle connections, they cannot be
  * evicted.
@@ -78,13 +80,15 @@ export const SITE_CONNECTIONS_LIMIT = 64;
 export const ACTIVE_CONNECTIONS_SHARE: number = 15 / 16;
 /** The share of connections beyond a limit that is reserved for callers that have few. */
 export const RESERVED_SHARE: number = 1 / 32;
+/** A further reserve of HTTP waits for users that have few, because one user with many addresses can take the first. */
+export const USERS_RESERVED_SHARE: number = 1 / 64;
 /** The limit on requests in progress, excluding long polls. With pipelining, requests can outnumber connections. */
 export const API_REQUESTS_MAX = 4_096;
 /** The limit on the requests of one connection whose responses have not been sent. */
 export const PIPELINE_MAX = 64;
 
 assertPolicy(
-  LONG_POLL_SHARE + RESERVED_SHARE < ACTIVE_CONNECTIONS_SHARE,
+  LONG_POLL_SHARE + RESERVED_SHARE + USERS_RESERVED_SHARE < ACTIVE_CONNECTIONS_SHARE,
   "long polls leave connections for other requests",
 );
 

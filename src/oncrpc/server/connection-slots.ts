@@ -6,13 +6,19 @@ import type { ServerLimits } from "./server-limits.ts";
 export class ConnectionSlots implements Iterable<ServerConnection> {
   /** Connections that were closed to make room for others. */
   evicted = 0;
+  /** The evicted connections that were new or in their TLS handshake, and so had no chance to finish a call. */
+  evictedEarly = 0;
   private readonly limits: ServerLimits;
-  private readonly connections = new Set<ServerConnection>();
-  /** The connections that were admitted temporarily above `connectionsLimit`, with their arrival times. */
-  private readonly guests = new Map<ServerConnection, number>();
+  private readonly newConnectionMs: number;
+  /** All connections, with their arrival times. */
+  private readonly connections = new Map<ServerConnection, number>();
+  /** The connections that were admitted temporarily above `connectionsLimit`. */
+  private readonly guests = new Set<ServerConnection>();
 
-  constructor(limits: ServerLimits) {
+  /** @param newConnectionMs  see `RpcServerOptions.newConnectionMs` */
+  constructor(limits: ServerLimits, newConnectionMs: number) {
     this.limits = limits;
+    this.newConnectionMs = newConnectionMs;
   }
 
   get size(): number {
@@ -20,7 +26,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   }
 
   [Symbol.iterator](): Iterator<ServerConnection> {
-    return this.connections.values();
+    return this.connections.keys();
   }
 
   /**
@@ -30,21 +36,24 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   find(): "slot" | "guest" | null {
     const { connectionsLimit, guestsLimit } = this.limits;
     if (this.connections.size < connectionsLimit) return "slot";
-    const counted = [...this.connections].filter((one) => !one.isKept && !this.guests.has(one));
+    const counted = [...this].filter((one) => !one.isKept && !this.guests.has(one));
     if (counted.length < connectionsLimit) return "slot";
-    const dispensable = idlest(counted) ?? counted.find((one) => one.hasPeerEnded);
+    const idle = idlest(counted);
+    const isEvictable = idle !== undefined && !(idle.hasReceived && this.isNew(idle));
+    const dispensable = isEvictable ? idle : counted.find((one) => one.hasPeerEnded);
     if (dispensable !== undefined) {
       this.evicted += 1;
+      if (this.isNew(dispensable) || dispensable.isSecuring) this.evictedEarly += 1;
       dispensable.close("connectionsLimit was reached, and this connection is idle or half-closed");
       return "slot";
     }
-    const guests = [...this.guests.keys()].filter((guest) => !guest.isKept);
+    const guests = [...this.guests].filter((guest) => !guest.isKept);
     return guests.length < guestsLimit ? "guest" : null;
   }
 
   add(connection: ServerConnection, slot: "slot" | "guest"): void {
-    this.connections.add(connection);
-    if (slot === "guest") this.guests.set(connection, performance.now());
+    this.connections.set(connection, performance.now());
+    if (slot === "guest") this.guests.add(connection);
   }
 
   delete(connection: ServerConnection): void {
@@ -54,11 +63,15 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
 
   /** Gracefully closes the guest connections whose time is up, unless a handler has called `keepConnection`. */
   sweep(nowMs: number): void {
-    for (const [guest, sinceMs] of this.guests) {
-      if (nowMs - sinceMs < GUEST_MS) continue;
+    for (const guest of this.guests) {
+      if (nowMs - this.connections.get(guest)! < GUEST_MS) continue;
       this.guests.delete(guest);
       if (!guest.isKept) guest.finish();
     }
+  }
+
+  private isNew(connection: ServerConnection): boolean {
+    return performance.now() - this.connections.get(connection)! < this.newConnectionMs;
   }
 }
 

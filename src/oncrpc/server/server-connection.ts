@@ -83,6 +83,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private isStreamClosed = false;
   /** Whether the peer has closed its sending side. It has then probably stopped waiting for replies. */
   hasPeerEnded = false;
+  /** Whether the peer has sent anything. */
+  hasReceived = false;
   isKept = false;
   private isTurnScheduled = false;
   private readonly goneListeners = new GoneListeners(this);
@@ -149,6 +151,10 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return this.timeouts.activeMs;
   }
 
+  get isSecuring(): boolean {
+    return this.state === "securing";
+  }
+
   /** Since when the connection is idle; undefined while it has calls, parts of records, or replies. */
   get idleSinceMs(): number | undefined {
     const hasCalls = this.load.calls > 0 || this.awaitsReplies || this.held.length > 0;
@@ -206,6 +212,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   onData(chunk: Uint8Array): void {
+    this.hasReceived = true;
     this.timeouts.activeMs = performance.now();
     if (this.state !== "open" && !(this.state === "finishing" && this.reverse !== undefined)) return;
     if (this.securing?.isBegunBy(chunk) === true && !this.reader.isInsideRecord) {

@@ -128,6 +128,12 @@ export interface RpcServerOptions extends TcpOptions {
    * @internal
    */
   readonly awaitsDelivery?: boolean | undefined;
+  /**
+   * For this long after its arrival, a connection that has sent something is not evicted as idle. Otherwise, clients that
+   * reconnect at once can evict each other before any of them has made a call. Default: 0.
+   * @internal
+   */
+  readonly newConnectionMs?: number | undefined;
 }
 
 /** Counters since the server was created. */
@@ -200,7 +206,7 @@ export class RpcServer {
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = withDefaults<Required<ServerLimits>>(DEFAULT_SERVER_LIMITS, options.limits);
     this.awaitsAbandonedCalls = options.awaitsAbandonedCalls ?? true;
-    this.connections = new ConnectionSlots(this.limits);
+    this.connections = new ConnectionSlots(this.limits, options.newConnectionMs ?? 0);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...this.options,
       requireTls: this.tls?.isRequired,
@@ -258,6 +264,14 @@ export class RpcServer {
       tlsHandshakesWaiting: this.tls?.stats.waiting ?? 0,
       udp: { ...this.udpOwner.stats },
     };
+  }
+
+  /**
+   * The number of connections that `connectionsLimit` has kept from being served: they were refused, or evicted early.
+   * @internal
+   */
+  get connectionsTurnedAway(): number {
+    return this.connectionsRefused + this.connections.evictedEarly;
   }
 
   /**

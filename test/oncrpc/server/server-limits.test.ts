@@ -160,6 +160,22 @@ test("idleTimeoutMs: a connection with a call in flight is not idle", async () =
   );
 });
 
+test("newConnectionMs: a new connection is evicted only if it is silent, and both cases are counted", async () => {
+  const limits = { connectionsLimit: 1 };
+  const server = new RpcServer({ services: [echoService()], limits, newConnectionMs: 600_000 });
+  const address = await server.listen();
+  const silent = await RawPeer.connect(address);
+  const active = await RawPeer.connect(address);
+  await silent.untilClosed();
+  await serves(active);
+  const refused = await RawPeer.connect(address);
+  await refused.untilClosed();
+  await serves(active);
+  assert.is(server.connectionsTurnedAway, 2);
+  active.destroy();
+  await server.close();
+});
+
 test("connectionsLimit: the connection that is idle longest makes room for a new one", () =>
   withServer({ connectionsLimit: 2 }, async (connect, server) => {
     const first = await connect();

@@ -109,5 +109,5 @@ export function likelyRefusal({ directory, credentials }: OwnSide, server: X509C
   const fromMs = startMs(certificate);
   const untilMs = endMs(endingFirst.certificate);
   const state = isEarlyIn(fromMs, untilMs) ? "is probably not valid yet" : "has probably expired";
-  return `the server closed the connection right after the handshake; its log has the reason. It may have stopped, or the certificate was revoked; otherwise ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; the local time is ${clockText()}): compare the clocks`;
+  return `the server closed the connection right after the handshake; its log has the reason. It may have stopped or be full, or the certificate was revoked; otherwise ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; the local time is ${clockText()}): compare the clocks`;
 }
