@@ -1,6 +1,7 @@
 import type { ClientPort } from "../client-port.ts";
 import { SharedSlots } from "../fairness/shared-slots.ts";
-import { API_REQUESTS_MAX, LONG_POLL_SHARE, RESERVED_SHARE } from "../policy.ts";
+import { userOrHost } from "../monitor/client-name.ts";
+import { API_REQUESTS_MAX, LONG_POLL_SHARE, RESERVED_SHARE, USERS_RESERVED_SHARE } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { type Caller, Callers } from "./callers.ts";
 import type { HttpConnection } from "./connection.ts";
@@ -40,6 +41,7 @@ export class HttpApi implements HttpService {
     this.waiting = new SharedSlots(
       this.connectionsLimit * LONG_POLL_SHARE,
       this.connectionsLimit * RESERVED_SHARE,
+      this.connectionsLimit * USERS_RESERVED_SHARE,
     );
   }
 
@@ -139,7 +141,7 @@ export class HttpApi implements HttpService {
   private beginWait(request: HttpRequest, { waits, compute }: Caller): AbortSignal {
     const { connection } = request;
     const { socket } = connection;
-    const endWaiting = this.waiting.take(connection.name);
+    const endWaiting = this.waiting.take(connection.name, userOrHost(connection));
     if (endWaiting === undefined)
       throw new Problem(
         "BUSY",
