@@ -83,7 +83,7 @@ export class LeaseCapacity {
     const advice = "wait until some expire, delete keys, or give the servers more memory";
     return refusal(
       KvStatus.KV_NO_SPACE,
-      `the servers' memory for leases is full: ${taken}; nothing was written, but renewals, reads and deletes still work; ${advice}`,
+      `the servers' memory for leases is full: ${taken}; nothing was written, but renewals of leases, reads and deletes still work; ${advice}`,
     );
   }
 }
