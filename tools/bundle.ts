@@ -110,7 +110,8 @@ async function replaceProgram(name: string, code: string): Promise<void> {
 }
 
 async function bundleClient(): Promise<void> {
-  const options = { external: ["debug", "diff", "@peculiar/x509", "pkijs", "asn1js"], minifySyntax: true };
+  const external = ["debug", "diff", "@peculiar/x509", "pkijs", "asn1js", "jsonc-parser", "yaml"];
+  const options = { external, minifySyntax: true };
   await bundleScript("kv-client", "script", { ...options, plugins: [NO_CHILD_PROCESSES, NFS_APART] });
   await build({
     ...optionsFor("kv-client", [], ""),

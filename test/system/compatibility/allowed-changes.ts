@@ -66,5 +66,10 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     wrongResult:
       "`import` took any object with a `header` for an empty export of etcd, and reported success.",
     concerns: /import/,
+    row: [
+      "imports a JSON object that has no list of keys, and a `header` that is not etcd's",
+      "gets exit code 2 instead of `OK 0 written`",
+      "Add `--format=json` to import the document.",
+    ],
   },
 };

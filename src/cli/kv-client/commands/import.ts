@@ -27,6 +27,7 @@ import {
   statusOf,
 } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
+import type { ConfigFormat } from "../config-files/config-file.ts";
 import { parseData, quoteData } from "../data-text.ts";
 import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { ImportInput, type Selection } from "../import-export/import-input.ts";
@@ -35,6 +36,7 @@ import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
 export interface ImportOptions extends ExcludeOptions, DryRunOptions, StrictOptions {
+  readonly format?: ConfigFormat;
   readonly prefix?: string;
   readonly stripPrefix?: string;
   readonly addPrefix?: string;
@@ -84,6 +86,7 @@ export async function importPairs(
     source = await openSource(context.io, path, {
       ...selection,
       allowsEmptyValues: options.emptyValues === true,
+      format: options.format,
     });
     if (options.deleteOthers && source.isPiped)
       throw usage(
@@ -91,6 +94,7 @@ export async function importPairs(
       );
     if (source.tree !== undefined && !context.options.hex) await checkDirectoryPrefix(doubts, options);
     if (source.tree !== undefined) await checkPathPatterns(doubts, name, selection);
+    if (options.format !== undefined && !context.options.hex) await checkAddedPrefix(doubts, options);
     if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(doubts, options);
     await importInput(
       context,
@@ -153,6 +157,15 @@ async function checkDirectoryPrefix(
     );
   await doubts.warn(
     `the prefix ${quote(text)} does not end with a separator, so a file named port becomes the key ${quote(`${text}port`)}`,
+  );
+}
+
+/** Warns if the prefix for a configuration file does not end with a separator. */
+async function checkAddedPrefix(doubts: Doubts, { addPrefix = "" }: ImportOptions): Promise<void> {
+  if (!ENDS_IN_NAME.test(addPrefix)) return;
+  const quote = (key: string): string => quoteData(Buffer.from(key), false);
+  await doubts.warn(
+    `the prefix ${quote(addPrefix)} does not end with a separator, so an entry named port becomes the key ${quote(`${addPrefix}port`)}`,
   );
 }
 

@@ -32,7 +32,7 @@ export class FilterCheck {
   warning(isHex: boolean): string | undefined {
     if (this.keys === 0 || this.firstLines > this.lastLines) return undefined;
     if (this.markedKeys.length === 0)
-      return "the input has no export marks; if a filter removed the marked lines, the first and last keys are missing (--assume-complete turns this warning off)";
+      return "the input has no export marks, which is normal if it was written by hand or by export --plain; if you filtered an ordinary export, check whether the first and last keys are missing (--assume-complete turns this warning off)";
     const marked = this.markedKeys.map((key) => quoteData(key, isHex)).join(", ");
     if (this.firstLines < this.lastLines)
       return `the first line of the export is missing; if a text filter matched the marks, it dropped that key or kept ${marked} by mistake; ${ADVICE}`;

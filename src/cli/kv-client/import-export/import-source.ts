@@ -2,7 +2,9 @@ import { randomUUID } from "node:crypto";
 import { type FileHandle, open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandIo } from "../command-io.ts";
+import { type ConfigFormat, pairsOfConfig } from "../config-files/config-file.ts";
 import type { Exclusions } from "./exclusions.ts";
 import { type InputPair, pairsOfFile } from "./pair-file.ts";
 import { TreeReader } from "./tree-reader.ts";
@@ -23,6 +25,8 @@ interface SourceOptions {
   readonly exclusions: Exclusions;
   /** Whether to accept etcdctl output in which no key has a value. See `pairsOfFile`. */
   readonly allowsEmptyValues: boolean;
+  /** Set if the input is a configuration file. */
+  readonly format?: ConfigFormat | undefined;
 }
 
 const CHUNK_BYTES = 1 << 16;
@@ -39,11 +43,17 @@ export async function openSource(
   if (stats.isFile()) return fileSource(file, false, options);
   if (!stats.isDirectory()) return fileSource(await spooled(file.createReadStream()), true, options);
   await file.close();
+  if (options.format !== undefined)
+    throw new CommandFailure(ExitCode.USAGE, `--format needs a file, but ${path} is a directory`);
   const tree = new TreeReader(path, options.prefix, options.exclusions);
   return { isPiped: false, tree, read: () => tree.read(), close: async () => {} };
 }
 
-function fileSource(file: FileHandle, isPiped: boolean, { allowsEmptyValues }: SourceOptions): ImportSource {
+function fileSource(
+  file: FileHandle,
+  isPiped: boolean,
+  { allowsEmptyValues, format }: SourceOptions,
+): ImportSource {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     for (let at = 0; ; ) {
@@ -55,8 +65,18 @@ function fileSource(file: FileHandle, isPiped: boolean, { allowsEmptyValues }: S
   }
   return {
     isPiped,
-    read: () => pairsOfFile(chunks(), allowsEmptyValues),
+    read:
+      format === undefined ? () => pairsOfFile(chunks(), allowsEmptyValues) : configReader(chunks, format),
     close: () => file.close(),
+  };
+}
+
+/** Returns the `read` of a configuration file, which is parsed only once. */
+function configReader(chunks: () => AsyncIterable<Uint8Array>, format: ConfigFormat): ImportSource["read"] {
+  let pairs: InputPair[] | undefined;
+  return async function* () {
+    pairs ??= (await pairsOfConfig(chunks(), format))?.map((pair) => ({ ...pair, expiry: "permanent" }));
+    if (pairs !== undefined) yield pairs;
   };
 }
 

@@ -1,11 +1,11 @@
 /* Reads the JSON that export, range, etcdctl and consul print. The fields of each object identify its format. */
-import { encodingOf } from "../../../base/text-encoding.ts";
 import { type Expiry, unlessLock } from "../../../kv/client/keys/expiry.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
 import { lockMarkOf } from "../bulk/lock-names.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
+import { type DecodedChunk, decodeChunks, NOT_UTF8 } from "../text-file.ts";
 import type { ExportMarker } from "./export-lines.ts";
 
 export interface InputPair {
@@ -41,11 +41,17 @@ const LOCK_NOT_RECORDED: SkipReason = {
   isFailure: false,
 };
 
-const FORMATS = "import reads the output of kv_client export, etcdctl get -w json and consul kv export";
+const FORMATS = [
+  'import reads lines such as {"key":"…","value":"…"}, and the output of kv_client export, etcdctl get -w json and consul kv export',
+  "for a configuration file, add --format=env, --format=json or --format=yaml",
+  "to store a whole file under one key, use put KEY - < FILE",
+].join("; ");
+/** The JSON fields that hold a list of key-value pairs. */
+const PAIR_LISTS = ["kvs", "prev_kvs", "pairs"];
 const SPLITTING: SplitOptions = {
   // The limit of 16 Mi characters fits the largest value, even if each byte is escaped as `\u00XX`.
   limit: { length: 16 << 20, message: "a } is missing, or the value is too large" },
-  objects: { fields: ["kvs", "prev_kvs", "pairs"], advice: FORMATS },
+  objects: { fields: PAIR_LISTS, advice: FORMATS },
 };
 /** The JSON fields that import accepts in a key-value pair, as written by export and `range --output json`. */
 const PAIR_FIELDS = new Set([
@@ -64,39 +70,15 @@ const PAIR_FIELDS = new Set([
 ]);
 /** The JSON fields that import accepts in the object that encloses a list of key-value pairs. */
 const LIST_FIELDS = new Set(["header", "kvs", "prev_kvs", "deleted", "count", "more", "revision", "pairs"]);
+/** Matches the fields of etcd's response header, as etcdctl and gRPC tools spell them. */
+const ETCD_HEADER_FIELD = /^(?:cluster_?id|member_?id|revision|raft_?term)$/i;
 /** Matches the name of a key or value field. It cannot match inside a string, where quotes are escaped. */
 const DATA_FIELD = /[{,]\s*"(?:key|value)(?:Hex)?"\s*:/g;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-/** The magic bytes by which import recognises binary files that are easily mistaken for an export. */
-const BINARY_FORMATS = [
-  {
-    at: 0,
-    hex: "1f8b",
-    problem: "this is a gzip file; decompress it first, or use consul kv export if it is a Consul snapshot",
-  },
-  { at: 0, hex: "28b52ffd", problem: "this is a zstd file; decompress it first" },
-  { at: 0, hex: "fd377a585a", problem: "this is an xz file; decompress it first" },
-  { at: 0, hex: "425a68", problem: "this is a bzip2 file; decompress it first" },
-  { at: 0, hex: "504b0304", problem: "this is a zip archive; extract it first" },
-  { at: 257, hex: "757374617200", problem: "this is a tar archive; extract it first" },
-  { at: 257, hex: "7573746172202000", problem: "this is a tar archive; extract it first" },
-  {
-    at: 0,
-    hex: "73756e64736e6170",
-    problem: "this is a Sundial snapshot; restore it with kv_server --restore",
-  },
-  {
-    at: 16,
-    hex: "edda0ced",
-    problem:
-      'this is an etcd snapshot; restore it with etcd, then import the output of etcdctl get "" --prefix -w json',
-  },
-];
-
 /**
  * Yields the pairs of each chunk. It yields nothing at all if the input is blank.
- * @param chunks  UTF-8 or UTF-16 text. The first chunk must have at least two bytes, unless it is the only one.
+ * @param chunks  the input, as `decodeChunks` takes it
  * @param allowsEmptyValues  whether to accept etcd output without any value, which looks like that of `--keys-only`
  * @throws LineError
  */
@@ -105,7 +87,6 @@ export async function* pairsOfFile(
   allowsEmptyValues: boolean = false,
 ): AsyncGenerator<InputPair[], void> {
   const splitter = new JsonSplitter(SPLITTING);
-  let decodeChunk: ChunkDecoder | undefined;
   const etcd = { pairs: 0, values: 0, lastLine: 0 };
   const requireValues = (line: number): void => {
     if (etcd.pairs > 0 && etcd.values === 0 && !allowsEmptyValues)
@@ -116,8 +97,7 @@ export async function* pairsOfFile(
   };
   const pairsIn = ({ text, isValid }: DecodedChunk): InputPair[] => {
     const pairs: InputPair[] = [];
-    const invalidAt = isValid ? -1 : text.indexOf("\ufffd");
-    for (const object of splitter.push(invalidAt === -1 ? text : text.slice(0, invalidAt))) {
+    for (const object of splitter.push(text)) {
       const fields = object.value as Fields;
       if ("key" in fields || !("header" in fields || "pairs" in fields)) {
         if ("mod_revision" in fields) {
@@ -131,68 +111,51 @@ export async function* pairsOfFile(
       requireWholeList(fields, object.line);
       requireValues(object.line);
     }
-    if (invalidAt !== -1) throw new LineError(splitter.line, "this is not UTF-8; save the file as UTF-8");
+    if (!isValid) throw new LineError(splitter.line, NOT_UTF8);
     return pairs;
   };
-  for await (const chunk of chunks) {
-    decodeChunk ??= decoderFor(Buffer.from(chunk));
-    const decoded = decodeChunk(chunk);
+  for await (const decoded of decodeChunks(chunks)) {
     const pairs = pairsIn(decoded);
     if (/\S/.test(decoded.text)) yield pairs;
   }
-  if (decodeChunk !== undefined) pairsIn(decodeChunk());
   splitter.end();
   requireValues(etcd.lastLine);
-}
-
-interface DecodedChunk {
-  readonly text: string;
-  /** False if U+FFFD in the text stands for invalid bytes. Valid text can contain that character too. */
-  readonly isValid: boolean;
-}
-
-/** Decodes the next chunk. A call without a chunk ends the input. */
-type ChunkDecoder = (chunk?: Uint8Array) => DecodedChunk;
-
-function decoderFor(head: Buffer): ChunkDecoder {
-  const format = BINARY_FORMATS.find(({ at, hex }) => head.toString("hex", at, at + hex.length / 2) === hex);
-  if (format !== undefined) throw new LineError(1, format.problem);
-  const lenient = new TextDecoder(encodingOf(head));
-  const strict = new TextDecoder(lenient.encoding, { fatal: true });
-  return (chunk) => {
-    const options = { stream: chunk !== undefined };
-    const text = lenient.decode(chunk, options);
-    try {
-      strict.decode(chunk, options);
-      return { text, isValid: true };
-    } catch {
-      return { text, isValid: false };
-    }
-  };
 }
 
 function requireWholeList(fields: Fields, line: number): void {
   if (fields["more"] === true)
     throw new LineError(line, "the list has only some of the keys; create it without --limit");
   const unknown = Object.keys(fields).find((name) => !LIST_FIELDS.has(name));
-  if (unknown !== undefined)
-    throw new LineError(line, `unexpected field ${JSON.stringify(unknown.slice(0, 40))}; ${FORMATS}`);
+  if (unknown !== undefined) throw unexpectedField(unknown, line);
   if ((fields["count"] ?? fields["deleted"]) && !(fields["kvs"] ?? fields["prev_kvs"]))
     throw new LineError(line, `this output counts keys but does not contain them; ${FORMATS}`);
+  // etcdctl prints only a header if no key matches. Any other object with that field is a document of its own.
+  const hasList = PAIR_LISTS.some((name) => Array.isArray(fields[name]));
+  if ("header" in fields && !hasList && !isEtcdHeader(fields["header"]))
+    throw unexpectedField("header", line);
+}
+
+function isEtcdHeader(header: unknown): boolean {
+  const names = Object.keys(header ?? {});
+  return names.length > 0 && names.every((name) => ETCD_HEADER_FIELD.test(name));
+}
+
+function unexpectedField(name: string, line: number): LineError {
+  return new LineError(line, `unexpected field ${JSON.stringify(name.slice(0, 40))}; ${FORMATS}`);
 }
 
 function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair {
   const fields = object as Fields;
   const isFromEtcd = "mod_revision" in fields;
   const isForeign = isFromEtcd || "flags" in fields;
+  if (!isForeign && "LockIndex" in fields)
+    throw new LineError(line, `this is the output of Consul's HTTP API; ${FORMATS}`);
+  for (const name in fields) if (!isForeign && !PAIR_FIELDS.has(name)) throw unexpectedField(name, line);
   if (isListed && !isForeign)
     throw new LineError(
       line,
       'values in an array could be text or base64; write one pair per line without [ ], or add "flags":0 for base64',
     );
-  for (const name in fields)
-    if (!isForeign && !PAIR_FIELDS.has(name))
-      throw new LineError(line, `a pair has no field ${JSON.stringify(name.slice(0, 40))}`);
   const key = decode("key", fields["key"], fields["keyHex"], isFromEtcd, line);
   if (key.length === 0) throw new LineError(line, "a key must not be empty");
   const value = decode(
@@ -247,9 +210,9 @@ export function markerOf(marker: unknown, line: number): ExportMarker {
 /** Decodes a field that is given either as `name` or as `nameHex`. */
 function decode(name: string, text: unknown, hex: unknown, isBase64: boolean, line: number): Buffer {
   if ((text === undefined) === (hex === undefined))
-    throw new LineError(line, `expected either "${name}" or "${name}Hex"`);
+    throw new LineError(line, `expected either "${name}" or "${name}Hex"; ${FORMATS}`);
   const given = text ?? hex;
-  if (typeof given !== "string") throw new LineError(line, `write the ${name} in quotes`);
+  if (typeof given !== "string") throw new LineError(line, `write the ${name} in quotes; ${FORMATS}`);
   const textEncoding = isBase64 ? "base64" : "utf8";
   const encoding = hex === undefined ? textEncoding : "hex";
   if (isEncoded(given, encoding)) return Buffer.from(given, encoding);

@@ -90,7 +90,7 @@ test("a mistake is named with its line", async () => {
     ['{"key":"a",\n"value":"b",}', 3, /not JSON/],
     ['{“key”:"a"}', 2, /typographic/],
     ['{"key":"a","value":5}', 2, /value in quotes/],
-    ['{"key":"a","valeu":""}', 2, /no field "valeu"/],
+    ['{"key":"a","valeu":""}', 2, /unexpected field "valeu"/],
     ['{"key":"a"}', 2, /either "value" or "valueHex"/],
     ['{"key":"a","value":"\\ud800"}', 2, /not Unicode/],
     ['{"key":"a","flags":0,"value":"plain text"}', 2, /not base64/],

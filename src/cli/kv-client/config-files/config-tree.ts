@@ -1,0 +1,51 @@
+/** The content of a configuration file, in any format. A YAML alias shares the node of its anchor. */
+import { LineError } from "../../json-splitter.ts";
+import { quoteData } from "../data-text.ts";
+
+export type ConfigNode = ConfigScalar | ConfigList | ConfigMap;
+
+export interface ConfigScalar {
+  /** A literal is a number or boolean whose text is valid JSON, so it needs no quotes in a list. */
+  readonly kind: "string" | "literal" | "null";
+  readonly line: number;
+  /** The text as it was written, after quotes and escapes were removed. It is empty for a null. */
+  readonly text: string;
+}
+
+export interface ConfigList {
+  readonly kind: "list";
+  readonly line: number;
+  readonly items: ConfigNode[];
+}
+
+export interface ConfigMap {
+  readonly kind: "map";
+  readonly line: number;
+  readonly entries: Map<string, ConfigEntry>;
+}
+
+export interface ConfigEntry {
+  readonly name: string;
+  readonly line: number;
+  readonly value: ConfigNode;
+}
+
+export function emptyMap(line: number): ConfigMap {
+  return { kind: "map", line, entries: new Map() };
+}
+
+/** @throws LineError if the map already has an entry of that name */
+export function addEntry({ entries }: ConfigMap, entry: ConfigEntry): void {
+  const earlier = entries.get(entry.name);
+  if (earlier !== undefined)
+    throw new LineError(
+      entry.line,
+      `${quoteName(entry.name)} occurs twice, here and on line ${earlier.line}; remove one of them`,
+    );
+  entries.set(entry.name, entry);
+}
+
+/** Formats a name from the file for an error message. */
+export function quoteName(name: string): string {
+  return quoteData(Buffer.from(name.slice(0, 100)), false);
+}

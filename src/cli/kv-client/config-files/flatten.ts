@@ -1,0 +1,79 @@
+import { LineError } from "../../json-splitter.ts";
+import type { ConfigMap, ConfigNode } from "./config-tree.ts";
+import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
+
+export interface ConfigPair {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly line: number;
+}
+
+/**
+ * Returns a pair for each scalar, list and empty map. Its key is the path of names that leads to it, joined by slashes.
+ * @throws LineError
+ */
+export function flatten(root: ConfigNode): ConfigPair[] {
+  if (root.kind !== "map")
+    throw new LineError(
+      root.line,
+      `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}; check --format, or store the whole file with put KEY - < FILE`,
+    );
+  return [...new Flattener().pairsIn(root, "", 1)];
+}
+
+/** Checks the limits as it goes, because a tree with shared nodes can be far larger than its file. */
+class Flattener {
+  private readonly budget = new SizeBudget();
+
+  *pairsIn(map: ConfigMap, prefix: string, depth: number): Generator<ConfigPair, void> {
+    for (const { name, line, value } of map.entries.values()) {
+      this.countValue(depth, line);
+      const key = prefix + name;
+      if (value.kind === "map" && value.entries.size > 0) {
+        yield* this.pairsIn(value, `${key}/`, depth + 1);
+        continue;
+      }
+      const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
+      yield { key: utf8Of(this.counted(key, line), line), value: utf8Of(text, line), line };
+    }
+  }
+
+  /** @param line  the line of the entry whose value contains the node */
+  private jsonOf(node: ConfigNode, depth: number, line: number): string {
+    const inner = (child: ConfigNode): string => {
+      this.countValue(depth + 1, line);
+      return this.jsonOf(child, depth + 1, line);
+    };
+    const quoted = (text: string): string => this.counted(JSON.stringify(text), line);
+    switch (node.kind) {
+      case "string":
+        return quoted(node.text);
+      case "literal":
+        return this.counted(node.text, line);
+      case "null":
+        return "null";
+      case "list":
+        return `[${node.items.map(inner).join(",")}]`;
+      case "map": {
+        const fields = [...node.entries.values()].map(({ name, value }) => `${quoted(name)}:${inner(value)}`);
+        return `{${fields.join(",")}}`;
+      }
+    }
+  }
+
+  private countValue(depth: number, line: number): void {
+    if (depth > DEPTH_MAX) throw tooDeep(line);
+    this.budget.addValue(line);
+  }
+
+  private counted(text: string, line: number): string {
+    this.budget.addText(text, line);
+    return text;
+  }
+}
+
+function utf8Of(text: string, line: number): Buffer {
+  if (/\p{Surrogate}/u.test(text))
+    throw new LineError(line, "the text is not Unicode, because an escape gives half of a surrogate pair");
+  return Buffer.from(text);
+}

@@ -1,0 +1,84 @@
+/** Parses JSON files. `JSON.parse` would round long numbers, turn 1.10 into 1.1, and hide repeated names. */
+import { printParseErrorCode, visit } from "jsonc-parser";
+import { addEntry, type ConfigList, type ConfigMap, type ConfigNode, emptyMap } from "./config-tree.ts";
+import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
+import { syntaxError } from "./syntax-error.ts";
+
+const PROBLEMS: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>> = {
+  InvalidSymbol: "unexpected text; write names and strings in double quotes",
+  InvalidNumberFormat: "a number is invalid",
+  PropertyNameExpected: "expected a name in double quotes; remove any comma after the last entry",
+  ValueExpected: "expected a value; remove any comma after the last item",
+  ColonExpected: "a : is missing",
+  CommaExpected: "a comma is missing, or a value needs quotes",
+  CloseBraceExpected: "a } is missing, or the input is cut off",
+  CloseBracketExpected: "a ] is missing, or the input is cut off",
+  EndOfFileExpected: "more text follows the document; to import an export, leave out --format",
+  InvalidCommentToken: "it has a comment",
+  UnexpectedEndOfComment: "it has a comment",
+  UnexpectedEndOfString: 'a " is missing',
+  UnexpectedEndOfNumber: "a number is incomplete",
+  InvalidUnicode: "\\u needs four hex digits",
+  InvalidEscapeCharacter: "a string has an invalid escape; write a backslash as \\\\",
+  InvalidCharacter: "a string has a control character; write a tab as \\t",
+  "<unknown ParseErrorCode>": "the syntax is invalid",
+};
+
+/** @throws LineError */
+export function parseJson(text: string): ConfigNode | undefined {
+  const tree = new TreeBuilder();
+  // The parser counts lines from 0.
+  visit(
+    text,
+    {
+      onObjectBegin: (_offset, _length, line) => tree.open(emptyMap(line + 1)),
+      onArrayBegin: (_offset, _length, line) => tree.open({ kind: "list", line: line + 1, items: [] }),
+      onObjectEnd: () => tree.close(),
+      onArrayEnd: () => tree.close(),
+      onObjectProperty: (name, _offset, _length, line) => tree.startEntry(name, line + 1),
+      onLiteralValue(value: unknown, offset, length, line) {
+        if (value === null) tree.add({ kind: "null", line: line + 1, text: "" });
+        else if (typeof value === "string") tree.add({ kind: "string", line: line + 1, text: value });
+        else tree.add({ kind: "literal", line: line + 1, text: text.slice(offset, offset + length) });
+      },
+      onError(code, _offset, _length, line) {
+        throw syntaxError(text, line + 1, `this is not JSON: ${PROBLEMS[printParseErrorCode(code)]}`);
+      },
+    },
+    { disallowComments: true, allowEmptyContent: true },
+  );
+  return tree.root;
+}
+
+/** Builds the tree from the parser's events. */
+class TreeBuilder {
+  root: ConfigNode | undefined;
+  private readonly budget = new SizeBudget();
+  private readonly enclosing: (ConfigMap | ConfigList)[] = [];
+  private entry = { name: "", line: 0 };
+
+  open(node: ConfigMap | ConfigList): void {
+    this.add(node);
+    this.enclosing.push(node);
+  }
+
+  close(): void {
+    this.enclosing.pop();
+  }
+
+  startEntry(name: string, line: number): void {
+    this.entry = { name, line };
+  }
+
+  add(node: ConfigNode): void {
+    const parent = this.enclosing.at(-1);
+    if (parent === undefined) {
+      this.root = node;
+      return;
+    }
+    if (this.enclosing.length > DEPTH_MAX) throw tooDeep(node.line);
+    this.budget.addValue(node.line);
+    if (parent.kind === "list") parent.items.push(node);
+    else addEntry(parent, { ...this.entry, value: node });
+  }
+}

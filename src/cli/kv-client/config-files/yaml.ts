@@ -1,0 +1,180 @@
+/** Parses YAML files. The failsafe schema leaves every scalar a string, so `no`, `007` and dates keep their text. */
+import {
+  Composer,
+  type CST,
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+  type Scalar,
+  type YAMLMap,
+} from "yaml";
+import { LineError } from "../../json-splitter.ts";
+import {
+  addEntry,
+  type ConfigEntry,
+  type ConfigMap,
+  type ConfigNode,
+  type ConfigScalar,
+  emptyMap,
+  quoteName,
+} from "./config-tree.ts";
+import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
+import { syntaxError } from "./syntax-error.ts";
+
+/** The number of tokens that the parser may hold. An entry with its indentation and line end has eight. */
+const TOKENS_MAX = 10 * VALUES_MAX;
+/** Besides the maps and lists, the parser's stack holds the document and the current scalar. */
+const STACK_MAX = DEPTH_MAX + 2;
+
+const STANDARD_TAG_PREFIX = "tag:yaml.org,2002:";
+const STRING_TAGS = ["!", "!!str"];
+/** The tags that only name a type. Any other tag, such as `!include` or `!!binary`, means that the text is not the value. */
+const TYPE_TAGS = [...STRING_TAGS, "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map"];
+const NULL = /^(?:~|null|Null|NULL|)$/;
+const JSON_LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+const MERGE_KEY = "<<";
+
+/** @throws LineError */
+export function parseYaml(text: string): ConfigNode | undefined {
+  const lines = new LineCounter();
+  const [document, second] = firstDocuments(text, lines);
+  const [error] = document.errors;
+  if (error !== undefined) throw notYaml(text, lines.linePos(error.pos[0]).line, error.message);
+  if (second !== undefined)
+    throw new LineError(
+      lines.linePos(second.range[0]).line,
+      "a second YAML document starts here; import each document from its own file",
+    );
+  const root = new Converter(lines).convert(document.contents, 1);
+  return root.kind === "null" ? undefined : root;
+}
+
+function firstDocuments(text: string, lines: LineCounter): [Document.Parsed, Document.Parsed | undefined] {
+  // `addEntry` finds repeated names. The library's own check takes quadratic time.
+  const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, uniqueKeys: false });
+  // The library collects every error. For a large file of another format, their stack traces would take gigabytes.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    const [first, second] = composer.compose(tokensOf(text, lines), true, text.length);
+    return [first!, second];
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+function notYaml(text: string, line: number, problem: string): LineError {
+  return syntaxError(text, line, `this is not YAML: ${problem.slice(0, 200).replace(/\p{Cc}/gu, "?")}`);
+}
+
+/** Runs the parser token by token, to stop before an extreme file exhausts the memory or the stack. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void> {
+  const parser = new Parser(lines.addNewLine);
+  const currentLine = (): number => lines.linePos(parser.offset).line;
+  lines.addNewLine(0);
+  let tokens = 0;
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      if (token.type === "error") throw notYaml(text, lines.linePos(token.offset).line, token.message);
+      yield token;
+    }
+    if (parser.stack.length > STACK_MAX) throw tooDeep(currentLine());
+    tokens += 1;
+    if (tokens > TOKENS_MAX)
+      throw new LineError(currentLine(), `the file has more than ${TOKENS_MAX} YAML tokens; split it`);
+  }
+  yield* parser.end();
+}
+
+/** Converts the library's nodes in the order of the file, in which an anchor precedes its aliases. */
+class Converter {
+  private readonly lines: LineCounter;
+  private readonly budget = new SizeBudget();
+  private readonly anchors = new Map<string, ConfigNode>();
+
+  constructor(lines: LineCounter) {
+    this.lines = lines;
+  }
+
+  /** @param parentLine  the line for a value that is left out */
+  convert(node: ParsedNode | null, parentLine: number): ConfigNode {
+    if (node === null) return { kind: "null", line: parentLine, text: "" };
+    const { line } = this.lines.linePos(node.range[0]);
+    if (isAlias(node)) return this.anchored(node.source, line);
+    const tag = node.tag?.replace(STANDARD_TAG_PREFIX, "!!");
+    if (tag !== undefined && !TYPE_TAGS.includes(tag))
+      throw new LineError(
+        line,
+        `the tag ${quoteName(tag)} is not supported; write the value itself, in quotes`,
+      );
+    // An alias inside this node must not find an earlier anchor of the same name.
+    if (node.anchor !== undefined) this.anchors.delete(node.anchor);
+    let converted: ConfigNode;
+    if (isScalar(node)) converted = scalarOf(node, tag, line);
+    else if (isMap(node)) converted = this.mapOf(node, line);
+    else converted = { kind: "list", line, items: node.items.map((item) => this.convert(item, line)) };
+    if (node.anchor !== undefined) this.anchors.set(node.anchor, converted);
+    return converted;
+  }
+
+  private anchored(name: string, line: number): ConfigNode {
+    const node = this.anchors.get(name);
+    if (node !== undefined) return node;
+    throw new LineError(
+      line,
+      `the alias ${quoteName(`*${name}`)} does not refer to a value that ends before it; if it is text, write it in quotes`,
+    );
+  }
+
+  private mapOf({ items }: YAMLMap.Parsed, mapLine: number): ConfigMap {
+    const map = emptyMap(mapLine);
+    let merge: ConfigEntry | undefined;
+    for (const { key, value } of items) {
+      const { line } = this.lines.linePos(key.range[0]);
+      const name = this.nameOf(key, line);
+      const entry = { name, line, value: this.convert(value, line) };
+      addEntry(map, entry);
+      if (name === MERGE_KEY && isScalar(key) && key.type === "PLAIN") merge = entry;
+    }
+    if (merge !== undefined) this.merge(map, merge);
+    return map;
+  }
+
+  private nameOf(key: ParsedNode, line: number): string {
+    const converted = this.convert(key, line);
+    if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
+      throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
+    if (isScalar(key)) return key.source;
+    if (converted.kind === "string" || converted.kind === "literal") return converted.text;
+    throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");
+  }
+
+  /** Replaces a merge key with the entries that the map lacks (https://yaml.org/type/merge.html). */
+  private merge({ entries }: ConfigMap, { line, value }: ConfigEntry): void {
+    entries.delete(MERGE_KEY);
+    for (const source of value.kind === "list" ? value.items : [value]) {
+      if (source.kind !== "map") throw new LineError(line, `${MERGE_KEY} needs a map or a list of maps`);
+      this.budget.addValue(line);
+      for (const entry of source.entries.values()) {
+        this.budget.addValue(line);
+        if (!entries.has(entry.name)) entries.set(entry.name, entry);
+      }
+    }
+  }
+}
+
+function scalarOf(
+  { source: text, type }: Scalar.Parsed,
+  tag: string | undefined,
+  line: number,
+): ConfigScalar {
+  const isString = type !== "PLAIN" || (tag !== undefined && STRING_TAGS.includes(tag));
+  if (isString) return { kind: "string", line, text };
+  if (NULL.test(text)) return { kind: "null", line, text: "" };
+  return { kind: JSON_LITERAL.test(text) ? "literal" : "string", line, text };
+}

@@ -1,0 +1,200 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { LineError } from "../../../../src/cli/json-splitter.ts";
+import { type ConfigFormat, pairsOfConfig } from "../../../../src/cli/kv-client/config-files/config-file.ts";
+import { DEPTH_MAX, FILE_BYTES_MAX } from "../../../../src/cli/kv-client/config-files/limits.ts";
+import { failureOfClass } from "../../../support/failure.ts";
+import fc from "../../../support/fast-check.ts";
+import { fileOf } from "../../../support/snapshot-bytes.ts";
+
+async function read(format: ConfigFormat, input: string | Buffer, chunkBytes = 1 << 16) {
+  const pairs = await pairsOfConfig(fileOf(Buffer.from(input), chunkBytes).read(), format);
+  return pairs && Object.fromEntries(pairs.map(({ key, value }) => [String(key), String(value)]));
+}
+
+async function rejects(format: ConfigFormat, input: string | Buffer, line: number, problem: RegExp) {
+  const error = await failureOfClass(LineError, read(format, input));
+  assert.match(error.message, problem);
+  assert.is(error.line, line, error.message);
+}
+
+const SAMPLES: Record<ConfigFormat, [text: string, pairs: Record<string, string>]> = {
+  env: [
+    String.raw`# comment
+export VERSION=1.10
+  SPACED = a b  # comment
+
+PASSWORD=abc#def==
+COLOUR=#fff
+EMPTY= # comment
+URL=$HOST/$(id)
+SINGLE='a\n "ü" # b'
+DOUBLE="a\n\"b\" \\n \d \$x" # comment
+FOLDER="C:\\"
+LINES="one
+two"
+export=007`,
+    {
+      VERSION: "1.10",
+      SPACED: "a b",
+      PASSWORD: "abc#def==",
+      COLOUR: "#fff",
+      EMPTY: "",
+      URL: "$HOST/$(id)",
+      SINGLE: 'a\\n "ü" # b',
+      DOUBLE: 'a\n"b" \\n \\d $x',
+      FOLDER: "C:\\",
+      LINES: "one\ntwo",
+      export: "007",
+    },
+  ],
+  json: [
+    `{"db": {"host": "ü\\n", "version": 1.10, "id": 12345678901234567890, "tls": false},
+      "list": [1.10, "a", null, {"b": [1E400]}],
+      "null": null, "map": {}, "none": [], "__proto__": {"a/b": -0}}`,
+    {
+      "db/host": "ü\n",
+      "db/version": "1.10",
+      "db/id": "12345678901234567890",
+      "db/tls": "false",
+      list: '[1.10,"a",null,{"b":[1E400]}]',
+      null: "",
+      map: "{}",
+      none: "[]",
+      "__proto__/a/b": "-0",
+    },
+  ],
+  yaml: [
+    `%YAML 1.1
+---
+db: {version: 1.10, agent: 007, tls: no, day: 2026-01-02, id: 12345678901234567890}
+list: [1.10, 007, no, true, "true", !!str 1, ~, a: b]
+007: !!int 0x10
+null: ~
+absent:
+text: "null" # comment
+map: {}
+lines: |
+  ü $HOME
+  two
+...
+`,
+    {
+      "db/version": "1.10",
+      "db/agent": "007",
+      "db/tls": "no",
+      "db/day": "2026-01-02",
+      "db/id": "12345678901234567890",
+      list: '[1.10,"007","no",true,"true","1",null,{"a":"b"}]',
+      "007": "0x10",
+      null: "",
+      absent: "",
+      text: "null",
+      map: "{}",
+      lines: "ü $HOME\ntwo\n",
+    },
+  ],
+};
+
+for (const format of ["env", "json", "yaml"] as const) {
+  const [text, pairs] = SAMPLES[format];
+
+  test(`${format}: scalars keep their text, in any encoding and with any line ends`, async () => {
+    for (const saved of [
+      text,
+      `\ufeff${text.replaceAll("\n", "\r\n")}`,
+      text.replaceAll("\n", "\r"),
+      Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+      Buffer.from(text, "utf16le").swap16(),
+    ])
+      for (const chunkBytes of [3, 1_000]) assert.equal(await read(format, saved, chunkBytes), pairs);
+  });
+
+  test(`${format}: a blank file has no content, and other bytes than text are rejected`, async () => {
+    for (const blank of ["", "\ufeff \r\n", format === "json" ? "\n" : "# comment"])
+      assert.is(await read(format, blank), undefined);
+    await rejects(format, Buffer.from("\r\n\r\nü", "latin1"), 3, /not UTF-8/);
+    await rejects(format, "  \n\0\n", 2, /zero byte/);
+    await rejects(format, Buffer.alloc(FILE_BYTES_MAX + 1, " "), 1, /larger than 8 MiB/);
+  });
+}
+
+test("a list is stored as the JSON that it was", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.jsonValue({ maxDepth: 3 })), async (list) => {
+      for (const format of ["json", "yaml"] as const)
+        assert.equal(await read(format, JSON.stringify({ list }, null, 1)), { list: JSON.stringify(list) });
+    }),
+  );
+});
+
+test("an alias copies the latest anchor, and a merge adds only the names that are missing", async () => {
+  const text = `
+a: &x {host: a, port: &port 1}
+b: &y {host: b, user: b}
+c: {port: 2, <<: [*x, *y]}
+d: &x [*port]
+e: *x
+f: {"<<": text}`;
+  assert.equal(await read("yaml", text), {
+    ...{ "a/host": "a", "a/port": "1", "b/host": "b", "b/user": "b" },
+    ...{ "c/port": "2", "c/host": "a", "c/user": "b", d: "[1]", e: "[1]", "f/<<": "text" },
+  });
+});
+
+test("a mistake is named with its line", async () => {
+  for (const [format, text, line, problem] of [
+    ["env", 'A="1\n"\nB=2\nA=3', 4, /"A" occurs twice, here and on line 1/],
+    ["env", "A=1\r\nB\r\n", 2, /expected NAME=VALUE/],
+    ["env", "A=1\n[section]\n", 2, /expected NAME=VALUE/],
+    ["env", "A=1\nB='open\nC=3", 2, /"B" has no closing '/],
+    ["env", 'A="open\nB="2"', 1, /continues after the " on line 2/],
+    ["json", '{"a":{"b":1},\n"a":{"c":2}}', 2, /"a" occurs twice/],
+    ["json", '{"a":[{"b":1,\n"b":2}]}', 2, /"b" occurs twice/],
+    ["json", '{"a":1,\n}', 2, /comma after the last/],
+    ["json", '{\n"a":007}', 2, /needs quotes/],
+    ["json", '{\n// note\n"a":1}', 2, /comment/],
+    ["json", '{"a":{\n"b":1}', 2, /cut off/],
+    ["json", '{"a":1}\n{"b":2}', 2, /leave out --format/],
+    ["json", '{\n"a":"\\ud800"}', 2, /not Unicode/],
+    ["json", "\n[1]", 2, /found a list/],
+    ["yaml", "1: a\n'1': b", 2, /"1" occurs twice/],
+    ["yaml", "a: 1\n---\nb: 2", 2, /second YAML document/],
+    ["yaml", "---\na: 1\n...\nb: 2", 4, /second YAML document/],
+    ["yaml", "a:\n\tb: 1", 2, /not YAML: Tabs/],
+    ["yaml", "a:\n\u00a0\u00a0b: 1", 2, /indented with a no-break space/],
+    ["yaml", "a: 1\nb:\u00a02\nc: 3", 2, /has a no-break space/],
+    ["json", "```json\n{}\n```", 1, /Markdown/],
+    ["json", "{\n“a”: 1}", 2, /typographic/],
+    ["yaml", "a: 1\n]", 2, /not YAML/],
+    ["yaml", "a: 1\nb: !include other.yaml", 2, /"!include" is not supported/],
+    ["yaml", "a: 1\nb: !!binary YQ==", 2, /"!!binary" is not supported/],
+    ["yaml", "a: 1\nb: {{ name }}", 2, /placeholder/],
+    ["yaml", "a: 1\nb: *.txt", 2, /write it in quotes/],
+    ["yaml", "a: &x 1\nb: &x\n  c: *x", 3, /alias "\*x"/],
+    ["yaml", "a: 1\n<<: text", 2, /needs a map/],
+    ["yaml", "A=1\nB=2", 1, /single value; check --format/],
+  ] as const)
+    await rejects(format, text, line, problem);
+});
+
+test("nesting is limited, also through aliases", async () => {
+  const nested = (depth: number) => `${'{"a":'.repeat(depth)}1${"}".repeat(depth)}`;
+  for (const format of ["json", "yaml"] as const) {
+    assert.equal(Object.values((await read(format, nested(DEPTH_MAX)))!), ["1"]);
+    for (const depth of [DEPTH_MAX + 1, 100_000]) await rejects(format, nested(depth), 1, /64 levels/);
+  }
+  const chain = Array.from({ length: 100 }, (_, at) => `a${at + 1}: &a${at + 1} [*a${at}]`);
+  await rejects("yaml", ["a0: &a0 x", ...chain].join("\n"), 65, /64 levels/);
+});
+
+test("aliases cannot multiply a file beyond the limits", async () => {
+  const list = (count: number, item: string) => `[${Array(count).fill(item)}]`;
+  const levels = Array.from({ length: 9 }, (_, at) => `a${at + 1}: &a${at + 1} ${list(10, `*a${at}`)}`);
+  await rejects("yaml", ["a0: &a0 x", ...levels].join("\n"), 7, /250000 values/);
+  await rejects("yaml", `a: &a ${"x".repeat(100_000)}\nb: ${list(1_000, "*a")}`, 2, /characters/);
+  const names = Array.from({ length: 1_000 }, (_, at) => `n${at}`);
+  await rejects("yaml", `a: &a {${names}}\nb: {<<: ${list(1_000, "*a")}}`, 2, /250000 values/);
+});
+
+test.run();

@@ -1,0 +1,86 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { KvClient } from "../../../src/kv/index.ts";
+import { withLocalServer } from "../../support/local-server.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+function fileWith(text: string): string {
+  const path = join(scratchDirectory(), "input");
+  writeFileSync(path, text);
+  return path;
+}
+
+async function contents(kv: KvClient): Promise<string[]> {
+  return (await kv.range({ prefix: "" })).pairs.map(({ key, value }) => `${key}=${value}`);
+}
+
+for (const [format, text] of [
+  ["env", "db/host=x\nport=080\n"],
+  ["json", '{"db":{"host":"x"},"port":"080"}'],
+  ["yaml", "db:\n  host: x\nport: 080\n"],
+] as const)
+  test(`--format=${format} works with --dry-run --diff, --delete-others and the undo`, () =>
+    withLocalServer(async (server) => {
+      const run = (...args: string[]) => runKvClient(server, ["--timeout=60s", ...args]);
+      for (const key of ["app/port", "app/stale", "other"]) await server.kv.put(key, "old");
+      const before = await contents(server.kv);
+      const args = ["import", `--format=${format}`, fileWith(text), "--add-prefix=app/", "--delete-others"];
+      assert.match((await run(...args, "--dry-run", "--diff")).stdout, "-old\n+080\n");
+      assert.equal(await contents(server.kv), before);
+      const { exitCode, stdout, stderr } = await run(...args, "--strict", "--output=json");
+      assert.is(exitCode, 0, stderr);
+      assert.equal(await contents(server.kv), ["app/db/host=x", "app/port=080", "other=old"]);
+      await run("rollback", "--undo", String(JSON.parse(stdout).revision));
+      assert.equal(await contents(server.kv), before);
+    }));
+
+test("a doubtful configuration file writes and deletes nothing", () =>
+  withLocalServer(async (server) => {
+    await server.kv.put("app/kept", "old");
+    const cleaning = ["--add-prefix=app/", "--delete-others"];
+    for (const [args, exitCode, message] of [
+      [[fileWith("db/host: a\ndb:\n  host: b\n")], 2, /input:3: the key "db\/host" occurs twice/],
+      [[fileWith("a: 1\n---\nb: 2\n"), ...cleaning], 2, /input:2: a second YAML document/],
+      [[fileWith("# nothing\n")], 1, /the input is empty/],
+      [[fileWith("{}"), ...cleaning], 1, /no key to import/],
+      [[fileWith("a: 1"), "--delete-others"], 2, /--whole-store/],
+      [[fileWith("a: 1"), "--add-prefix=app", "--strict"], 2, /"appport"/],
+      [[scratchDirectory()], 2, /--format needs a file/],
+      [["-", ...cleaning], 2, /broken pipe/],
+    ] as const) {
+      const result = await runKvClient(server, ["--timeout=60s", "import", "--format=yaml", ...args]);
+      assert.match(result.stderr, message);
+      assert.is(result.exitCode, exitCode, result.stderr);
+    }
+    assert.equal(await contents(server.kv), ["app/kept=old"]);
+  }));
+
+test("without --format, the error for another kind of file shows what import reads", () =>
+  withLocalServer(async (server) => {
+    const importing = (stdin: string) => runKvClient(server, ["--timeout=60s", "import"], { stdin });
+    for (const text of [
+      "PORT=80\n",
+      "db:\n  host: x\n",
+      '{"db":{"host":"x"}}',
+      '{"key":"secret"}',
+      '{"key":{"id":1},"value":2}',
+      '{"header":{"title":"My site"}}',
+      '{"header":{"revision":3,"title":"My site"}}',
+      '{"header":null}',
+      '[{"LockIndex":0,"Key":"a","Flags":0,"Value":"YQ=="}]',
+    ]) {
+      const { exitCode, stderr } = await importing(text);
+      assert.is(exitCode, 2, text);
+      for (const advice of ['{"key":"…","value":"…"}', "--format=yaml", "put KEY - < FILE"])
+        assert.ok(stderr.includes(advice), stderr);
+    }
+    const emptyEtcd = '{"header":{"cluster_id":1,"member_id":2,"revision":1,"raft_term":2}}';
+    for (const text of [emptyEtcd, '{"header":{"title":"x"},"kvs":[]}'])
+      assert.is((await importing(text)).stdout, "OK 0 written, 0 unchanged, 0 deleted\n");
+    assert.match((await importing('{"key":"a","value":"b"}')).stderr, "normal if it was written by hand");
+  }));
+
+test.run();
