@@ -1,5 +1,5 @@
 /**
- * This folder writes and verifies backup files for `kv_client snapshot`, and decides which earlier backups to keep.
+ * This folder writes, verifies and reads backup files, and decides which earlier backups to keep.
  * Start reading at `download`.
  */
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
@@ -15,10 +15,14 @@ import {
   hasMagic,
   type SnapshotAbout,
 } from "../../../kv/snapshot-file/header.ts";
-import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
+import {
+  type SnapshotFile,
+  SnapshotFileReader,
+  type SnapshotPiece,
+} from "../../../kv/snapshot-file/reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Write, withScratchFile } from "../../replace-file.ts";
-import type { Output } from "../command-io.ts";
+import type { Output, ProcessIo } from "../command-io.ts";
 import { Progress } from "../output/progress.ts";
 import type { SnapshotSummary } from "../output/snapshot-summary.ts";
 
@@ -76,17 +80,33 @@ async function copyLatest(whole: string, write: Write): Promise<SnapshotSummary>
   return { revision, keys, bytes, hash: Buffer.from(last).toString("hex") };
 }
 
-/** Opens a snapshot file, and verifies it by reading it to the end. */
-export async function verified(path: string): Promise<SnapshotFileReader> {
+/** Returns the backup that a command's argument names. `-` is standard input, which can be read only once. */
+export function backupAt(io: ProcessIo, path: string): SnapshotFile {
+  return path === "-" ? { path: "standard input", read: io.stdin } : snapshotFileAt(path);
+}
+
+/**
+ * Opens a snapshot file, and verifies it by reading it to the end.
+ * @param take  receives each piece, which can be trusted only after this function has returned
+ */
+export async function verified(
+  file: SnapshotFile,
+  take: (piece: SnapshotPiece) => void = () => {},
+): Promise<SnapshotFileReader> {
+  const chunks = file.read()[Symbol.asyncIterator]();
+  const read = (): AsyncIterable<Uint8Array> => ({ [Symbol.asyncIterator]: () => chunks });
   try {
-    const reader = await SnapshotFileReader.open(snapshotFileAt(path));
-    for await (const _ of reader.pieces());
+    const reader = await SnapshotFileReader.open({ path: file.path, read });
+    for await (const piece of reader.pieces()) take(piece);
     return reader;
   } catch (error) {
     if (error instanceof SnapshotFileError)
       throw new CommandFailure(ExitCode.NO, error.message, "SNAPSHOT_DAMAGED");
     if (errnoOf(error) === undefined) throw error;
-    throw new CommandFailure(ExitCode.USAGE, `${path} cannot be read: ${describeSystemError(error)}`);
+    throw new CommandFailure(ExitCode.USAGE, `${file.path} cannot be read: ${describeSystemError(error)}`);
+  } finally {
+    // Close the input, or an open pipe would keep the process running after an error.
+    await chunks.return?.();
   }
 }
 

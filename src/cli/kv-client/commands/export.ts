@@ -1,20 +1,24 @@
 import { existsSync } from "node:fs";
-import { open, stat } from "node:fs/promises";
+import { open, realpath, stat } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { writeOutputFile } from "../../replace-file.ts";
-import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
-import { type EntryPage, StoreReader } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { EXCLUDED, type ExcludeOptions, Exclusions, UNMATCHED } from "../import-export/exclusions.ts";
 import { ExportLines, type ExportRange } from "../import-export/export-lines.ts";
+import {
+  backupSource,
+  type ExportSelection,
+  type ExportSource,
+  storeSource,
+} from "../import-export/export-source.ts";
 import { TreeWriter } from "../import-export/tree-writer.ts";
 import { Progress } from "../output/progress.ts";
-import { type Resolved, resolveOptions } from "../time/resolve.ts";
+import { resolveOptions } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface ExportOptions extends ExcludeOptions {
@@ -22,6 +26,7 @@ export interface ExportOptions extends ExcludeOptions {
   readonly strict?: boolean;
   readonly dir?: string;
   readonly plain?: boolean;
+  readonly fromBackup?: string;
   readonly withoutLocks?: boolean;
   readonly revision?: RevisionOrTime;
   readonly serializable?: boolean;
@@ -33,10 +38,20 @@ export async function exportPairs(
   options: ExportOptions,
 ): Promise<void> {
   const { stdout } = context.io;
-  const { dir } = options;
+  const { dir, fromBackup, prefix = "", plain = false, withoutLocks = false } = options;
   if (dir !== undefined && file !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
-  const run = new Export(context, await resolveOptions(context, options));
+  if (fromBackup !== undefined && file !== undefined) await rejectOverwritingBackup(file, fromBackup);
+  const selection: ExportSelection = {
+    prefix: Buffer.from(parseData(prefix, context.options.hex)),
+    exclusions: new Exclusions(options.exclude, options.excludeOptional),
+    withoutLocks,
+  };
+  const source =
+    fromBackup === undefined
+      ? storeSource(context, selection, await resolveOptions(context, options))
+      : await backupSource(context, selection, fromBackup);
+  const run = new Export(context, selection, source, plain);
   if (options.strict) await run.requireMatches();
   if (dir !== undefined) {
     await run.writeTree(dir);
@@ -50,10 +65,21 @@ export async function exportPairs(
         ExitCode.USAGE,
         `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
       );
-    await rejectExpandedPattern(file, run.exclusions.texts);
+    await rejectExpandedPattern(file, selection.exclusions.texts);
     await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), false));
   }
   await run.report(file === "-" ? undefined : file);
+}
+
+async function rejectOverwritingBackup(file: string, backup: string): Promise<void> {
+  const [output, input] = await Promise.all(
+    [file, backup].map((path) => realpath(path).catch(() => undefined)),
+  );
+  if (output !== undefined && output === input)
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `the export would replace the backup ${backup}; choose another output file`,
+    );
 }
 
 /**
@@ -78,33 +104,35 @@ async function hasOtherContent(path: string): Promise<boolean> {
 }
 
 class Export {
-  readonly exclusions: Exclusions;
+  private readonly exclusions: Exclusions;
   private readonly context: CommandContext;
-  private readonly options: Resolved<ExportOptions>;
+  private readonly pages: ExportSource;
+  private readonly isPlain: boolean;
   private readonly range: ExportRange;
   private readonly skipped = new SkippedKeys();
   private keys = 0;
   private unknown = 0;
   private revision = 0;
 
-  constructor(context: CommandContext, options: Resolved<ExportOptions>) {
-    const { prefix = "", exclude, excludeOptional } = options;
+  constructor(
+    context: CommandContext,
+    { prefix, exclusions }: ExportSelection,
+    pages: ExportSource,
+    isPlain: boolean,
+  ) {
     this.context = context;
-    this.options = options;
-    this.exclusions = new Exclusions(exclude, excludeOptional);
-    this.range = {
-      prefix: Buffer.from(parseData(prefix, context.options.hex)),
-      exclude: this.exclusions.texts,
-    };
+    this.pages = pages;
+    this.isPlain = isPlain;
+    this.exclusions = exclusions;
+    this.range = { prefix, exclude: exclusions.texts };
   }
 
   /** @throws CommandFailure USAGE if an `--exclude` pattern matches no key, or if no key would be exported */
   async requireMatches(): Promise<void> {
-    const reader = new StoreReader(this.context, true);
-    await this.tryExclusions(reader);
+    await this.tryExclusions();
     if (this.exclusions.hasUnmatched)
       throw new CommandFailure(ExitCode.USAGE, `nothing written: ${UNMATCHED}`);
-    for await (const { entries } of this.pages(reader, { values: false }))
+    for await (const { entries } of this.pages({ values: false }))
       if (entries.some(({ key }) => !this.exclusions.has(key))) return;
     throw new CommandFailure(
       ExitCode.USAGE,
@@ -114,7 +142,7 @@ class Export {
 
   async writeLines(write: (text: string) => Promise<void>, isToTerminal: boolean): Promise<void> {
     const { context } = this;
-    const lines = new ExportLines(this.options.plain ? undefined : this.range, context.options.hex);
+    const lines = new ExportLines(this.isPlain ? undefined : this.range, context.options.hex);
     await this.read(!isToTerminal, (entries) => {
       this.keys += entries.length;
       this.unknown += entries.filter(({ isExpiryUnknown }) => isExpiryUnknown).length;
@@ -123,7 +151,7 @@ class Export {
     await write(lines.end());
     // Warn about filtering the export with grep, which can also match the metadata on its first and last lines.
     // `import` cannot always detect that mistake.
-    if (!this.options.plain && !isToTerminal && this.keys > 0)
+    if (!this.isPlain && !isToTerminal && this.keys > 0)
       await context.note(
         "grep can match the marks on the first and last lines, and drop or keep those keys by mistake; to filter by text, use --plain",
       );
@@ -158,7 +186,7 @@ class Export {
     skipped.requireComplete();
     if (this.unknown > 0) {
       const problem = `the expiry of ${keysText(this.unknown)} is unknown, because older servers did not record it`;
-      if (this.options.plain)
+      if (this.isPlain)
         throw new CommandFailure(
           ExitCode.INCOMPLETE,
           `${problem}; --plain had to mark such keys as expiring`,
@@ -176,18 +204,16 @@ class Export {
     showsProgress: boolean,
     take: (entries: readonly KvEntry[]) => Promise<void>,
   ): Promise<void> {
-    const { revision = 0 } = this.options;
-    const reader = new StoreReader(this.context, true);
     const { exclusions } = this;
-    await this.tryExclusions(reader);
+    await this.tryExclusions();
     return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
-      for await (const page of readAhead(this.pages(reader, { values: true }))) {
+      for await (const page of readAhead(this.pages({ values: true }))) {
         const included: KvEntry[] = [];
         for (const entry of page.entries) {
           if (exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
           else included.push(entry);
         }
-        await take(revision === 0 ? await withCurrentExpiry(reader, included) : included);
+        await take(included);
         this.revision = page.revision;
         if (showsProgress) progress.add(included.length);
       }
@@ -195,38 +221,8 @@ class Export {
   }
 
   /** Warns of the patterns that match no key. */
-  private async tryExclusions(reader: StoreReader): Promise<void> {
-    await this.exclusions.tryOn(this.pages(reader, { values: false }));
+  private async tryExclusions(): Promise<void> {
+    await this.exclusions.tryOn(this.pages({ values: false }));
     await this.exclusions.warnOfUnmatched(this.context);
   }
-
-  private async *pages(
-    reader: StoreReader,
-    content: { readonly values: boolean },
-  ): AsyncGenerator<EntryPage, void> {
-    const { revision = 0, serializable = false, withoutLocks = false } = this.options;
-    const { exclusions } = this;
-    const ranges = await exclusions.rangesToRead(reader.kv, { prefix: this.range.prefix });
-    yield* pagesOfRanges(reader, ranges, { revision, serializable, withoutLocks, ...content }, (level) =>
-      exclusions.hasAll(level),
-    );
-  }
-}
-
-/**
- * Fills in unknown expiries from each key's current lease. A server of release 0.3.0 forgets the lease of a value that
- * is replaced during the export.
- */
-async function withCurrentExpiry(
-  reader: StoreReader,
-  entries: readonly KvEntry[],
-): Promise<readonly KvEntry[]> {
-  const replaced = entries.filter(({ isExpiryUnknown }) => isExpiryUnknown);
-  if (replaced.length === 0) return entries;
-  const current = await reader.lookUp(replaced.map(({ key }) => key));
-  let next = 0;
-  return entries.map((entry) => {
-    const successor = entry.isExpiryUnknown && current[next++];
-    return successor ? { ...successor, value: entry.value } : entry;
-  });
 }

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Command } from "commander";
 import { makeDirectory } from "../../../base/make-directory.ts";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import { snapshotFileAt } from "../../../kv/snapshot-file/file-on-disk.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { DEFAULT_KEEP } from "../../policy.ts";
 import { createFile } from "../../replace-file.ts";
@@ -55,7 +56,7 @@ export async function snapshotBackup(
     (write) =>
       withoutHistory ? downloadLatest(snapshot, write, stderr, prefix) : download(snapshot, write, stderr),
     async (unfinished, { hash }) => {
-      await verified(unfinished);
+      await verified(snapshotFileAt(unfinished));
       return unusedDatedPath(directory, time, hash);
     },
   ).catch(async (error: unknown) => {

@@ -1,5 +1,5 @@
 import type { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
-import { verified } from "../backup/backup-file.ts";
+import { backupAt, verified } from "../backup/backup-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type OutputFormat, render } from "../output/output-format.ts";
 import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
@@ -14,10 +14,11 @@ export async function snapshotStatus(
   { logPosition }: SnapshotStatusOptions,
 ): Promise<void> {
   const { output } = context.options;
-  const reader = await verified(file);
+  const backup = backupAt(context.io, file);
+  const reader = await verified(backup);
   const text = logPosition
     ? positionText(output, reader)
-    : summaryText(output, "good:", file, summaryOf(reader));
+    : summaryText(output, "good:", backup.path, summaryOf(reader));
   await context.io.stdout.write(await text);
 }
 

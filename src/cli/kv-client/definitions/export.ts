@@ -1,4 +1,4 @@
-import type { Command } from "../arguments/typed-commander.ts";
+import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import {
   excludeOption,
@@ -24,6 +24,12 @@ export function addExport(program: Command, run: Runner): void {
       "write one file per key, named without the prefix, into this empty directory",
     )
     .option("--plain", "omit the marks and newer fields, for grep and for kv_client 0.3.0")
+    .addOption(
+      new Option(
+        "--from-backup <backup>",
+        "read this backup file, or standard input with -, instead of a cluster",
+      ).conflicts(["revision", "serializable"]),
+    )
     .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(serializableOption())

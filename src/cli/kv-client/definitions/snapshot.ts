@@ -39,7 +39,7 @@ export function addSnapshot(program: Command, run: Runner): void {
     .action(run(() => import("../commands/snapshot-backup.ts"), "snapshotBackup"));
   snapshot
     .command("status <file>")
-    .description("Verify a whole backup file, and print a summary.")
+    .description("Verify a whole backup file, or standard input with -, and print a summary.")
     .option(
       "--log-position",
       "print the cluster and the last log entry instead, to compare the file with a surviving server",

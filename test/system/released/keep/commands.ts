@@ -147,8 +147,14 @@ put app/a changed --no-wait
 import app.jsonl --dry-run --diff --exit-code
 import app.jsonl --strict --delete-others --output=json
 rollback --prefix=app/ --to=7 --dry-run --diff
+export --prefix=app/a --plain one.json
+import --format=json one.json --add-prefix=document/ --dry-run --diff
+import --format=yaml one.json --add-prefix=document/ --dry-run --diff
+import --format=env one.json
 del --prefix app/ --without-locks
 snapshot save latest.sundial --without-history
+export --from-backup=latest.sundial --prefix=cfg/
+export --prefix=cfg/ --from-backup=nothing
 snapshot backup backups --keep=1 --metrics-file=backup.prom
 settings time-and-author=on
 lock cron --wait=0 --min-hold=10ms --leave-background -- true
