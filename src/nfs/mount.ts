@@ -2,6 +2,7 @@ import { execFile, spawnSync } from "node:child_process";
 import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
+import { closeOnSignals } from "../base/stop-signals.ts";
 import { withInherited } from "../base/with-inherited.ts";
 import { localRootOf } from "./adapter/local-exports.ts";
 import { type FileSystem, fileError } from "./file-system.ts";
@@ -39,15 +40,17 @@ export interface NfsMount {
   close(): Promise<string | undefined>;
 }
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-const IGNORES_HANG_UP = isUnderNohup();
+// Detect nohup at start-up, because the terminal may be gone by the time of the first mount.
+isUnderNohup();
+
 const LINKS_MAX = 40;
 /** The time limit for commands such as `mount`, which keeps waiting while the file system returns EAGAIN. */
 const COMMAND_TIMEOUT = { timeout: 120_000, killSignal: "SIGKILL" } as const;
 /** The options for running `umount` at process exit. It needs a timeout, because the server can no longer respond. */
 const AT_EXIT = { timeout: 10_000, killSignal: "SIGKILL", stdio: "ignore" } as const;
 
-const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void }>();
+/** The functions that unmount the active mounts at exit. They share one listener. */
+const exitUnmounts = new Set<() => void>();
 
 /**
  * Serves a file system on loopback and mounts it (Linux only). A mount left behind by an earlier process is
@@ -99,8 +102,9 @@ export async function mountNfs(
     await mounted;
     const isLeft = portMountedAt(directory) === port && (await failureOf(unmount)) !== undefined;
     await server.close();
-    activeMounts.delete(active);
-    if (activeMounts.size === 0) stopListening();
+    exitUnmounts.delete(unmountAtExit);
+    if (exitUnmounts.size === 0) process.off("exit", onExit);
+    stopListening();
     return isLeft ? shellLine(unmount) : undefined;
   };
   let ended: Promise<string | undefined> | undefined;
@@ -108,9 +112,10 @@ export async function mountNfs(
     ended ??= end();
     return ended;
   };
-  const active = { close, unmountAtExit };
-  if (activeMounts.size === 0) startListening();
-  activeMounts.add(active);
+  // No signal may skip the unmount, because a mount without a server blocks every program that touches it.
+  const stopListening = closeOnSignals({ close, isInterruptible: false, leavesHangUpToProgram: false });
+  if (exitUnmounts.size === 0) process.on("exit", onExit);
+  exitUnmounts.add(unmountAtExit);
   const failure = await mounted;
   return { directory, port, command, failure, close };
 }
@@ -143,37 +148,8 @@ async function findMismatch(
     : undefined;
 }
 
-function startListening(): void {
-  for (const signal of SIGNALS) process.prependListener(signal, onSignal);
-  process.on("exit", onExit);
-}
-
-function stopListening(): void {
-  for (const signal of SIGNALS) process.off(signal, onSignal);
-  process.off("exit", onExit);
-}
-
 function onExit(): void {
-  for (const { unmountAtExit } of activeMounts) unmountAtExit();
-}
-
-async function onSignal(signal: NodeJS.Signals): Promise<void> {
-  if (signal === "SIGHUP" && IGNORES_HANG_UP) return;
-  const wouldEnd = process.listenerCount(signal) === 1 + signalExitListeners();
-  await Promise.allSettled([...activeMounts].map(({ close }) => close()));
-  if (wouldEnd) process.kill(process.pid, signal);
-}
-
-/**
- * Counts the listeners of the widely used signal-exit package, versions 3 and 4. Like `onSignal`, they end the process
- * only if there is no other listener, so each would leave that to the other.
- */
-function signalExitListeners(): number {
-  const emitters: ({ count?: number } | undefined)[] = [
-    Reflect.get(process, "__signal_exit_emitter__"),
-    Reflect.get(globalThis, Symbol.for("signal-exit emitter")),
-  ];
-  return emitters.reduce((sum, emitter) => sum + (emitter?.count ?? 0), 0);
+  for (const unmountAtExit of exitUnmounts) unmountAtExit();
 }
 
 /** Resolves a path like `realpath`, but never accesses an existing mount there, which would hang without a server. */

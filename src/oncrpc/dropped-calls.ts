@@ -35,11 +35,12 @@ export function unstartedCalls(peer: string): DroppedCall {
 }
 
 /** Describes a call that was still in progress when a closing server stopped waiting for it. */
-export function unfinishedCall(peer: string): DroppedCall {
+export function unfinishedCall(peer: string, runningProcedure?: string): DroppedCall {
+  const running = runningProcedure === undefined ? "" : `, while ${runningProcedure} was running`;
   return {
     cause: "closeTimeout",
     peer,
-    message: "the server closed before the call had finished; raise limits.closeTimeoutMs to wait longer",
+    message: `the server closed before the call had finished${running}; raise limits.closeTimeoutMs to wait longer`,
   };
 }
 

@@ -141,6 +141,17 @@ assertPolicy(
 );
 assertPolicy(OVERTAKING_FACTOR > 1, "a call can skip the queue of a connection that is at its limits");
 
+/**
+ * How long one call may keep the others waiting under `oneCallAtATime` before the server warns. The warning comes
+ * before those calls time out.
+ */
+export const BLOCKED_WARNING_MS = 10_000;
+
+assertPolicy(
+  BLOCKED_WARNING_MS < DEFAULT_CALL_TIMEOUT_MS,
+  "a blocked server warns before its callers give up",
+);
+
 // TLS handshakes of a server
 
 /** The default timeout for a handshake, counted from the reply to the AUTH_TLS probe. */

@@ -1,5 +1,6 @@
 import { contain } from "../contain.ts";
 import { type OnDroppedCall, unstartedCalls } from "../dropped-calls.ts";
+import { BlockageWatch } from "./blockage-watch.ts";
 import type { CallOrigin } from "./call-origin.ts";
 import { CallSteps } from "./call-steps.ts";
 
@@ -13,7 +14,9 @@ import { CallSteps } from "./call-steps.ts";
  */
 export class CallQueue {
   private readonly execute: (message: Uint8Array, origin: CallOrigin) => void;
+  private readonly procedureNameOf: (message: Uint8Array) => string;
   private readonly onDroppedCall: OnDroppedCall | undefined;
+  private readonly blockage = new BlockageWatch();
   /** The calls that wait for each origin's next turn. */
   private readonly waiting = new Map<CallOrigin, Uint8Array[]>();
   /** The origins that can take a turn, in order. An origin is absent while its peer has too many unread replies. */
@@ -24,9 +27,19 @@ export class CallQueue {
   /** While closing, only the current turn continues. When closed, no call starts. */
   private state: "open" | "closing" | "closed" = "open";
 
-  constructor(execute: CallQueue["execute"], onDroppedCall: OnDroppedCall | undefined) {
+  constructor(
+    execute: CallQueue["execute"],
+    procedureNameOf: CallQueue["procedureNameOf"],
+    onDroppedCall: OnDroppedCall | undefined,
+  ) {
     this.execute = execute;
+    this.procedureNameOf = procedureNameOf;
     this.onDroppedCall = onDroppedCall;
+  }
+
+  /** The name of the procedure whose call is running, if any. */
+  get runningProcedure(): string | undefined {
+    return this.blockage.running;
   }
 
   add(message: Uint8Array, origin: CallOrigin): void {
@@ -57,6 +70,7 @@ export class CallQueue {
 
   private schedule(origin: CallOrigin): void {
     this.ready.add(origin);
+    this.blockage.othersWait();
     if (this.isRunning) return;
     this.isRunning = true;
     // Begin later, so that the turn includes the calls that were received together with this one.
@@ -86,7 +100,7 @@ export class CallQueue {
         this.postpone(origin, messages.slice(index));
         return;
       } else {
-        await this.complete(message, origin);
+        await this.complete(message, origin, index + 1 < messages.length);
         origin.callEnded(bytes);
         // Let the reply be sent, and timers and signals be handled, before the next handler can block the process.
         await new Promise((resolve) => setImmediate(resolve));
@@ -95,16 +109,23 @@ export class CallQueue {
   }
 
   /** Executes a call, and resolves when its reply has been encoded. */
-  private complete(message: Uint8Array, origin: CallOrigin): Promise<void> {
+  private complete(message: Uint8Array, origin: CallOrigin, hasMoreInTurn: boolean): Promise<void> {
+    const { blockage } = this;
     return new Promise((resolve) => {
-      const steps = new CallSteps(resolve);
+      const steps = new CallSteps(() => {
+        blockage.callEnded();
+        resolve();
+      });
+      blockage.callBegan(this.procedureNameOf(message));
       origin.steps = steps;
       steps.began();
       contain(
         () => this.execute(message, origin),
         (error) => origin.fail(error),
       );
+      blockage.handlerReturned();
       steps.ended();
+      if (hasMoreInTurn || this.ready.size > 0) blockage.othersWait();
     });
   }
 

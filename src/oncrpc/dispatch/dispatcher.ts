@@ -33,8 +33,9 @@ import type { Authenticate } from "./authenticate.ts";
 import { type CallOrigin, callBegan, callEnded, ServedCall } from "./call-origin.ts";
 import { CallQueue } from "./call-queue.ts";
 import { CallRefusal } from "./call-refusal.ts";
-import type { DispatchRow, DispatchTable, DispatchVersion } from "./dispatch-table.ts";
+import type { DispatchRow, DispatchTable } from "./dispatch-table.ts";
 import { type AdmittedCall, GssGate, type GssServerOptions } from "./gss-gate.ts";
+import { isUnimplemented } from "./missing-handlers.ts";
 import { denyAuth, denyWith, fail, refuse } from "./refusals.ts";
 
 const log = logFor("oncrpc:server");
@@ -108,7 +109,11 @@ export class Dispatcher {
       convertNumbers: options.convertNumbers,
     };
     if (options.oneCallAtATime === true)
-      this.queue = new CallQueue((message, origin) => this.execute(message, origin), options.onDroppedCall);
+      this.queue = new CallQueue(
+        (message, origin) => this.execute(message, origin),
+        (message) => this.procedureNameOf(message),
+        options.onDroppedCall,
+      );
     if (options.authenticate !== undefined)
       this.auth = new AuthGate(options.authenticate, {
         admit: ({ called, message, origin, secured }, credential, verifier) =>
@@ -138,6 +143,13 @@ export class Dispatcher {
     const status = this.header.read(message);
     if (status === CallStatus.OK) return this.header.credFlavor !== AuthFlavor.AUTH_TLS;
     return status !== CallStatus.NOT_A_CALL;
+  }
+
+  private procedureNameOf(message: Uint8Array): string {
+    const { header } = this;
+    const isValid = header.read(message) === CallStatus.OK;
+    const row = isValid ? this.table.version(header.prog, header.vers)?.rows.get(header.proc) : undefined;
+    return row?.procedure.name ?? "an unknown procedure";
   }
 
   private execute(message: Uint8Array, origin: CallOrigin): boolean {
@@ -421,12 +433,4 @@ function tooLarge(name: string, bytes: number, limitBytes: number): RpcProtocolE
 
 function calledOf({ xid, prog, vers, proc, argsStart }: CallHeader): CalledProcedure {
   return { xid, prog, vers, proc, argsStart };
-}
-
-/** Whether the application's handlers object omits the method for this procedure. */
-function isUnimplemented({ method }: DispatchRow, { handlers }: DispatchVersion): boolean {
-  if (method === undefined || handlers === undefined) return false;
-  const handler = Reflect.get(handlers, method);
-  // Treat a method inherited from Object, such as `toString`, as a missing handler.
-  return handler === undefined || handler === Reflect.get(Object.prototype, method);
 }

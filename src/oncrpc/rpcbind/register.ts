@@ -33,6 +33,12 @@ export interface RpcbindRegistration {
  */
 const newest = new Map<string, RpcbindRegistration>();
 
+/** The programs that this process has registered, and has not begun to unregister. */
+const live = new Map<RpcbindRegistration, readonly ServedProgram[]>();
+
+/** Settles when the latest call of `replaceRegistrations` has finished. */
+let latestReplacement: Promise<unknown> = Promise.resolve();
+
 /**
  * Registers programs with an rpcbind, by default the local one, so that clients can find them by number.
  * Either all programs are registered or none. A stale registration of a server that has stopped is replaced.
@@ -53,8 +59,9 @@ export async function registerWithRpcbind(
     JSON.stringify([rpcbind.host, rpcbind.port, rpcbind.socketPath, prog, vers, netid]);
   const isNewest = (program: BoundProgram): boolean => newest.get(keyOf(program)) === registration;
   const registration: RpcbindRegistration = {
-    unregister: () =>
-      withRpcbind(rpcbind, async (client) => {
+    unregister: () => {
+      live.delete(registration);
+      return withRpcbind(rpcbind, async (client) => {
         const entries = await client.dump();
         const own = programs.filter(
           (program) => isNewest(program) && entries.some((entry) => isEntryOf(program, entry)),
@@ -67,17 +74,42 @@ export async function registerWithRpcbind(
         if (refused !== undefined)
           throw refusal(refused, "its registration belongs to another user", "unregister");
         for (const program of programs.filter(isNewest)) newest.delete(keyOf(program));
-      }),
+      });
+    },
   };
+  live.set(registration, programs);
   for (const program of programs) newest.set(keyOf(program), registration);
   return registration;
 }
 
-/** Removes the programs from all transports, whichever server has registered them. Another user's entries stay. */
-export function unsetAll(programs: readonly BoundProgram[], rpcbind: RpcbindAddress): Promise<void> {
-  return withRpcbind(rpcbind, async (client) => {
-    for (const { prog, vers } of programs) await client.unset({ prog, vers });
+/**
+ * Like {@link registerWithRpcbind}, but first removes the programs' earlier entries, even if their servers still run.
+ * This process's entries for other transports stay, and so do the entries of other users.
+ */
+export function replaceRegistrations(
+  programs: readonly ServedProgram[],
+  rpcbind: RpcbindAddress,
+): Promise<RpcbindRegistration> {
+  // Replacements take turns, so that none removes the entries that another is adding.
+  const replacement = latestReplacement.then(async () => {
+    await withRpcbind(rpcbind, async (client) => {
+      for (const program of programs) await unsetPredecessors(program, client);
+    });
+    return registerWithRpcbind(programs, rpcbind);
   });
+  latestReplacement = replacement.catch(() => {});
+  return replacement;
+}
+
+async function unsetPredecessors({ prog, vers, netid }: BoundProgram, rpcbind: RpcbindClient): Promise<void> {
+  const isSameVersion = (other: BoundProgram): boolean => other.prog === prog && other.vers === vers;
+  const kept = [...live.values()].flat().filter((own) => isSameVersion(own) && own.netid !== netid);
+  if (kept.length === 0) {
+    await rpcbind.unset({ prog, vers });
+    return;
+  }
+  for (const entry of (await rpcbind.dump()).filter(isSameVersion))
+    if (!kept.some((own) => isEntryOf(own, entry))) await unsetTransport(entry, rpcbind);
 }
 
 /**

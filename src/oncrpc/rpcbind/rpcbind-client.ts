@@ -3,7 +3,9 @@
  * Start reading at `RpcbindClient` in this file.
  */
 
+import { isIP } from "node:net";
 import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
+import { plainIp } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
 import {
   PMAP_IPPROTO_TCP,
@@ -19,6 +21,7 @@ import {
 } from "../gen/rpcbind.ts";
 import { withRpcDefaults } from "../message/leniency.ts";
 import type { CallOptions, Procedure, RpcCaller } from "../procedure.ts";
+import { RpcUdpClient } from "../udp/udp-client.ts";
 import { listOf } from "./linked-list.ts";
 import type { BoundProgram, PassedReply, Registration, TransportAddress } from "./registration.ts";
 import { type RpcbindStatistics, statisticsOf } from "./rpcbind-statistics.ts";
@@ -53,6 +56,7 @@ export interface RpcbindClientOptions {
  */
 export class RpcbindClient {
   private readonly owner: string;
+  private readonly caller: RpcCaller;
   private readonly v2: PmapV2Client;
   private readonly v3: RpcbV3Client;
   private readonly v4: RpcbV4Client;
@@ -61,6 +65,7 @@ export class RpcbindClient {
   /** @param caller  a client connected to rpcbind over any transport; this class does not close it */
   constructor(caller: RpcCaller, options: RpcbindClientOptions = {}) {
     this.owner = options.owner ?? String(process.getuid?.() ?? UNKNOWN_OWNER);
+    this.caller = caller;
     this.versions = new VersionFallback(options.versions);
     this.v2 = new PmapV2Client(caller);
     this.v3 = new RpcbV3Client(caller);
@@ -115,7 +120,7 @@ export class RpcbindClient {
    *   registered, returns that version's address, where a call reports the supported versions.
    */
   async getAddr(program: BoundProgram, options?: CallOptions): Promise<string | undefined> {
-    const args = this.rpcb(program, "");
+    const args = this.rpcb(program, calledAddress(this.caller));
     const pmap = pmapOf(program, 0);
     const address = await this.versions.first({
       4: () => this.v4.getaddr(args, options),
@@ -127,7 +132,7 @@ export class RpcbindClient {
 
   /** Like {@link getAddr}, but only finds the exact program version. Requires protocol version 4. */
   async getVersAddr(program: BoundProgram, options?: CallOptions): Promise<string | undefined> {
-    const args = this.rpcb(program, "");
+    const args = this.rpcb(program, calledAddress(this.caller));
     const address = await this.versions.first({ 4: () => this.v4.getversaddr(args, options) });
     return address === "" ? undefined : address;
   }
@@ -278,6 +283,17 @@ export class RpcbindClient {
       (link) => link.next,
     );
   }
+}
+
+/**
+ * Returns the `r_addr` of a lookup. Over UDP, it is the address that is called, as in libtirpc. `rpcbind-ts` sends no
+ * datagram that is larger than its call, and a call without an address can be smaller than an IPv6 reply.
+ */
+function calledAddress(caller: RpcCaller): string {
+  const server = caller instanceof RpcUdpClient ? caller.serverAddress : undefined;
+  if (server === undefined || isIP(server.host) === 0) return "";
+  // The zone of a link-local address, such as `%eth0`, has a meaning only on this machine.
+  return toUniversalAddress({ host: plainIp(server.host).replace(/%.*/, ""), port: server.port });
 }
 
 /** Converts a program to a version 2 mapping. Returns undefined unless its netid is `tcp` or `udp`. */

@@ -1,3 +1,4 @@
+import { closeOnSignals } from "../../base/stop-signals.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
 import { withInherited } from "../../base/with-inherited.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
@@ -8,8 +9,12 @@ import { RpcServer, type RpcServerOptions } from "../server/server.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../server/server-limits.ts";
 import type { UdpListenOptions } from "../udp/udp-limits.ts";
 import type { RpcbindAddress } from "./connect-rpcbind.ts";
-import { type RpcbindRegistration, registerWithRpcbind, type ServedProgram, unsetAll } from "./register.ts";
-import { closeOnSignals } from "./stop-signals.ts";
+import {
+  type RpcbindRegistration,
+  registerWithRpcbind,
+  replaceRegistrations,
+  type ServedProgram,
+} from "./register.ts";
 import { unregisterAtExit } from "./unregister-at-exit.ts";
 
 /** The options of {@link serveRpc}. All options of `RpcServer` apply, but some have the defaults of a C server. */
@@ -28,7 +33,8 @@ export interface ServeRpcOptions extends RpcServerOptions {
   readonly replaceRegistration?: boolean | undefined;
   /**
    * Whether SIGINT, SIGTERM and SIGHUP close the server, and then end the process unless it has its own listener for the
-   * signal. With such a listener, SIGHUP closes nothing. Default: true.
+   * signal. With such a listener, SIGHUP closes nothing. A second signal, after half a second or more, does not wait for
+   * running calls. No signal can interrupt a synchronous handler unless this is false. Default: true.
    */
   readonly closeOnSignals?: boolean | undefined;
 }
@@ -94,15 +100,18 @@ export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServ
 
     let closing: Promise<void> | undefined;
     const stop = async (): Promise<void> => {
-      stopListening?.();
       await registration?.unregister();
       await server.close();
+      stopListening?.();
     };
     const close = (): Promise<void> => {
       closing ??= stop();
       return closing;
     };
-    const stopListening = options.closeOnSignals === false ? undefined : closeOnSignals(close);
+    const stopListening =
+      options.closeOnSignals === false
+        ? undefined
+        : closeOnSignals({ close, isInterruptible: true, leavesHangUpToProgram: true });
     return { server, tcp, udp, close };
   } catch (error) {
     await server.close();
@@ -142,8 +151,7 @@ async function register(
 ): Promise<RpcbindRegistration | undefined> {
   let registration: RpcbindRegistration;
   try {
-    if (replaces) await unsetAll(programs, rpcbind);
-    registration = await registerWithRpcbind(programs, rpcbind);
+    registration = await (replaces ? replaceRegistrations : registerWithRpcbind)(programs, rpcbind);
   } catch (error) {
     if (!(error instanceof RpcTransportError && error.code === "CONNECT_FAILED")) throw error;
     warnOfRpcbind(`serving without a registration, so clients must know the port: ${error.message}`);

@@ -16,6 +16,7 @@ import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
 import type { GssServerOptions } from "../dispatch/gss-gate.ts";
+import { warnOfUnmatchedHandlers } from "../dispatch/missing-handlers.ts";
 import { type DroppedCall, droppedCallReporter, unfinishedCall } from "../dropped-calls.ts";
 import { RpcTransportError } from "../errors.ts";
 import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
@@ -194,6 +195,7 @@ export class RpcServer {
     warnOfIgnoredOptions("RpcServer", options, { reads: SECURITY_OPTION_NAMES, applied: tls });
     warnOfIgnoredOptions("gss", options.gss);
     warnOfMisplacedLimits(options);
+    warnOfUnmatchedHandlers(options.services);
     if (credential !== undefined) encodeCredential(credential);
     const onError = reporter(options.onConnectionError);
     const onDroppedCall = droppedCallReporter(options.onDroppedCall);
@@ -430,8 +432,9 @@ export class RpcServer {
     if (this.isEmpty) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
+        const running = this.owner.dispatcher.queue?.runningProcedure;
         for (const { idleSinceMs, peer } of [...this.connections, ...this.abandoned])
-          if (idleSinceMs === undefined) this.owner.onDroppedCall(unfinishedCall(peer));
+          if (idleSinceMs === undefined) this.owner.onDroppedCall(unfinishedCall(peer, running));
         for (const connection of [...this.connections])
           connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();

@@ -78,6 +78,11 @@ interface Waiter {
 export class RpcUdpClient implements RpcCaller, RpcSender {
   /** The name of the server in messages, for example `localhost:9001`. */
   readonly target: string;
+  /**
+   * The server's address, or undefined if a target looks it up.
+   * @internal
+   */
+  readonly serverAddress: HostPort | undefined;
   private readonly retransmission: RetransmissionOptions;
   private readonly link: UdpLink;
   private readonly calls: CallTable;
@@ -102,6 +107,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     };
     this.link = new UdpLink("locate" in server ? server : portTarget(server), owner, options);
     this.target = this.link.target;
+    this.serverAddress = "locate" in server ? undefined : server;
     const timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
     const credential = new ClientCredential(options.credential ?? { flavor: "none" });
     this.calls = new CallTable(

@@ -57,6 +57,11 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     wrongResult:
       "`serveRpc` cut off running calls when a stop signal arrived twice, and removed its own process's other registrations.",
     concerns: /serve-rpc/,
+    row: [
+      "runs `serveRpc`, and gets a second stop signal within half a second, or serves one program version with several calls of `serveRpc`",
+      "lets running calls finish, and keeps its own registrations for other transports",
+      "None. A later signal still ends the process at once.",
+    ],
   },
   "other-authorities": {
     wrongResult: "`whoami` and `cert show` described the certificates of other CAs incorrectly.",
