@@ -72,7 +72,7 @@ const each = (folders: readonly string[], imports: readonly string[]): Record<st
 /** Which folders of its module a folder may import, besides the files at the top and generated ones. */
 const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   oncrpc: tower("message", "stream", "tls", "client", "gss", "dispatch", "udp", "server", "rpcbind"),
-  rpcgen: tower("syntax", "preprocess", "parse", "resolve", "emit", "targets", "project"),
+  rpcgen: tower("syntax", "preprocess", "parse", "resolve", "emit", "targets", "project", "compatibility"),
   kv: {
     platform: [],
     "platform/certs": ["platform"],

@@ -26,6 +26,11 @@ export interface CompileOptions {
   readonly client?: boolean | undefined;
   /** Whether to generate procedure constants, handler interfaces and dispatch tables. Default: true. */
   readonly server?: boolean | undefined;
+  /**
+   * The prefixes that method names omit. Each procedure loses the longest prefix that its name has, so a new procedure
+   * renames no method. Default: the prefix that all procedures of a version share.
+   */
+  readonly methodPrefixes?: readonly string[] | undefined;
   /** The module path of the XDR runtime. Default: "sundial-kv/xdr", or the target's equivalent. */
   readonly importXdr?: string | undefined;
   /** The module path of the RPC runtime. Default: "sundial-kv/oncrpc", or the target's equivalent. */
@@ -67,7 +72,10 @@ export interface CompileOptions {
 type EmitterOption = "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc";
 
 /** The options that the emitters use, with the defaults filled in. */
-export type ResolvedOptions = { readonly [Name in EmitterOption]: NonNullable<CompileOptions[Name]> };
+export type ResolvedOptions = { readonly [Name in EmitterOption]: NonNullable<CompileOptions[Name]> } & Pick<
+  CompileOptions,
+  "methodPrefixes"
+>;
 
 /** The prefix of the runtime's module paths in each target language. */
 const RUNTIMES = { typescript: "sundial-kv/", python: "sundial.", go: "sundial.example/kv/" } as const;
@@ -75,6 +83,7 @@ const RUNTIMES = { typescript: "sundial-kv/", python: "sundial.", go: "sundial.e
 export function withDefaults(options: CompileOptions): ResolvedOptions {
   const runtime = RUNTIMES[options.target ?? "typescript"];
   return {
+    methodPrefixes: options.methodPrefixes,
     hyper: options.hyper ?? "bigint",
     client: options.client ?? true,
     server: options.server ?? true,

@@ -15,7 +15,10 @@ export interface RpcgenFlags {
   readonly server?: true;
   readonly hyper: "bigint" | "number";
   readonly string?: Strings;
+  readonly methodPrefix?: readonly string[];
   readonly check?: true;
+  readonly compatibleWith?: string;
+  readonly json?: true;
   readonly importXdr?: string;
   readonly importOncrpc?: string;
   readonly include?: readonly string[];
@@ -26,6 +29,13 @@ export interface RpcgenFlags {
 
 export function toList(value: string, before: readonly string[] = []): string[] {
   if (value === "") throw new InvalidArgumentError("It is empty.");
+  return [...before, value];
+}
+
+/** Parses `--method-prefix`. An empty prefix keeps the procedures' full names. */
+export function toPrefixes(value: string, before: readonly string[] = []): string[] {
+  if (!/^\w*$/.test(value))
+    throw new InvalidArgumentError("Expected the start of a procedure's name, such as CALC_.");
   return [...before, value];
 }
 
@@ -74,6 +84,7 @@ export function compileOptions(flags: RpcgenFlags): CompileOptions {
     includeDirectories: flags.include ?? [],
     imports: flags.import ?? {},
     strings: flags.string ?? {},
+    methodPrefixes: flags.methodPrefix,
     client: all || flags.client === true,
     server: all || flags.server === true,
   };

@@ -17,22 +17,27 @@ import {
 } from "../../rpcgen/index.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { usageText } from "../usage-text.ts";
+import { compare } from "./compare.ts";
 import { Failures } from "./failures.ts";
-import { compileOptions, type RpcgenFlags, toDefines, toImports, toList, toStrings } from "./flags.ts";
+import {
+  compileOptions,
+  type RpcgenFlags,
+  toDefines,
+  toImports,
+  toList,
+  toPrefixes,
+  toStrings,
+} from "./flags.ts";
+import { headerRuleWarning, languageWarning } from "./makefile-mistakes.ts";
+import { EXIT_FAILED, EXIT_USAGE, FAILED, fail, type RpcgenStreams, stop, warn } from "./outcome.ts";
 import { fileAt, SourceFiles, STANDARD_INPUT, UnreadableFile } from "./source-files.ts";
-
-/** The program's standard input, output and error, which tests can replace. */
-export interface RpcgenStreams {
-  readonly readInput: () => Promise<Uint8Array>;
-  readonly writeOutput: (text: string) => void;
-  readonly writeError: (text: string) => void;
-}
 
 /** The options that must not be empty, each with its flag for the error message. */
 const NONEMPTY_OPTIONS = {
   output: "--output",
   outDir: "--out-dir",
   package: "--package",
+  compatibleWith: "--compatible-with",
   importXdr: "--import-xdr",
   importOncrpc: "--import-oncrpc",
 } as const;
@@ -49,11 +54,9 @@ interface Compiled extends Compilation {
 }
 
 const STANDARD_OUTPUT = "-";
-const EXIT_FAILED = 1;
-const EXIT_USAGE = 2;
 const STDERR = 2;
 /** Matches the error for a flag that only the standard rpcgen has. Its -h, for a header file, prints the help here. */
-const STOCK_FLAG = /unknown option '(-[abcCiKklLmMnNstTY5][^']*|-S[csm])'/;
+const STOCK_FLAG = /unknown option '(-[abciKklLmnstTY5][^']*|-S[csm])'/;
 
 const HELP = `
 Output:
@@ -85,17 +88,26 @@ Python and Go:
     --target python --out-dir app/gen --share-types --package app.gen
     --target go --out-dir gen --share-types --package example.com/app/gen
 
+Changing a file:
+  By default, methods omit the prefix that all procedures share, so a new procedure can rename them. Pass
+  --method-prefix to keep their names. --compatible-with generates no code, and lists each change as one of:
+    break      a peer cannot decode a message, or its procedure is gone
+    meaning    the bytes are the same, but a peer misreads them
+    addition   safe until the new procedure, value or length is used
+    rename     only generated code changes
+
 Flags of the standard rpcgen:
-  -C, -N and -M are not needed, and -h prints this help. For the others, see "The compiler" in docs/reference/libtirpc.md.
+  -C, -N and -M are ignored, and -h prints this help. For the others, see "The compiler" in docs/reference/libtirpc.md.
 
 Exit status:
   0  success
-  1  a .x file has errors, or --check found a difference
-  2  usage error, or a file cannot be read or written
+  1  a .x file has errors, or --check found a difference, or --compatible-with found a break or a changed meaning
+  2  usage error, or a file cannot be read, written or compared
 
 Examples:
   rpcgen-ts nfs.x -o src/nfs.ts
   rpcgen-ts nfs.x --target python -o nfs.py
+  rpcgen-ts nfs.x --compatible-with released/nfs.x
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number --check
   rpcgen-ts idl/*.x --out-dir src/gen --import '*.x=./*.js'
@@ -123,6 +135,16 @@ const STRING = new Option(
   "type for strings: text or bytes, or NAME=bytes for one type or field; can be repeated",
 ).argParser(toStrings);
 
+const METHOD_PREFIX = new Option(
+  "--method-prefix <prefix>",
+  "the prefix of procedure names that methods omit, such as CALC_; can be repeated",
+).argParser(toPrefixes);
+
+const COMPATIBLE_WITH = new Option(
+  "--compatible-with <file>",
+  "list the changes from an older version of the file, and fail if they break its peers",
+).conflicts(["output", "outDir", "check"]);
+
 const processStreams: RpcgenStreams = {
   readInput: () => buffer(process.stdin),
   writeOutput: (output) => process.stdout.write(output),
@@ -142,6 +164,7 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .option("--server", "generate server code but no clients")
     .addOption(HYPER)
     .addOption(STRING)
+    .addOption(METHOD_PREFIX)
     .addOption(
       new Option(
         "-I, --include <dir>",
@@ -164,8 +187,13 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .option("--share-types", "import the types of the other .x files instead of copying them")
     .option("--package <path>", "with --share-types, the Python package or Go import path of --out-dir")
     .option("--check", "fail if the generated files are out of date, without writing them")
+    .addOption(COMPATIBLE_WITH)
+    .option("--json", "with --compatible-with, print the changes as JSON")
     .option("--import-xdr <module>", "module path of the XDR runtime (default: sundial-kv/xdr)")
     .option("--import-oncrpc <module>", "module path of the RPC runtime (default: sundial-kv/oncrpc)")
+    .addOption(new Option("-C").hideHelp())
+    .addOption(new Option("-N").hideHelp())
+    .addOption(new Option("-M").hideHelp())
     .version(packageVersion(), "-V, --version")
     .addHelpText("after", HELP)
     .configureOutput({
@@ -175,50 +203,51 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     })
     .exitOverride()
     .action(async (files: string[], flags: RpcgenFlags, command: Command) => {
-      const jobs = jobsOf(files, flags, command);
-      for (const { output } of jobs) refuseToOverwrite(files, output, command);
-      if (flags.output !== undefined) requireDirectory(flags.output, streams);
-      const sources = new SourceFiles(streams.readInput);
-      const failures = new Failures();
+      for (const [option, flag] of Object.entries(NONEMPTY_OPTIONS)) {
+        if (flags[option as keyof typeof NONEMPTY_OPTIONS] === "") command.error(`error: ${flag} is empty`);
+      }
       try {
-        const compiled = await compileAll(jobs, sources, flags, failures);
-        const written = flags.check === true ? [] : jobs;
-        for (const { output } of written) refuseToOverwrite(sources.included, output, command);
-        for (const one of compiled) deliver(one, flags, streams, failures);
-        for (const line of uselessImports(compiled, flags)) streams.writeError(`rpcgen-ts: ${line}\n`);
+        await (flags.compatibleWith === undefined ? generate : compare)(files, flags, command, streams);
       } catch (error) {
         if (!(error instanceof UnreadableFile)) throw error;
         stop(streams, error.message);
       }
-      if (!failures.isEmpty) fail(streams, failures.toString());
     });
+}
+
+async function generate(
+  files: readonly string[],
+  flags: RpcgenFlags,
+  command: Command,
+  streams: RpcgenStreams,
+): Promise<void> {
+  if (flags.json === true) command.error("error: --json needs --compatible-with");
+  const jobs = jobsOf(files, flags, command);
+  for (const { output } of jobs) refuseToOverwrite(files, output, command);
+  if (flags.output !== undefined) requireDirectory(flags.output, streams);
+  const sources = new SourceFiles(streams.readInput);
+  const failures = new Failures();
+  const compiled = await compileAll(jobs, sources, flags, failures);
+  const written = flags.check === true ? [] : jobs;
+  for (const { output } of written) refuseToOverwrite(sources.included, output, command);
+  for (const one of compiled) deliver(one, flags, streams, failures);
+  for (const line of uselessImports(compiled, flags)) warn(streams, line);
+  warn(streams, languageWarning(flags));
+  if (!failures.isEmpty) fail(streams, failures.toString());
 }
 
 /** Runs the program. @returns the exit status */
 export async function run(args: readonly string[], streams?: RpcgenStreams): Promise<number> {
   if (streams === undefined) endOnOutputErrors();
+  const program = buildProgram(streams);
+  program.on("afterAllHelp", () => warn(streams ?? processStreams, headerRuleWarning(args)));
   try {
-    await parseCommandLine(buildProgram(streams), args);
+    await parseCommandLine(program, args);
     return 0;
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     return error.code === FAILED ? EXIT_FAILED : EXIT_USAGE;
   }
-}
-
-const FAILED = "rpcgen-ts.failed";
-const STOPPED = "rpcgen-ts.stopped";
-
-/** Reports a file that cannot be read or written, and ends the program with exit code 2. */
-function stop(streams: RpcgenStreams, message: string): never {
-  streams.writeError(`rpcgen-ts: ${message}\n`);
-  throw new CommanderError(EXIT_USAGE, STOPPED, message);
-}
-
-/** Prints compile errors and ends with exit code 1. They start with the file's name, so the program's is omitted. */
-function fail(streams: RpcgenStreams, message: string): never {
-  streams.writeError(`${message}\n`);
-  throw new CommanderError(EXIT_FAILED, FAILED, message);
 }
 
 const NO_FILE = "error: missing required argument";
@@ -252,9 +281,6 @@ function endOnOutputErrors(): void {
 function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command): Job[] {
   const { output, outDir, check, target } = flags;
   const [first, ...others] = files;
-  for (const [option, flag] of Object.entries(NONEMPTY_OPTIONS)) {
-    if (flags[option as keyof typeof NONEMPTY_OPTIONS] === "") command.error(`error: ${flag} is empty`);
-  }
   if (target !== "typescript" && (flags.server === true || flags.hyper === "number"))
     command.error(
       `error: ${flags.server ? "--server" : "--hyper"} is for TypeScript, not for --target ${target}`,

@@ -20,7 +20,7 @@ export class EmitContext {
 
   constructor(model: Model, options: ResolvedOptions, known: Map<Model, Names>) {
     this.isInImportCycle = isInImportCycle(model);
-    this.names = new Names(model, known);
+    this.names = new Names(model, { known, methodPrefixes: options.methodPrefixes });
     this.sizes = new EncodedSizes(allTypes(model));
     this.recursion = new Recursion(model);
     this.options = options;

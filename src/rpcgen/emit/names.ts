@@ -22,6 +22,7 @@ import {
 } from "../resolve/model.ts";
 import { camelCase, pascalCase } from "./case.ts";
 import { ONCRPC_TYPES, XDR_TYPES, XDR_VALUES } from "./imports.ts";
+import { methodStems } from "./method-stems.ts";
 import { ModuleImports } from "./module-imports.ts";
 
 const RESERVED_WORDS =
@@ -81,6 +82,14 @@ export interface ProcedureNames {
   readonly parameters: readonly string[];
 }
 
+interface NamesOptions {
+  /** A cache of the TypeScript names of imported modules. */
+  readonly known?: Map<Model, Names>;
+  /** Whether to skip the names of imports, local variables and parameters. */
+  readonly isExportsOnly?: boolean;
+  readonly methodPrefixes?: readonly string[] | undefined;
+}
+
 /** The one place where names of a `.x` file become names of TypeScript. */
 export class Names {
   /** The names that come from other modules. */
@@ -94,11 +103,7 @@ export class Names {
   private readonly versions = new Map<VersionModel, VersionNames>();
   private readonly procedures = new Map<ProcedureModel, ProcedureNames>();
 
-  /**
-   * @param known  a cache of the TypeScript names of imported modules
-   * @param isExportsOnly  whether to skip the names of imports, local variables and parameters
-   */
-  constructor(model: Model, known: Map<Model, Names> = new Map(), isExportsOnly: boolean = false) {
+  constructor(model: Model, { known = new Map(), isExportsOnly = false, methodPrefixes }: NamesOptions = {}) {
     const programs = model.definitions.filter((definition) => definition.kind === "program");
     const ownVersions = programs.flatMap((program) => program.versions);
     const ownProcedures = ownVersions.flatMap((version) => version.procedures);
@@ -113,10 +118,10 @@ export class Names {
     const procedures = this.procedureConstants(ownVersions);
     for (const type of namedTypes(model)) this.nameType(type);
     for (const program of programs) {
-      const prefixOf = methodPrefixes(program);
+      const stems = methodStems(program, methodPrefixes);
       for (const version of program.versions) {
         this.nameVersion(version, versions.get(version)!);
-        this.nameProcedures(version, prefixOf(version), procedures);
+        this.nameProcedures(version, stems, procedures);
       }
     }
     if (isExportsOnly) return;
@@ -241,7 +246,7 @@ export class Names {
 
   private nameProcedures(
     version: VersionModel,
-    prefix: string,
+    stems: ReadonlyMap<ProcedureModel, string>,
     constants: ReadonlyMap<ProcedureModel, string>,
   ): void {
     const methods = new NameSpace(UNSAFE_METHODS);
@@ -250,7 +255,7 @@ export class Names {
       const hasArgsType = procedure.args.length > 1;
       this.procedures.set(procedure, {
         constant,
-        method: methods.claim(camelCase(procedure.name.slice(prefix.length))),
+        method: methods.claim(camelCase(stems.get(procedure)!)),
         args: hasArgsType ? this.module.claim(`${pascalCase(constant)}Args`) : "",
         argsCodec: hasArgsType ? this.module.claim(`${camelCase(constant)}ArgsCodec`) : "",
         parameters: [],
@@ -277,7 +282,7 @@ export class Names {
 
   /** Assigns local names to an imported module's definitions. They keep their exported names unless those collide. */
   private nameImported({ specifier, model }: ImportedModule, known: Map<Model, Names>): void {
-    const theirs = known.get(model) ?? new Names(model, known, true);
+    const theirs = known.get(model) ?? new Names(model, { known, isExportsOnly: true });
     known.set(model, theirs);
     for (const definition of model.definitions) {
       if (definition.kind === "program") continue;
@@ -330,28 +335,4 @@ function repeated<Item extends { readonly name: string }>(items: readonly Item[]
   const counts = new Map<string, number>();
   for (const { name } of items) counts.set(name, (counts.get(name) ?? 0) + 1);
   return ({ name }) => counts.get(name)! > 1;
-}
-
-/**
- * Returns a function that gives the prefix to strip from a version's procedure names to form method names. It is their
- * common prefix, or that of the whole program if the version has only one procedure.
- */
-export function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
-  const all = program.versions.flatMap((version) => version.procedures.map((procedure) => procedure.name));
-  // Append a suffix to the program's name, so that program CALC and procedure CALC_ADD share the prefix `CALC_`.
-  const ofProgram = commonPrefix([...all, `${program.name}_PROGRAM`]);
-  return ({ procedures }) =>
-    procedures.length > 1 ? commonPrefix(procedures.map((procedure) => procedure.name)) : ofProgram;
-}
-
-/** The longest common prefix that ends with an underscore and leaves something of each name. */
-function commonPrefix(names: readonly string[]): string {
-  const [first = ""] = names;
-  let length = first.length;
-  for (const name of names) {
-    let same = 0;
-    while (same < length && same < name.length - 1 && name[same] === first[same]) same += 1;
-    length = same;
-  }
-  return first.slice(0, first.lastIndexOf("_", length - 1) + 1);
 }

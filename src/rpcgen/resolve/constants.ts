@@ -95,7 +95,14 @@ export class Constants {
     }
     const first = this.macroConstants.get(macro.name);
     if (first !== undefined) return first.value === value ? first : undefined;
-    const model: ConstantModel = { kind: "const", name: macro.name, value, text, doc: macro.doc };
+    const model: ConstantModel = {
+      kind: "const",
+      name: macro.name,
+      value,
+      text,
+      doc: macro.doc,
+      span: macro.span,
+    };
     this.macroConstants.set(macro.name, model);
     return model;
   }
@@ -167,7 +174,7 @@ export class Constants {
 
   private computeConstant({ node }: OwnConstant): ConstantModel {
     const { name, value, doc } = node;
-    const base = { kind: "const" as const, name: name.text, doc };
+    const base = { kind: "const" as const, name: name.text, doc, span: name.span };
     if (value.kind === "text") return { ...base, value: value.value, text: value.value };
     if (value.kind === "constant") return { ...base, value: value.value, text: numberText(value) };
     const text = this.textBehind(value);
@@ -202,7 +209,7 @@ export class Constants {
     const inRange = written !== undefined && this.inRange(written, INT_MIN, INT_MAX, what, span);
     // An invalid value has already been reported. Use 0, so that dependent values cause no further errors.
     const value = inRange ? Number(written) : 0;
-    return { kind: "member", name: node.name.text, value, owner, doc: node.doc };
+    return { kind: "member", name: node.name.text, value, owner, doc: node.doc, span: node.name.span };
   }
 
   /** Reinterprets an unsigned 32-bit value as signed, as C does: `0xffffffff` becomes −1. */

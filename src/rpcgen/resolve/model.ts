@@ -2,7 +2,14 @@
  * The resolved model of a `.x` file, from which code is generated. Names are resolved, values are computed, and
  * anonymous types have names. Types refer to each other directly, so the model may be cyclic.
  */
+import type { Span } from "../source.ts";
 import type { Doc, IntRange } from "../syntax/ast.ts";
+
+/** A part of the model that the file declares. */
+export interface Placed {
+  /** The declaration's name, or the first label of a union's arm. */
+  readonly span: Span;
+}
 
 /** A length or bound, 0 to 2^32 − 1. */
 export interface Bound {
@@ -50,7 +57,7 @@ export interface ExternalType {
 export type NamedType = EnumModel | StructModel | UnionModel | TypedefModel;
 export type Type = VoidType | ScalarType | BytesType | ArrayType | OptionalType | NamedType | ExternalType;
 
-export interface ConstantModel {
+export interface ConstantModel extends Placed {
   readonly kind: "const";
   readonly name: string;
   /** The constant's value. Strings are an rpcgen extension. */
@@ -60,7 +67,7 @@ export interface ConstantModel {
   readonly doc: Doc;
 }
 
-export interface EnumMemberModel {
+export interface EnumMemberModel extends Placed {
   readonly kind: "member";
   readonly name: string;
   readonly value: number;
@@ -68,21 +75,21 @@ export interface EnumMemberModel {
   readonly doc: Doc;
 }
 
-export interface EnumModel {
+export interface EnumModel extends Placed {
   readonly kind: "enum";
   readonly name: string;
   readonly members: EnumMemberModel[];
   readonly doc: Doc;
 }
 
-export interface FieldModel {
+export interface FieldModel extends Placed {
   /** The field's name as spelled in the `.x` file. */
   readonly name: string;
   readonly type: Type;
   readonly doc: Doc;
 }
 
-export interface StructModel {
+export interface StructModel extends Placed {
   readonly kind: "struct";
   readonly name: string;
   readonly fields: FieldModel[];
@@ -95,14 +102,14 @@ export interface LabelModel {
   readonly constant: ConstantModel | EnumMemberModel | undefined;
 }
 
-export interface ArmModel {
+export interface ArmModel extends Placed {
   readonly labels: LabelModel[];
   /** The arm's field, or undefined for a void arm. */
   readonly field: FieldModel | undefined;
   readonly doc: Doc;
 }
 
-export interface DefaultArmModel {
+export interface DefaultArmModel extends Placed {
   readonly field: FieldModel | undefined;
   readonly doc: Doc;
 }
@@ -110,7 +117,7 @@ export interface DefaultArmModel {
 /** The type of a union's discriminant after typedefs are resolved. */
 export type DiscriminantType = EnumModel | { readonly kind: "int" | "uint" | "hyper" | "uhyper" | "bool" };
 
-export interface UnionModel {
+export interface UnionModel extends Placed {
   readonly kind: "union";
   readonly name: string;
   readonly doc: Doc;
@@ -119,7 +126,7 @@ export interface UnionModel {
   otherwise: DefaultArmModel | undefined;
 }
 
-export interface TypedefModel {
+export interface TypedefModel extends Placed {
   readonly kind: "typedef";
   readonly name: string;
   /**
@@ -131,7 +138,7 @@ export interface TypedefModel {
   target: Type;
 }
 
-export interface ProcedureModel {
+export interface ProcedureModel extends Placed {
   readonly name: string;
   readonly number: number;
   readonly numberText: string;
@@ -142,7 +149,7 @@ export interface ProcedureModel {
   readonly doc: Doc;
 }
 
-export interface VersionModel {
+export interface VersionModel extends Placed {
   readonly name: string;
   readonly number: number;
   readonly numberText: string;
@@ -150,7 +157,7 @@ export interface VersionModel {
   readonly doc: Doc;
 }
 
-export interface ProgramModel {
+export interface ProgramModel extends Placed {
   readonly kind: "program";
   readonly name: string;
   readonly number: number;

@@ -62,6 +62,7 @@ export class ProgramResolver {
       numberText: own.text,
       versions: versions.map((version) => this.version(version, first.numbers, whereFirst)),
       doc,
+      span: name.span,
     };
   }
 
@@ -82,6 +83,7 @@ export class ProgramResolver {
       numberText: own.text,
       procedures: procedures.map((procedure) => resolveProcedure(procedure, inside, where, types)),
       doc,
+      span: name.span,
     };
   }
 }
@@ -104,5 +106,6 @@ function resolveProcedure(
     argNames: args.map((arg) => arg.name?.text),
     result: result === undefined ? { kind: "void" } : types.declared(result),
     doc,
+    span: name.span,
   };
 }

@@ -27,11 +27,13 @@ const UHYPER_MAX = 2n ** 64n - 1n;
 export function resolveArms(model: UnionModel, node: UnionType, types: TypeResolver): () => void {
   model.discriminant = types.field(node.discriminant);
   for (const arm of node.cases) {
-    model.arms.push({ labels: [], field: types.optionalField(arm.declaration), doc: arm.doc });
+    const { span } = arm.labels[0] ?? arm.declaration;
+    model.arms.push({ labels: [], field: types.optionalField(arm.declaration), doc: arm.doc, span });
   }
   const otherwise = node.otherwise;
   if (otherwise !== undefined) {
-    model.otherwise = { field: types.optionalField(otherwise.declaration), doc: otherwise.doc };
+    const { declaration, doc } = otherwise;
+    model.otherwise = { field: types.optionalField(declaration), doc, span: declaration.span };
   }
   const arms = otherwise === undefined ? node.cases : [...node.cases, otherwise];
   const names = arms.flatMap(({ declaration }) => (declaration.kind === "void" ? [] : [declaration.name]));

@@ -145,7 +145,14 @@ export class Resolver {
         return undefined;
       };
     }
-    const model: TypedefModel = { kind: "typedef", name: name.text, isGiven, doc, target: { kind: "void" } };
+    const model: TypedefModel = {
+      kind: "typedef",
+      name: name.text,
+      isGiven,
+      doc,
+      span: name.span,
+      target: { kind: "void" },
+    };
     this.declareNamed(name, model);
     return () => {
       model.target = this.types.declared(declaration);
@@ -154,14 +161,15 @@ export class Resolver {
   }
 
   private declareType({ name, doc, type }: TypeDefinition): Completion {
+    const { span } = name;
     switch (type.kind) {
       case "enum": {
-        const model: EnumModel = { kind: "enum", name: name.text, members: [], doc };
+        const model: EnumModel = { kind: "enum", name: name.text, members: [], doc, span };
         this.declareNamed(name, model);
         return this.declareMembers(type.members, model);
       }
       case "struct": {
-        const model: StructModel = { kind: "struct", name: name.text, fields: [], doc };
+        const model: StructModel = { kind: "struct", name: name.text, fields: [], doc, span };
         this.declareNamed(name, model);
         return () => {
           const named = type.fields.filter((field) => field.kind !== "void");
@@ -175,11 +183,12 @@ export class Resolver {
         };
       }
       case "union": {
-        const discriminant: FieldModel = { name: "", type: { kind: "void" }, doc: [] };
+        const discriminant: FieldModel = { name: "", type: { kind: "void" }, doc: [], span };
         const model: UnionModel = {
           kind: "union",
           name: name.text,
           doc,
+          span,
           discriminant,
           arms: [],
           otherwise: undefined,

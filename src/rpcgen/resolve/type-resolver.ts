@@ -50,7 +50,7 @@ export class TypeResolver {
   }
 
   field(node: NamedDeclaration): FieldModel {
-    return { name: node.name.text, type: this.declared(node), doc: node.doc };
+    return { name: node.name.text, type: this.declared(node), doc: node.doc, span: node.name.span };
   }
 
   /** Resolves a field's declaration, or returns undefined for `void`. */

@@ -3,7 +3,7 @@
  * python.ts and go.ts share.
  */
 import { pascalCase } from "../emit/case.ts";
-import { methodPrefixes } from "../emit/names.ts";
+import { methodStems } from "../emit/method-stems.ts";
 import type { ResolvedOptions } from "../options.ts";
 import { NameSpace } from "../resolve/distinct-names.ts";
 import { EncodedSizes } from "../resolve/encoded-size.ts";
@@ -131,7 +131,7 @@ export class TargetModule {
   /** Names a version's client and its methods. Call this only once per version, because it reserves the name. */
   client(program: ProgramModel, version: VersionModel): { name: string; methods: Method[] } {
     const { reserved, member } = this.spelling;
-    const prefix = methodPrefixes(program)(version);
+    const stems = methodStems(program, this.options.methodPrefixes);
     const taken = new NameSpace(reserved);
     const methods = version.procedures.map((procedure) => {
       const local = this.scope.inner();
@@ -139,7 +139,7 @@ export class TargetModule {
         const name = procedure.argNames[at] ?? (length === 1 ? "args" : `arg${at + 1}`);
         return { name: local.claim(snakeCase(name)), type };
       });
-      return { name: taken.claim(member(procedure.name.slice(prefix.length))), procedure, parameters };
+      return { name: taken.claim(member(stems.get(procedure)!)), procedure, parameters };
     });
     return { name: this.scope.claim(`${typeName(version.name)}Client`), methods };
   }

@@ -356,7 +356,7 @@ test("wrong usage ends with status 2 and one line that says what is wrong", () =
       [["--nonsense"], `rpcgen-ts: unknown option '--nonsense'${HELP}\n`],
       [
         ["-C", "-a", "good.x"],
-        'rpcgen-ts: -C is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/reference/libtirpc.md of the package sundial-kv\n',
+        'rpcgen-ts: -a is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/reference/libtirpc.md of the package sundial-kv\n',
       ],
       [["good.x", "bad.x"], `rpcgen-ts: several files need --out-dir${HELP}\n`],
       [

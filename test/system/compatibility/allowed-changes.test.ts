@@ -38,6 +38,8 @@ test("an edit that cites no change cannot alter a result", () => {
     objectionTo({ cites, released, today }, {}) === undefined;
   const wording = "wording of a message";
   assert.ok(passes(wording, "match(stderr, /delete it/)", "match(stderr, /another key/)"));
+  assert.ok(passes(wording, "is(stderr, 'no key')", "is(stderr, 'no such key')"));
+  assert.not(passes(wording, "is(stderr.status, 'GONE')", "is(stderr.status, 'BUSY')"));
   assert.not(passes(wording, 'is(stdout, "OK 1 written")', 'is(stdout, "OK 2 written")'));
   assert.not(passes(wording, '[code, stderr], [2, "no key"]', '[code, stderr], [3, "no key"]'));
   assert.not(passes(wording, 'stderr.status, "NOT_FOUND"', 'stderr.status, "GONE"'));

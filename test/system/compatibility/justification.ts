@@ -5,7 +5,7 @@ import type { TestEdit, Uncovered } from "./differences.ts";
 type Edit = Pick<TestEdit, "released" | "today">;
 
 /** A string or a regular expression with a space in it. Codes, names and numbers have none. */
-const PROSE = /"[^"\n]* [^"\n]*"|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
+const PROSE = /"[^"\n]* [^"\n]*"|(?<=[(, ])'[^'\n]* [^'\n]*'|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
 const ABOUT_A_MESSAGE = /stderr|message|warning|logged|Error[:(]|RaisesRegex/i;
 /** An assertion that expects an error, or the exit code of a rejected request. */
 const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\[exit 4\]|\/\^400 /;

@@ -1,0 +1,173 @@
+/**
+ * Compares structs and fixed arrays. Their encoding is only the sequence of their parts (RFC 4506 §4.12, §4.14), so the
+ * same fields can be grouped in different ways.
+ */
+import { contentsOf } from "../resolve/contents.ts";
+import { depthFirst } from "../resolve/depth-first.ts";
+import { type ArrayType, type NamedType, type Type, withoutTypedefs } from "../resolve/model.ts";
+import type { Span } from "../source.ts";
+import {
+  type Both,
+  type Difference,
+  describe,
+  type Findings,
+  mapBoth,
+  pathTo,
+  type Slot,
+  spansOf,
+  typeChange,
+} from "./difference.ts";
+
+/** The most parts into which regrouped types are split. Nested structs can have exponentially many. */
+const SPLIT_PARTS_MAX = 10_000;
+
+/** Counts the parts that remain when all structs and fixed arrays in a type are split. */
+export class Widths {
+  private readonly known = new Map<Type, bigint>();
+
+  constructor(types: readonly NamedType[]) {
+    // Count the contents first, so that a long chain of types causes no deep recursion.
+    for (const type of depthFirst(types, contentsOf)) this.known.set(type, this.of(type));
+  }
+
+  of(type: Type): bigint {
+    const known = this.known.get(type);
+    if (known !== undefined) return known;
+    if (type.kind === "typedef") return this.of(type.target);
+    if (partCount(type) === 0) return 1n;
+    if (type.kind === "struct") return type.fields.reduce((sum, field) => sum + this.of(field.type), 0n);
+    return BigInt(partCount(type)) * this.of((type as ArrayType).element);
+  }
+}
+
+/** Returns the number of fields or elements into which a type can be split, or 0 if it cannot be split. */
+export function partCount(type: Type): number {
+  if (type.kind === "struct") return type.fields.length;
+  return type.kind === "fixed array" ? type.bound!.value : 0;
+}
+
+function partAt(type: Type, index: number, span: Span): Slot {
+  if (type.kind === "struct") return type.fields[index]!;
+  return { name: `[${index}]`, type: (type as ArrayType).element, span };
+}
+
+/** Compares two types of which at least one can be split. */
+export function compareSequences(slots: Both<Slot>, widths: Widths): Findings {
+  const types = mapBoth(slots, ({ type }) => type);
+  const aligned = widths.of(types.old) === widths.of(types.new) ? align(slots, widths) : undefined;
+  const isStruct = types.old.kind === "struct" && types.new.kind === "struct";
+  if (aligned !== undefined && isStruct) return comparePositions("field", aligned);
+  if (aligned !== undefined) return { differences: [typeChange("renamed", slots)], parts: aligned };
+  if (types.old.kind === "struct" && types.new.kind === "struct")
+    return compareFieldLists({ old: types.old.fields, new: types.new.fields });
+  return { differences: [typeChange("incompatible", slots)], parts: [] };
+}
+
+/**
+ * Pairs the parts of two types of equal width, and splits a part only if it is wider than its counterpart.
+ * @returns undefined if that takes too many parts
+ */
+function align(slots: Both<Slot>, widths: Widths): Both<Slot>[] | undefined {
+  // The next part of each side is the last of its list.
+  const waiting = mapBoth(slots, (slot): Slot[] => [{ ...slot, name: "" }]);
+  let partsLeft = SPLIT_PARTS_MAX;
+  const split = (list: Slot[]): boolean => {
+    const { name, span, type } = list.at(-1)!;
+    const bare = withoutTypedefs(type);
+    const count = partCount(bare);
+    if (count === 0) return true;
+    // The fields of the compared structs themselves are always compared.
+    if (name !== "" || bare.kind !== "struct") partsLeft -= count;
+    if (partsLeft < 0) return false;
+    list.pop();
+    for (let index = count - 1; index >= 0; index--) {
+      const part = partAt(bare, index, span);
+      list.push({ ...part, name: pathTo(name, part.name) });
+    }
+    return true;
+  };
+  if (!split(waiting.old) || !split(waiting.new)) return undefined;
+  const pairs: Both<Slot>[] = [];
+  while (waiting.old.length > 0) {
+    const width = mapBoth(waiting, (list) => widths.of(list.at(-1)!.type));
+    if (width.old === width.new) pairs.push(mapBoth(waiting, (list) => list.pop()!));
+    else if (!split(width.old > width.new ? waiting.old : waiting.new)) return undefined;
+  }
+  return pairs;
+}
+
+/** Explains why two structs cannot be aligned. */
+function compareFieldLists(fields: Both<readonly Slot[]>): Findings {
+  if (fields.old.length === fields.new.length) {
+    const pairs = fields.old.map((old, index) => ({ old, new: fields.new[index]! }));
+    return comparePositions("field", pairs);
+  }
+  const byName = mapBoth(fields, (list) => new Map(list.map((field) => [field.name, field])));
+  const differences: Difference[] = [];
+  const parts: Both<Slot>[] = [];
+  for (const old of fields.old) {
+    const { name, span } = old;
+    const namesake = byName.new.get(name);
+    if (namesake !== undefined) parts.push({ old, new: namesake });
+    else
+      differences.push({
+        effect: "incompatible",
+        message: `field ${name} was removed`,
+        step: name,
+        spans: { old: span },
+      });
+  }
+  for (const { name, span } of fields.new.filter((field) => !byName.old.has(field.name)))
+    differences.push({
+      effect: "incompatible",
+      message: `field ${name} was added`,
+      step: name,
+      spans: { new: span },
+    });
+  return { differences, parts };
+}
+
+/**
+ * Compares the names of the fields or union arms that have the same position on the wire. A name that is now at
+ * another position has moved, and any other new name is a renaming.
+ */
+export function comparePositions(noun: string, pairs: readonly Both<Slot>[]): Findings {
+  const ownName = ({ name }: Slot): string => name.slice(name.lastIndexOf(".") + 1);
+  const namesIn = (list: readonly Both<Slot>[]): Both<Map<string, Slot>> => ({
+    old: new Map(list.map((pair) => [ownName(pair.old), pair.old])),
+    new: new Map(list.map((pair) => [ownName(pair.new), pair.new])),
+  });
+  const all = namesIn(pairs);
+  const changed = namesIn(pairs.filter((pair) => ownName(pair.old) !== ownName(pair.new)));
+  const hasMoved = (name: Both<string>): boolean =>
+    changed.new.has(name.old) ||
+    changed.old.has(name.new) ||
+    (all.new.has(name.old) && all.old.has(name.new));
+
+  const differences: Difference[] = [];
+  const parts: Both<Slot>[] = [];
+  for (const pair of pairs) {
+    const name = mapBoth(pair, ownName);
+    const place = { step: pair.new.name, spans: spansOf(pair) };
+    if (name.old !== name.new && hasMoved(name)) {
+      const type = mapBoth(pair, (slot) => describe(withoutTypedefs(slot.type)));
+      const message = `${noun} ${pair.new.name} (${type.new}) took the place of ${pair.old.name} (${type.old})`;
+      differences.push({
+        effect: type.old === type.new ? "reinterpreted" : "incompatible",
+        message,
+        ...place,
+      });
+      const namesake = changed.new.get(name.old);
+      if (namesake !== undefined) parts.push({ old: pair.old, new: namesake });
+      continue;
+    }
+    if (pair.old.name !== pair.new.name)
+      differences.push({
+        effect: "renamed",
+        message: `${noun} ${pair.old.name} was renamed to ${pair.new.name}`,
+        ...place,
+      });
+    parts.push(pair);
+  }
+  return { differences, parts };
+}

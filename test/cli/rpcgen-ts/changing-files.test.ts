@@ -1,0 +1,116 @@
+/** `--compatible-with`, `--method-prefix`, and the command lines of Makefiles that were written for rpcgen. */
+import { existsSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { run } from "../../../src/cli/rpcgen-ts/program.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+const directory = scratchDirectory();
+const service = (procedures: string) => `program DB { version DB_V1 { ${procedures} } = 1; } = 7;`;
+const withPair = (fields: string) => `struct pair { ${fields} };\n${service("int DB_ADD(pair) = 1;")}`;
+const OLD = join(directory, "old.x");
+writeFileSync(OLD, withPair("int a; int b;"));
+
+/** Runs the program with `text` as its standard input. */
+async function rpcgen(text: string, ...args: string[]) {
+  const printed = { output: "", error: "" };
+  const status = await run(args, {
+    readInput: () => Promise.resolve(Buffer.from(text)),
+    writeOutput: (more) => {
+      printed.output += more;
+    },
+    writeError: (more) => {
+      printed.error += more;
+    },
+  });
+  return { status, ...printed };
+}
+
+const compare = (text: string, ...args: string[]) => rpcgen(text, "-", "--compatible-with", OLD, ...args);
+
+test("a break and a changed meaning exit with 1, and a renaming with 0", async () => {
+  const output = [
+    "<stdin>:1: break: field c was added",
+    "  at DB_V1.DB_ADD.args.c",
+    "  breaks an old client of a new server, and a new client of an old server",
+    "not compatible: 1 break\n",
+  ].join("\n");
+  assert.equal(await compare(withPair("int a; int b; int c;")), { status: 1, output, error: "" });
+  assert.is((await compare(withPair("int b; int a;"))).status, 1);
+  assert.is((await compare(withPair("int a; int z;"))).status, 0);
+  assert.equal(await compare(withPair("int a; int b;")), {
+    status: 0,
+    output: "compatible: no changes\n",
+    error: "",
+  });
+});
+
+test("--json prints the changes, and a removal has its place in the old file", async () => {
+  const { status, output } = await compare(withPair("int a;"), "--json");
+  const place = { file: relative(process.cwd(), OLD).replaceAll("\\", "/"), line: 1 };
+  const change = {
+    kind: "break",
+    message: "field b was removed",
+    ...place,
+    old: place,
+    paths: ["DB_V1.DB_ADD.args.b"],
+    affects: ["old-client", "new-client"],
+  };
+  assert.equal([status, JSON.parse(output)], [1, { compatible: false, changes: [change] }]);
+});
+
+test("a comparison that cannot be made exits with 2, and prints no result", async () => {
+  for (const [result, error] of [
+    [await compare("struct broken {"), /<stdin>:1:.*cannot compare/s],
+    [await compare("", "-o", "a.ts"), /cannot be used with/],
+    [await compare("", OLD), /compares one file/],
+    [await rpcgen("", OLD, "--compatible-with", "missing.x"), /cannot read missing\.x/],
+    [await rpcgen("", OLD, "--compatible-with", ""), /--compatible-with is empty/],
+    [await rpcgen("", "-", "--compatible-with", "-"), /standard input/],
+    [await rpcgen("", OLD, "--json"), /--json needs --compatible-with/],
+  ] as const) {
+    assert.equal([result.status, result.output], [2, ""]);
+    assert.match(result.error, error);
+  }
+});
+
+test("with --method-prefix, a method's name depends only on its own procedure, in every language", async () => {
+  for (const [target, method, unprefixed] of [
+    ["typescript", " getUser(", " ping("],
+    ["python", "def get_user(", "def ping("],
+    ["go", ") GetUser(", ") Ping("],
+  ] as const) {
+    const code = async (more: string, ...prefixes: string[]) => {
+      const flags = prefixes.flatMap((prefix) => ["--method-prefix", prefix]);
+      return (await rpcgen(service(`int DB_GET_USER(int) = 1; ${more}`), "-", "--target", target, ...flags))
+        .output;
+    };
+    assert.not.match(await code("int DB_GET_GROUP(int) = 2;"), method);
+    assert.match(await code("int DB_GET_GROUP(int) = 2;", "DB_"), method);
+    assert.match(await code("int PING(int) = 2;", "DB"), method);
+    assert.match(await code("int PING(int) = 2;", "DB_"), unprefixed);
+    assert.match(await code("int DB_ADMIN_PING(int) = 2;", "DB_ADMIN_", "DB_"), unprefixed);
+    assert.match(await code("", ""), /db_?get_?user\(/i);
+  }
+  assert.is((await rpcgen("", OLD, "--method-prefix", "A_,B_")).status, 2);
+});
+
+test("-C, -N and -M change nothing", async () => {
+  assert.equal(await rpcgen("", "-C", "-NM", OLD), await rpcgen("", OLD));
+});
+
+test("an output file of another language, and rpcgen's -h, cause a warning", async () => {
+  const python = join(directory, "a.py");
+  const mistaken = await rpcgen("", OLD, "-o", python);
+  assert.is(mistaken.status, 0);
+  assert.match(mistaken.error, /warning: .*pass --target python\n$/);
+  assert.is((await rpcgen("", OLD, "-o", python, "--target", "python")).error, "");
+
+  const header = await rpcgen("", "-h", "-o", join(directory, "a.ts"), OLD);
+  assert.equal([header.status, existsSync(join(directory, "a.ts"))], [0, false]);
+  assert.match(header.error, /warning: -h prints the help.*--types-only\n$/);
+  for (const args of [["-h"], [OLD, "--help"]]) assert.is((await rpcgen("", ...args)).error, "");
+});
+
+test.run();

@@ -1,0 +1,208 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { compareFiles } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import { type CompileOptions, Source } from "../../../src/rpcgen/index.ts";
+import { compileFiles } from "../support.ts";
+
+function changesOf(old: string, current: string, options?: CompileOptions) {
+  return compareFiles({ old: new Source(old, "old/a.x"), new: new Source(current, "new/a.x") }, options)
+    .changes;
+}
+
+function kindsOf(old: string, current: string): string {
+  return [...new Set(changesOf(old, current).map(({ kind }) => kind))].join(" ");
+}
+
+function messagesOf(old: string, current: string, options?: CompileOptions): string[] {
+  return changesOf(old, current, options).map(({ kind, message }) => `${kind}: ${message}`);
+}
+
+const program = (procedures: string) => `program DB { version DB_V1 { ${procedures} } = 1; } = 7;`;
+
+const HELPERS =
+  "struct point { int x; int y; }; struct size { int x; int y; }; enum two { NO = 0, YES = 1 }; typedef int count;";
+
+for (const [old, current, kinds] of [
+  ["int a;", "count a;", ""],
+  ["int a;", "int a; int b;", "break"],
+  ["int a; int b;", "int b;", "break"],
+  ["int a;", "hyper a;", "break"],
+  ["int a; string b<>;", "string b<>; int a;", "break"],
+  ["int a[2];", "int a[3];", "break"],
+  ["opaque a[3];", "opaque a[4];", "break"],
+  ["int a<2>;", "int a[2];", "break"],
+  ["string a<8>;", "string a<4>;", "break"],
+  ["int a;", "two a;", "break"],
+  ["int a;", "short a;", "break"],
+  ["float a;", "bool a;", "break"],
+  ["int a; int b;", "int b; int a;", "meaning"],
+  ["int a; int b;", "int b; int c;", "meaning"],
+  ["int y; int x;", "point p;", "meaning"],
+  ["point from; point to;", "point to; point from;", "meaning"],
+  ["int a;", "unsigned int a;", "meaning"],
+  ["hyper a;", "double a;", "meaning"],
+  ["int a;", "opaque a[4];", "meaning"],
+  ["string a<4>;", "string a<>;", "addition"],
+  ["two a;", "int a;", "addition"],
+  ["short a;", "int a;", "addition"],
+  ["int *a;", "int a<2>;", "addition"],
+  ["int a;", "int b;", "rename"],
+  ["int x; int y;", "point p;", "rename"],
+  ["int a[2];", "int x; int y;", "rename"],
+  ["int a[4];", "point a[2];", "rename"],
+  ["point a;", "size a;", "rename"],
+  ["bool a;", "two a;", "rename"],
+  ["string a<4>;", "opaque a<4>;", "rename"],
+  ["int *a;", "int a<1>;", "rename"],
+  ["int *a;", "union switch (bool is) { case TRUE: int it; default: void; } a;", "rename"],
+] as const)
+  test(`fields: from { ${old} } to { ${current} } is ${kinds || "no change"}`, () => {
+    assert.is(kindsOf(`${HELPERS} struct s { ${old} };`, `${HELPERS} struct s { ${current} };`), kinds);
+  });
+
+for (const [old, current, kinds] of [
+  ["A = 1", "A = 1, B = 2", "addition"],
+  ["A = 1, B = 2", "B = 2, A = 1", ""],
+  ["A = 1, B = 2", "A = 1", "break"],
+  ["A = 1", "A = 5", "break"],
+  ["A = 1, B = 2", "A = 2, B = 1", "meaning"],
+  ["A, B", "A, X, B", "meaning"],
+  ["A, B, C", "A, C", "meaning"],
+  ["A = 1", "X = 1", "rename"],
+  ["A = 1, ALIAS = 1", "A = 1", "rename"],
+] as const)
+  test(`enums: from { ${old} } to { ${current} } is ${kinds || "no change"}`, () => {
+    assert.is(kindsOf(`enum e { ${old} };`, `enum e { ${current} };`), kinds);
+  });
+
+for (const [old, current, kinds] of [
+  ["case 1: int a;", "case 1: int a; case 2: void;", "addition"],
+  ["case 1: int a;", "case 1: int a; default: void;", "addition"],
+  ["case 1: int a; case 2: void;", "case 2: void; case 1: int a;", ""],
+  ["case 1: int a; default: void;", "case 1: int a; case 2: void; default: void;", ""],
+  ["case 1: int a; default: void;", "case 1: int a; case 2: int b; default: void;", "break"],
+  ["case 1: int a; default: void;", "case 1: int a;", "break"],
+  ["case 1: case 2: int a;", "case 1: int a;", "break"],
+  ["case 1: int a; case 2: int b;", "case 1: int b; case 2: int a;", "meaning"],
+  ["case 1: case 2: int a;", "case 1: int a; case 2: int b;", "rename"],
+] as const)
+  test(`unions: from { ${old} } to { ${current} } is ${kinds || "no change"}`, () => {
+    assert.is(kindsOf(`union u switch (int k) { ${old} };`, `union u switch (int k) { ${current} };`), kinds);
+  });
+
+for (const [old, current, kinds] of [
+  ["int A(int) = 1;", "int A(int) = 1; int B(int) = 2;", "addition"],
+  ["int A(int) = 1; int B(int) = 2;", "int A(int) = 1;", "break"],
+  ["int A(int) = 1;", "int A(int) = 2;", "break"],
+  ["int A(void) = 1;", "int A(int) = 1;", "break"],
+  ["void A(int) = 1;", "int A(int) = 1;", "break"],
+  ["int A(int) = 1;", "int A(int, int) = 1;", "break"],
+  ["int A(int) = 1; int B(int) = 2;", "int A(int) = 2; int B(int) = 1;", "meaning"],
+  ["int A(int x, int y) = 1;", "int A(int y, int x) = 1;", "meaning"],
+  ["int A(int, int) = 1;", "int A(point) = 1;", "rename"],
+  ["int A(string) = 1;", "int B(string) = 1;", "rename"],
+] as const)
+  test(`procedures: from { ${old} } to { ${current} } is ${kinds}`, () => {
+    assert.is(kindsOf(HELPERS + program(old), HELPERS + program(current)), kinds);
+  });
+
+test("a new arm for a new enum value is an addition, although the old union has a default arm", () => {
+  const file = (member: string, arm: string) =>
+    `enum e { A, B ${member} }; union u switch (e k) { case A: int a; ${arm} default: void; };`;
+  assert.is(kindsOf(file("", ""), file(", C", "case C: hyper c;")), "addition");
+  assert.is(kindsOf(file("", ""), file("", "case B: hyper b;")), "break");
+});
+
+test("programs and versions are matched by their numbers", () => {
+  const file = program("int A(int) = 1;");
+  assert.is(kindsOf(file, file.replace("= 7", "= 8")), "break");
+  assert.is(kindsOf(file, file.replace("} = 1;", "} = 2;")), "break");
+  assert.is(kindsOf(file, file.replaceAll("DB", "STORE")), "rename");
+  assert.equal(messagesOf(file, file.replace("} = 7", "version DB_V2 { int A(hyper) = 1; } = 2; } = 7")), [
+    "addition: version DB.DB_V2 (7/2) was added",
+    "rename: the generated constant A was renamed to A_1",
+  ]);
+});
+
+test("who is affected depends on whether the type is in arguments, in results or in no call", () => {
+  const affected = (procedure: string, bound: number) => {
+    const file = (max: number) => `typedef string name<${max}>; ${procedure && program(procedure)}`;
+    return changesOf(file(8), file(bound)).map(({ kind, affects }) => `${kind} ${affects}`);
+  };
+  assert.equal(affected("void PUT(name) = 1;", 4), ["break old-client"]);
+  assert.equal(affected("name GET(void) = 1;", 4), ["break new-client"]);
+  assert.equal(affected("void PUT(name) = 1;", 9), ["addition new-client"]);
+  assert.equal(affected("name GET(void) = 1;", 9), ["addition old-client"]);
+  assert.equal(affected("name SWAP(name) = 1;", 4), ["break old-client,new-client"]);
+  assert.equal(affected("", 4), ["break new-reader"]);
+  assert.equal(affected("void PING(void) = 1;", 9), ["addition old-reader"]);
+});
+
+test("a change in a recursive type of an included file is reported once, with its place and paths", () => {
+  const main = `#include "tree.x"\n${program("forest GET(tree) = 1;")}`;
+  const tree = (type: string) =>
+    `struct forest { tree trees<>; };\nstruct tree {\n forest *below;\n ${type} id;\n};`;
+  const files = compileFiles({ "old/tree.x": tree("int"), "new/tree.x": `\n${tree("hyper")}` });
+  assert.equal(changesOf(main, main, files), [
+    {
+      kind: "break",
+      message: "the type changed from int to hyper",
+      file: "new/tree.x",
+      line: 5,
+      old: { file: "old/tree.x", line: 4 },
+      paths: ["DB_V1.GET.args.id", "DB_V1.GET.result.trees[].id"],
+      affects: ["old-client", "new-client"],
+    },
+  ]);
+});
+
+test("without a program, a type is renamed only if a new type can read its data", () => {
+  const old = "struct item { int id; item *next; }; struct record { item *first; };";
+  const renamed = old.replaceAll("item", "node").replace("record", "list");
+  assert.equal(messagesOf(old, renamed), [
+    "rename: type record was renamed to list",
+    "rename: type item was renamed to node",
+  ]);
+  assert.is(
+    messagesOf(old, renamed.replace("int", "hyper"))[0],
+    "break: struct record was removed, and no new type has its encoding",
+  );
+  const service = program("int A(int) = 1;");
+  assert.is(kindsOf(old + service, service), "rename");
+});
+
+test("a constant's new value changes a meaning, unless it is a bound", () => {
+  const file = (max: number, flag: number) =>
+    `const MAX = ${max}; const FLAG = ${flag}; typedef opaque data<MAX>;`;
+  assert.equal(messagesOf(file(4, 1), file(8, 1)), ["addition: the maximum length changed from 4 to 8"]);
+  assert.equal(messagesOf(file(4, 1), file(4, 2)), ["meaning: constant FLAG changed from 1 to 2"]);
+});
+
+test("a method that a new procedure renames is reported in the target's spelling, unless the prefix is fixed", () => {
+  const old = program("int DB_GET_USER(int) = 1;");
+  const current = program("int DB_GET_USER(int) = 1; int DB_GET_GROUP(int) = 2;");
+  for (const [target, renaming] of [
+    ["typescript", "getUser was renamed to user"],
+    ["python", "get_user was renamed to user"],
+    ["go", "GetUser was renamed to User"],
+  ] as const) {
+    assert.match(messagesOf(old, current, { target })[1]!, renaming);
+    assert.is(messagesOf(old, current, { target, methodPrefixes: ["DB_"] }).length, 1);
+  }
+});
+
+test("long chains, and structs with exponentially many parts, are compared", () => {
+  const nested = (depth: number, fields: (inner: string) => string, leaf: string) =>
+    `struct s0 { ${leaf} x; };${Array.from({ length: depth }, (_, at) => `struct s${at + 1} { ${fields(`s${at}`)} };`).join("\n")}`;
+  const chain = (leaf: string) =>
+    nested(5000, (inner) => `${inner} a;`, leaf) + program("void A(s5000) = 1;");
+  assert.is(kindsOf(chain("int"), chain("hyper")), "break");
+  const doubling = nested(60, (inner) => `${inner} a; ${inner} b;`, "int");
+  assert.is(kindsOf(doubling, doubling), "");
+  assert.is(
+    kindsOf(`${doubling} struct top { int n; s60 m; };`, `${doubling} struct top { s60 m; int n; };`),
+    "break",
+  );
+});
+
+test.run();

@@ -1,0 +1,159 @@
+/** Random values pass between the generated codecs of two files, wherever the comparison has found no obstacle. */
+import { transformSync } from "esbuild";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { compareFiles, type Party } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import { Names } from "../../../src/rpcgen/emit/names.ts";
+import { compile, Source } from "../../../src/rpcgen/index.ts";
+import { type NamedType, namedTypes } from "../../../src/rpcgen/resolve/model.ts";
+import * as xdr from "../../../src/xdr/index.ts";
+import fc from "../../support/fast-check.ts";
+import { drawn, firstSeed } from "../../support/seeds.ts";
+import { ReferenceXdr } from "../reference-xdr.ts";
+import { errorsOf, modelOf } from "../support.ts";
+import { RandomSchemas, type Schema, textOf } from "./random-schemas.ts";
+
+const SCHEMAS = drawn(50);
+const EDITS_PER_SCHEMA = 8;
+const VALUES = 25;
+
+/** A program that was built from one version of the file. */
+class Peer {
+  readonly schema: Schema;
+  readonly text: string;
+  private readonly types: Map<string, NamedType>;
+  private readonly names: Names;
+  private readonly module: { exports: Record<string, xdr.Codec<unknown>> } = { exports: {} };
+  private readonly samples = new Map<string, unknown[]>();
+
+  constructor(schema: Schema) {
+    this.schema = schema;
+    this.text = textOf(schema);
+    const model = modelOf(this.text);
+    this.types = new Map(namedTypes(model).map((type) => [type.name, type]));
+    this.names = new Names(model);
+    const { code } = transformSync(compile(this.text, { client: false, server: false }), {
+      loader: "ts",
+      format: "cjs",
+    });
+    new Function("module", "require", code)(this.module, () => xdr);
+  }
+
+  get typeNames(): string[] {
+    return [...this.types.keys()];
+  }
+
+  codec(type: string): xdr.Codec<unknown> {
+    return this.module.exports[this.names.codec(this.types.get(type)!)]!;
+  }
+
+  values(type: string, seed: number): unknown[] {
+    if (!this.samples.has(type)) {
+      const arbitrary = new ReferenceXdr(this.names, "bigint").arbitrary(this.types.get(type)!, 1);
+      this.samples.set(type, fc.sample(arbitrary, { seed, numRuns: VALUES }));
+    }
+    return this.samples.get(type)!;
+  }
+}
+
+/** Data that one peer writes and the other reads, with the party that depends on it. */
+interface Exchange {
+  readonly party: Party;
+  readonly isFromOld: boolean;
+  readonly written: string;
+  /** The reader's type, or undefined if the server lacks the procedure. */
+  readonly read: string | undefined;
+}
+
+function exchangesOf(old: Peer, current: Peer): Exchange[] {
+  if (old.schema.procedures.length === 0)
+    return old.typeNames.flatMap((type) => [
+      { party: "new-reader", isFromOld: true, written: type, read: type },
+      { party: "old-reader", isFromOld: false, written: type, read: type },
+    ]);
+  const calls = (party: Party, client: Peer, server: Peer): Exchange[] =>
+    client.schema.procedures.flatMap(({ number, args, result }) => {
+      const served = server.schema.procedures.find((procedure) => procedure.number === number);
+      const call = { party, isFromOld: client === old, written: args, read: served?.args };
+      return served === undefined
+        ? [call]
+        : [call, { party, isFromOld: server === old, written: served.result, read: result }];
+    });
+  return [...calls("old-client", old, current), ...calls("new-client", current, old)];
+}
+
+/** Lists the numbers and bytes in a value in the order of the wire, without names and grouping. */
+function contentOf(value: unknown): unknown[] {
+  if (value === null) return [];
+  if (typeof value === "string") return [...xdr.stringToBytes(value)];
+  if (typeof value === "object") return Object.values(value).flatMap(contentOf);
+  return [typeof value === "boolean" ? Number(value) : value];
+}
+
+/** Whether two values agree in each field that both have. Swapped fields have the same bytes, but do not agree. */
+function agreeByName(one: unknown, other: unknown): boolean {
+  if (typeof one !== "object" || typeof other !== "object" || one === null || other === null)
+    return String(contentOf(one)) === String(contentOf(other));
+  if (Array.isArray(one) !== Array.isArray(other)) return true;
+  return Object.entries(one).every(
+    ([name, part]) => !(name in other) || agreeByName(part, Reflect.get(other, name)),
+  );
+}
+
+/** Whether every sample arrives with the same content, and is encoded to the same bytes again. */
+function succeeds({ written, read }: Exchange, writer: Peer, reader: Peer, seed: number): boolean {
+  if (read === undefined) return false;
+  return writer.values(written, seed).every((value) => {
+    const bytes = xdr.encodeXdr(writer.codec(written), value);
+    try {
+      const received = xdr.decodeXdr(reader.codec(read), bytes);
+      const sent = xdr.decodeXdr(writer.codec(written), bytes);
+      const hasSameBytes = Buffer.from(xdr.encodeXdr(reader.codec(read), received)).equals(bytes);
+      return (
+        hasSameBytes && String(contentOf(received)) === String(contentOf(sent)) && agreeByName(sent, received)
+      );
+    } catch (error) {
+      if (error instanceof xdr.XdrError) return false;
+      throw error;
+    }
+  });
+}
+
+test("no exchange fails unless a change names its party, and an addition never affects the data of the old side", () => {
+  const counts = { safe: 0, incompatible: 0, confirmed: 0 };
+  for (let seed = firstSeed(SCHEMAS); seed < firstSeed(SCHEMAS) + SCHEMAS; seed++) {
+    const schemas = new RandomSchemas(seed);
+    const old = new Peer(schemas.schema());
+    for (let edit = 0; edit < EDITS_PER_SCHEMA; edit++) {
+      const edited = schemas.edited(old.schema);
+      if (errorsOf(textOf(edited)) !== "") continue;
+      const current = new Peer(edited);
+      const { compatible, changes } = compareFiles({
+        old: new Source(old.text),
+        new: new Source(current.text),
+      });
+      const failed = exchangesOf(old, current).filter((exchange) =>
+        exchange.isFromOld
+          ? !succeeds(exchange, old, current, seed)
+          : !succeeds(exchange, current, old, seed),
+      );
+      for (const exchange of failed) {
+        const isPredicted = changes.some(
+          ({ kind, affects }) =>
+            affects.includes(exchange.party) && !(kind === "addition" && exchange.isFromOld),
+        );
+        assert.ok(
+          isPredicted,
+          [`seed ${seed}`, JSON.stringify({ exchange, changes }), old.text, current.text].join("\n\n"),
+        );
+      }
+      if (compatible && changes.length > 0) counts.safe += 1;
+      if (!compatible) counts.incompatible += 1;
+      if (!compatible && failed.length > 0) counts.confirmed += 1;
+    }
+  }
+  // A comparison that rejected every edit would pass the checks above.
+  assert.ok(counts.safe > SCHEMAS && counts.confirmed > counts.incompatible / 2, JSON.stringify(counts));
+});
+
+test.run();
