@@ -11,11 +11,11 @@ import fc from "../../support/fast-check.ts";
 import { drawn, firstSeed } from "../../support/seeds.ts";
 import { ReferenceXdr } from "../reference-xdr.ts";
 import { errorsOf, modelOf } from "../support.ts";
-import { RandomSchemas, type Schema, textOf } from "./random-schemas.ts";
+import { NEW_LABEL, RandomSchemas, type Schema, textOf } from "./random-schemas.ts";
 
 const SCHEMAS = drawn(50);
 const EDITS_PER_SCHEMA = 8;
-const VALUES = 25;
+const VALUES = 24;
 
 /** A program that was built from one version of the file. */
 class Peer {
@@ -50,9 +50,20 @@ class Peer {
   values(type: string, seed: number): unknown[] {
     if (!this.samples.has(type)) {
       const arbitrary = new ReferenceXdr(this.names, "bigint").arbitrary(this.types.get(type)!, 1);
-      this.samples.set(type, fc.sample(arbitrary, { seed, numRuns: VALUES }));
+      const values = fc.sample(arbitrary, { seed, numRuns: VALUES });
+      for (const value of values.slice(VALUES / 2)) this.aimAtNewArm(value);
+      this.samples.set(type, values);
     }
     return this.samples.get(type)!;
+  }
+
+  /** Gives default arms the tag that an edit may give to a new arm. A random integer would almost never be that tag. */
+  private aimAtNewArm(value: unknown): void {
+    if (typeof value !== "object" || value === null) return;
+    const isLabel = (tag: unknown) => this.schema.arms.some(({ label }) => label === tag);
+    if ("tag" in value && this.schema.discriminant !== "color" && !isLabel(value.tag) && !isLabel(NEW_LABEL))
+      value.tag = NEW_LABEL;
+    for (const part of Object.values(value)) this.aimAtNewArm(part);
   }
 }
 

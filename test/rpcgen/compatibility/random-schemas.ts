@@ -23,6 +23,9 @@ export interface Schema {
   procedures: { name: string; number: number; args: string; result: string }[];
 }
 
+/** The label of the arms that edits add. */
+export const NEW_LABEL = 2;
+
 const SCALARS = ["int", "unsigned int", "hyper", "bool", "float", "color", "string", "opaque"];
 
 export class RandomSchemas {
@@ -84,6 +87,10 @@ export class RandomSchemas {
       () => remove(fields),
       () => fields.reverse(),
       () => {
+        const [one, other] = [fields[0]!, fields.at(-1)!];
+        [one.name, other.name] = [other.name, one.name];
+      },
+      () => {
         const group = { name: this.name("group"), fields: fields.splice(this.below(fields.length), 2) };
         fields.push({ ...this.field([group.name]), shape: "plain" });
         structs.push(group);
@@ -92,7 +99,8 @@ export class RandomSchemas {
       () => remove(members),
       () => Object.assign(this.pick(members), { value: this.below(4) }),
       () => Object.assign(this.pick(members), { name: this.name("M") }),
-      () => arms.unshift(this.arm(2)),
+      () => arms.unshift(this.arm(NEW_LABEL)),
+      () => arms.unshift({ label: NEW_LABEL, field: this.field(SCALARS) }),
       () => arms.push(this.arm("default")),
       () => remove(arms),
       () => Object.assign(this.pick(arms), { field: this.arm(0).field }),
