@@ -18,13 +18,27 @@ import type { ServerFlags } from "./server-options.ts";
 export interface HttpSettings {
   readonly address: HostPort;
   readonly hasApi: boolean;
+  /** Whether a server with certificates accepts plain HTTP too. */
+  readonly takesPlain: boolean;
   readonly names: readonly string[];
   readonly origins: readonly string[];
 }
 
 /** Parses the HTTP flags, or returns undefined without `--http`. Throws a `KvServerError` (`USAGE`) if invalid. */
 export function httpSettings(flags: ServerFlags): HttpSettings | undefined {
-  const { http, httpData: hasApi = false, httpNames, httpOrigins } = flags;
+  const {
+    http,
+    httpData: hasApi = false,
+    httpNames,
+    httpOrigins,
+    httpAllowPlain: takesPlain = false,
+  } = flags;
+  // Require --insecure, so that the HTTP port never admits a caller whom the RPC port would reject.
+  if (takesPlain && (http === undefined || flags.certs === undefined || flags.insecure !== true))
+    throw new KvServerError(
+      "USAGE",
+      "--http-allow-plain needs --http, --certs and --insecure; remove it together with --insecure when the move to TLS is complete",
+    );
   if (httpOrigins !== undefined && !hasApi)
     throw new KvServerError("USAGE", "--http-origins needs --http-data");
   if (http === undefined) {
@@ -37,6 +51,7 @@ export function httpSettings(flags: ServerFlags): HttpSettings | undefined {
   return {
     address: parseHttp(http, flags.insecure === true || flags.certs !== undefined),
     hasApi,
+    takesPlain,
     names: itemsOf(httpNames).map((name) => name.replace(/\.?(:\d+)?$/, "")),
     origins: itemsOf(httpOrigins).map(parseOrigin),
   };
@@ -87,7 +102,7 @@ function parseListenAddress(text: string): HostPort {
  * @param rpcPort  returns the RPC listener once the engine has started. HTTPS then uses that listener's certificates
  */
 export async function openSite(
-  { address, names: given, origins }: HttpSettings,
+  { address, takesPlain, names: given, origins }: HttpSettings,
   { certs, advertise, observation }: Pick<PortOptions, "certs" | "advertise" | "observation">,
   api: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,
@@ -96,7 +111,10 @@ export async function openSite(
 ): Promise<Site> {
   const { Site } = await import("../../kv/front/http/site.ts");
   const directory = certs && new CertificateDirectory(certs.directory, "server");
-  const certificates = directory && { read: () => rpcPort()?.certificates?.current() ?? directory.read() };
+  const certificates = directory && {
+    read: () => rpcPort()?.certificates?.current() ?? directory.read(),
+    takesPlain,
+  };
   const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
   const names = [...own, ...given].map((name) => name.toLowerCase());
   const onConnection = (): void => rpcPort()?.fairness.turns.noteConnection();
@@ -137,7 +155,12 @@ function errorsTo(onEvent: (event: ServerEvent) => void): (error: unknown, peer:
 }
 
 /** Formats the log line that gives the URL of the status page. */
-export function whereText({ host, port }: HostPort, certs: string | undefined, hasKeys: boolean): string {
+export function whereText(
+  { address: { host, port }, hasApi, takesPlain }: HttpSettings,
+  certs: PortOptions["certs"],
+): string {
   const url = `${certs === undefined ? "http" : "https"}://${formatAddress(host === "127.0.0.1" ? "localhost" : host, port)}/`;
-  return `${hasKeys ? "keys, " : ""}status page and metrics at ${url}`;
+  const where = `${hasApi ? "keys, " : ""}status page and metrics at ${url}`;
+  if (takesPlain) return `${where} and over plain HTTP`;
+  return certs?.takesPlain ? `${where} only; --http-allow-plain also accepts plain HTTP there` : where;
 }

@@ -121,7 +121,11 @@ function addMonitoring(program: Command): Command {
       "--http-data",
       "also serve the read-write HTTP API (/v1) and the key browser (/keys) on the --http port",
     )
-    .option("--http-names <list>", "additional host names that --http accepts when --certs is not set")
+    .option(
+      "--http-allow-plain",
+      "accept plain HTTP as well as HTTPS on the --http port while migrating to TLS; needs --certs and --insecure",
+    )
+    .option("--http-names <list>", "additional host names that --http accepts over plain HTTP")
     .option(
       "--http-origins <list>",
       "origins whose web pages may use the HTTP API (CORS), such as https://app.example.com",

@@ -98,7 +98,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   api?.open(server.port);
   tellServiceManager("READY=1", say);
   heapGrowth?.adaptToLoad();
-  if (http !== undefined) say(whereText(http.address, options.certs?.directory, api !== undefined));
+  if (http !== undefined) say(whereText(http, options.certs));
   if (!rpcbind || isStopping) return;
   await listing.begin(server.port.address!).catch(async (error: unknown) => {
     isStopping = true;

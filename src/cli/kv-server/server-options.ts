@@ -47,6 +47,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly rpcbind?: true;
   readonly http?: string;
   readonly httpData?: boolean;
+  readonly httpAllowPlain?: boolean;
   readonly httpNames?: string;
   readonly httpOrigins?: string;
   readonly logFormat: LogFormat;

@@ -11,6 +11,7 @@ import {
   HTTP_STALLED_MS,
 } from "../policy.ts";
 import type { Socket } from "./connection.ts";
+import { acceptPlainToo } from "./plain-or-tls.ts";
 import { invalid, Problem } from "./problem.ts";
 
 const SITE_OPTIONS: ServerOptions = {
@@ -31,6 +32,8 @@ const API_OPTIONS: ServerOptions = {
 /** Supplies the server's certificates. `read` returns the same object until they change. */
 export interface IdentitySource {
   read(): Credentials;
+  /** Whether plain HTTP is accepted too, while a cluster migrates to TLS. Default: false. */
+  readonly takesPlain?: boolean;
 }
 
 type Report = (error: unknown, socket: Socket) => void;
@@ -68,6 +71,7 @@ function secureServer(limits: ServerOptions, certificates: IdentitySource, repor
   let served = certificates.read();
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: HTTP_RECEIVE_TIMEOUT_MS };
   const server = createSecureServer({ ...limits, ...asking, ...contextOf(served) });
+  if (certificates.takesPlain) acceptPlainToo(server);
   // Allow half-open sockets only after the handshake, so that an abandoned handshake closes at once.
   server.on("secureConnection", (socket) => {
     socket.allowHalfOpen = true;

@@ -70,7 +70,8 @@ export class HttpServer {
   private readonly options: HttpOptions;
   private readonly site: HttpSite;
   private readonly server: Server;
-  private readonly policy: BrowserPolicy;
+  /** The browser policies for connections without and with TLS. One port can have both kinds. */
+  private readonly policies: Readonly<Record<"plain" | "tls", BrowserPolicy>>;
   private readonly newest: NewestConnections;
   private readonly connections = new WeakMap<Socket, HttpConnection>();
 
@@ -92,7 +93,11 @@ export class HttpServer {
     const hasApi = api !== undefined;
     this.options = options;
     this.site = site;
-    this.policy = new BrowserPolicy({ names, origins, hasTls, isLoopback: isLoopbackHost(address.host) });
+    const browsers = { names, origins, isLoopback: isLoopbackHost(address.host) };
+    this.policies = {
+      plain: new BrowserPolicy({ ...browsers, hasTls: false }),
+      tls: new BrowserPolicy({ ...browsers, hasTls: true }),
+    };
     this.server = createListener(hasApi, certificates, (error, socket) => onError(error, peerOf(socket)));
     this.newest = new NewestConnections(
       this.server,
@@ -183,8 +188,9 @@ export class HttpServer {
     const { connection, headers, isForApi } = request;
     if (connection.socket.destroyed) throw DISCONNECTED;
     requireWellFormed(request);
-    this.policy.check(headers, isForApi);
-    const cors = isForApi ? this.policy.corsHeaders(headers) : undefined;
+    const policy = connection.tls === undefined ? this.policies.plain : this.policies.tls;
+    policy.check(headers, isForApi);
+    const cors = isForApi ? policy.corsHeaders(headers) : undefined;
     if (cors !== undefined) {
       for (const [name, value] of Object.entries(cors)) request.response.setHeader(name, value);
       // Respond to a CORS preflight before the certificate check, because it carries no credentials.
