@@ -2,19 +2,8 @@ import { isDeniedByEtcd } from "../../../kv/client/calls/try-failure.ts";
 import { changesAround, changesAt, changesBetween } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
+import type { KeyChange, KeyVersions } from "../../../kv/client/keys/undo.ts";
 import { type EntryPage, hasCode, type StoreReader } from "./store-reader.ts";
-
-/** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
-export interface KeyVersions {
-  readonly past: KvEntry | undefined;
-  readonly current: KvEntry | undefined;
-}
-
-export interface KeyChange {
-  readonly key: Buffer;
-  /** Undefined for a deletion that was found by comparing two revisions. */
-  readonly modRevision: number | undefined;
-}
 
 /** The number of keys that are looked up together. */
 const LOOKUP_KEYS = 1_000;

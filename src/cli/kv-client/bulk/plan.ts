@@ -54,18 +54,18 @@ export const LOSES_LEASE: SkipReason = {
   message: "warning: the input replaces keys that have a lease, and a rollback cannot restore their values",
   isFailure: false,
 };
-const POSSIBLE_LOCK: SkipReason = {
+export const POSSIBLE_LOCK: SkipReason = {
   message: "skipped keys that are either lock keys or numbered keys (--assume-no-locks writes them)",
   isFailure: true,
 };
-const NOT_DELETED: SkipReason = { message: "did not delete keys that have a lease", isFailure: false };
-const NOT_REPLACED: SkipReason = {
+export const NOT_DELETED: SkipReason = { message: "did not delete keys that have a lease", isFailure: false };
+export const NOT_REPLACED: SkipReason = {
   message: "did not overwrite keys that now have a lease (--replace-expiring overwrites them)",
   isFailure: true,
 };
-const TARGET_IS_LOCK: SkipReason = { message: "did not overwrite lock keys", isFailure: true };
+export const TARGET_IS_LOCK: SkipReason = { message: "did not overwrite lock keys", isFailure: true };
 
-/** Returns the reason why a value from a file or from history must not be written, if there is one. */
+/** Returns the reason why a value from a file must not be written, if there is one. */
 export function reasonToSkip(expiry: Expiry, policy: ExpiryPolicy): SkipReason | undefined {
   if (expiry === "lock") return LOCK_KEY;
   if (expiry === "possibleLock" && !policy.writesPossibleLocks) return POSSIBLE_LOCK;
@@ -89,7 +89,7 @@ export class Plan {
   private readonly policy: ExpiryPolicy;
   private steps: Step[] = [];
 
-  constructor(revision: number, policy: ExpiryPolicy) {
+  constructor(revision: number, policy: ExpiryPolicy = {}) {
     this.revision = revision;
     this.policy = policy;
     this.kept = new KeptKeys(revision);
@@ -102,7 +102,7 @@ export class Plan {
     return steps;
   }
 
-  /** Plans to store a value from a file or from history as a permanent key. */
+  /** Plans to store a value from a file as a permanent key. */
   put(key: Buffer, value: Buffer, expiry: Expiry, target: Target): void {
     const current = target === "deleted" ? undefined : target;
     const reason = reasonToSkip(expiry, this.policy);
@@ -113,9 +113,14 @@ export class Plan {
     else if (hasValue(current, value) && !mustLoseLease) this.keep(current);
     else if (this.mayOverwrite(current)) {
       if (hasLease && this.policy.warnsOfReplacing) this.warnings.add(LOSES_LEASE, key);
-      const checks = [{ key, modRevision: current?.modRevision ?? 0 }];
-      this.steps.push({ writes: [{ key, value }], checks, onConflict: CHANGED });
+      this.write({ key, value }, current);
     }
+  }
+
+  /** Plans a write that has passed the rules for locks and expiry. It applies only while the key is still `current`. */
+  write(write: PlannedWrite, current: KvEntry | undefined, onConflict: SkipReason = CHANGED): void {
+    const checks = [{ key: write.key, modRevision: current?.modRevision ?? 0 }];
+    this.steps.push({ writes: [write], checks, onConflict });
   }
 
   /** Records that a key is already in the wanted state. The plan does not depend on a key that can expire. */
@@ -133,7 +138,7 @@ export class Plan {
     else if (modRevision > this.revision) this.skipped.add(onConflict, key);
     else {
       if (warning !== undefined) this.warnings.add(warning, key);
-      this.steps.push({ writes: [{ key, value: undefined }], checks: [{ key, modRevision }], onConflict });
+      this.write({ key, value: undefined }, current, onConflict);
     }
   }
 

@@ -22,7 +22,8 @@ export interface BulkChange {
   readonly dryRun: boolean;
   /** Set if a dry run prints the old and new values. */
   readonly diff?: boolean | undefined;
-  readonly policy: ExpiryPolicy;
+  /** The rules for the plan's `put`, `delete` and `copy`. Default: expiring keys are skipped. */
+  readonly policy?: ExpiryPolicy;
   /** Set if `review` can reject the change. For a change that needs batches, `describe` then runs twice. */
   readonly plansAhead?: boolean | undefined;
   /** The number of keys to process, if it is known. */

@@ -10,16 +10,32 @@ import { KvError } from "../../../kv/client/errors.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
+import {
+  type KeyVersions,
+  Undo,
+  type UndoHistory,
+  type UndoPolicy,
+  type UndoSkip,
+  undoActionFor,
+} from "../../../kv/client/keys/undo.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { changesOfKeys, joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
+import { changesOfKeys, joinByKey, keysChangedAt } from "../bulk/differences.ts";
 import { Doubts, type StrictOptions } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
-import { type Plan, UNKNOWN_EXPIRY } from "../bulk/plan.ts";
+import {
+  HAD_LEASE,
+  NOT_DELETED,
+  NOT_REPLACED,
+  type Plan,
+  POSSIBLE_LOCK,
+  TARGET_IS_LOCK,
+  UNKNOWN_EXPIRY,
+} from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
-import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
+import { keysText, LOCK_KEY, type SkipReason } from "../bulk/skipped-keys.ts";
 import { type EntryPage, hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import {
@@ -63,9 +79,16 @@ const REPLACED_EXPIRING: SkipReason = {
   isFailure: false,
   leavesDifference: true,
 };
-
-/** An undo reads this many keys at a time, so that large values do not fill the memory. */
-const UNDO_PAGE_KEYS = 32;
+const SKIP_REASONS: Readonly<Record<UndoSkip, SkipReason>> = {
+  lock: LOCK_KEY,
+  wouldOverwriteLock: TARGET_IS_LOCK,
+  hadLease: HAD_LEASE,
+  replacedPermanently: REPLACED_EXPIRING,
+  wouldOverwriteLease: NOT_REPLACED,
+  wouldDeleteLease: NOT_DELETED,
+  unknownExpiry: UNKNOWN_EXPIRY,
+  possibleLock: POSSIBLE_LOCK,
+};
 
 export async function rollback(
   context: CommandContext,
@@ -73,7 +96,8 @@ export async function rollback(
   options: RollbackOptions,
   command: Command,
 ): Promise<void> {
-  const { replaceExpiring, dryRun = false } = options;
+  const { dryRun = false } = options;
+  const policy = policyOf(options);
   checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
   const exclusions = new Exclusions(options.exclude, options.excludeOptional);
@@ -99,17 +123,11 @@ export async function rollback(
           undo,
           before,
           exclusions,
-          resumes: options.batches === true,
+          policy,
         }).catch((error: unknown) => explainCompaction(error, undo));
   const result = await applyChange(context, reader, {
     dryRun,
     diff: options.diff,
-    policy: {
-      writesPossibleLocks: options.assumeNoLocks,
-      writesUnknown: options.assumePermanent,
-      replacesExpiring: replaceExpiring,
-      deletesExpiring: replaceExpiring,
-    },
     tooLargeAdvice:
       undo !== undefined && !options.batches ? "add --batches to use several transactions" : undefined,
     compactedAdvice: `the rollback cannot be finished; to reverse its writes, roll the same keys back with --to ${before}, unless that revision was compacted too`,
@@ -120,7 +138,7 @@ export async function rollback(
         ? { ranges, wouldDelete: ({ key }) => !exclusions.has(key) }
         : undefined,
     revision: async () => before,
-    describe: (plan) => restore(plan, versions, exclusions, replaceExpiring === true),
+    describe: (plan) => restore(plan, versions, exclusions, policy),
     async review(plan) {
       requireKnownExpiry(plan);
       // An undo has tried the patterns only on the keys of its revision.
@@ -132,6 +150,16 @@ export async function rollback(
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
     await warnOfPartialUndo(context, reader, span, undo);
   await report(context, result, named, options);
+}
+
+function policyOf(options: RollbackOptions): UndoPolicy {
+  return {
+    replacesUnknown: true,
+    replacesExpiring: options.replaceExpiring,
+    restoresUnknown: options.assumePermanent,
+    restoresPossibleLocks: options.assumeNoLocks,
+    resumes: options.batches,
+  };
 }
 
 function futureRevision(named: number, current: number): CommandFailure {
@@ -247,30 +275,25 @@ async function* restore(
   plan: Plan,
   versions: Versions,
   exclusions: Exclusions,
-  removesExpiring: boolean,
+  policy: UndoPolicy,
 ): AsyncGenerator<number> {
-  const vanished = removesExpiring ? await vanishedExpiringValues(versions) : undefined;
-  const mayHaveMoved = (entry: KvEntry): boolean =>
-    expiryOf(entry) === "expiring" && vanished?.has(entry.value) === true;
+  const vanished = policy.replacesExpiring ? await vanishedExpiringValues(versions) : undefined;
+  const mayHaveMoved = (entry: KvEntry | undefined): boolean =>
+    entry !== undefined && expiryOf(entry) === "expiring" && vanished?.has(entry.value) === true;
   for await (const page of versions()) {
     for (const { past, current } of page) {
       const key = (past ?? current)?.key;
-      if (key !== undefined && exclusions.has(key)) plan.skipped.add(EXCLUDED, key);
-      else if (past?.modRevision === current?.modRevision) plan.keep(current);
-      else if (current !== undefined && mayHaveMoved(current))
-        plan.skipped.add(MOVED_WITH_LEASE, current.key);
-      else if (past === undefined) plan.delete(current!);
-      else if (isReplacedPermanently(past, current)) plan.skipped.add(REPLACED_EXPIRING, past.key);
-      else plan.put(past.key, past.value, expiryOf(past), current);
+      const action = undoActionFor({ past, current }, policy);
+      if (key === undefined) plan.keep(undefined);
+      else if (exclusions.has(key)) plan.skipped.add(EXCLUDED, key);
+      else if (past?.modRevision !== current?.modRevision && mayHaveMoved(current))
+        plan.skipped.add(MOVED_WITH_LEASE, key);
+      else if (action === "keep") plan.keep(current);
+      else if (action === "restore" || action === "delete") plan.write({ key, value: past?.value }, current);
+      else plan.skipped.add(SKIP_REASONS[action], key);
     }
     yield page.length;
   }
-}
-
-/** Whether a different, permanent value has replaced an expiring value. */
-function isReplacedPermanently(past: KvEntry, current: KvEntry | undefined): boolean {
-  if (current === undefined || current.value.equals(past.value)) return false;
-  return expiryOf(past) === "expiring" && expiryOf(current) === "permanent";
 }
 
 /**
@@ -305,14 +328,13 @@ async function warnOfPartialUndo(
   }
 }
 
-interface Undo {
+interface UndoRequest {
   /** The revision to reverse. */
   readonly undo: number;
   /** The store's revision when the command started. */
   readonly before: number;
   readonly exclusions: Exclusions;
-  /** Whether to accept keys that an interrupted run has already restored. */
-  readonly resumes: boolean;
+  readonly policy: UndoPolicy;
 }
 
 /** @throws CommandFailure if the revision changed no key in `ranges`, or if one of its keys has changed again */
@@ -320,7 +342,7 @@ async function versionsToUndo(
   { options: { hex } }: CommandContext,
   reader: StoreReader,
   ranges: readonly KeySpan[],
-  { undo, before, exclusions, resumes }: Undo,
+  { undo, before, exclusions, policy }: UndoRequest,
 ): Promise<Versions> {
   const changed = await Promise.all(ranges.map((range) => keysChangedAt(reader, range, undo)));
   const keys = changed.flat().filter((key) => !exclusions.has(key));
@@ -330,27 +352,16 @@ async function versionsToUndo(
       `nothing to undo: revision ${undo} changed none of the selected keys, or was lost in a restore from a backup; kv_client log lists the revisions`,
       "NOT_FOUND",
     );
-  const read = async (some: readonly Buffer[]): Promise<KeyVersions[]> => {
-    const past = undo === 1 ? [] : await reader.lookUp(some, { revision: undo - 1, values: true });
-    const current = await reader.lookUp(some, { revision: before, values: true });
-    return some.map((_, at) => ({ past: past[at], current: current[at] }));
+  const history: UndoHistory = {
+    lookUp: (some, revision) => reader.lookUp(some, { revision, values: true }),
+    changesOf: (some, first, last) => changesOfKeys(reader, some, first, last),
   };
-  // Search the history for later changes of the keys. Their current state would not show a create followed by a delete.
-  const unchanged = new Set(keys.map((key) => key.toString("latin1")));
-  for await (const { key, modRevision } of changesOfKeys(reader, keys, undo + 1, before)) {
-    if (!unchanged.delete(key.toString("latin1"))) continue;
-    if (resumes && (await read([key])).every(isRestored)) continue;
-    throw conflict(
-      `the key ${quoteData(key, hex)} changed again ${modRevision === undefined ? `after revision ${undo}` : `at revision ${modRevision}`}; to discard later changes too, roll the same keys back with --to ${undo - 1}`,
-    );
-  }
-  return async function* () {
-    for (let at = 0; at < keys.length; at += UNDO_PAGE_KEYS)
-      yield await read(keys.slice(at, at + UNDO_PAGE_KEYS));
-  };
-}
-
-function isRestored({ past, current }: KeyVersions): boolean {
-  if (past === undefined || current === undefined) return past === current;
-  return current.value.equals(past.value) && expiryOf(current) === "permanent";
+  const reversal = new Undo(history, undo, keys, policy);
+  const change = await reversal.findConflict(before);
+  if (change === undefined) return () => reversal.versions(before);
+  const when =
+    change.modRevision === undefined ? `after revision ${undo}` : `at revision ${change.modRevision}`;
+  throw conflict(
+    `the key ${quoteData(change.key, hex)} changed again ${when}; to discard later changes too, roll the same keys back with --to ${undo - 1}`,
+  );
 }

@@ -1,5 +1,6 @@
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import type { KvLogOptions } from "../../../kv/client/keys/revision-log.ts";
+import { firstRevisionSince } from "../../../kv/client/keys/revision-search.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
@@ -38,13 +39,9 @@ export async function resolveRevision(
 /** Returns the first revision at or after a time, and prints both. That revision may not exist yet. */
 export async function resolveFirstRevision(context: CommandContext, given: RevisionOrTime): Promise<number> {
   if (typeof given === "number") return given;
-  const current = await revisionAt(context, given, {});
-  let revision = current + 1;
-  // Include the changes that were made in that very millisecond.
-  for await (const { entries } of context
-    .connect()
-    .log({ revision: current, since: given.startMs, withLocks: true }))
-    revision = entries.at(-1)?.revision ?? revision;
+  const revision = await firstRevisionSince(context.connect(), given.startMs, {
+    acceptsOldestTime: true,
+  }).catch(explainRefusal(given));
   await context.note(`${describeTime(given)}; the changes since then start at revision ${revision}`);
   return revision;
 }

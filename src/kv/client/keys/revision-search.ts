@@ -1,6 +1,6 @@
-/** Finds the revision that a typed time names, for an undo. */
+/** Finds the revision that a typed time names, for an undo or as the start of a watch. */
 import type { TimePeriod } from "../../../base/time-period.ts";
-import { KvError } from "../errors.ts";
+import { hasCode } from "../calls/try-failure.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { KvLogEntry } from "./revision-log.ts";
 import { type KeySelection, type LogReader, newestEntries, oldestEntries } from "./selected-log.ts";
@@ -36,7 +36,7 @@ export async function findRevision(
   { startMs, endMs }: TimePeriod,
 ): Promise<RevisionMatch> {
   await kv.revisionAt(startMs).catch((error: unknown) => {
-    if (!(error instanceof KvError && error.code === "COMPACTED")) throw error;
+    if (!hasCode(error, "COMPACTED")) throw error;
   });
   const period = { since: startMs, until: endMs };
   const { entries, isCutOff } = await newestEntries(kv, selection, period, CANDIDATES_WITHIN + 1);
@@ -54,4 +54,30 @@ export async function findRevision(
   const earlier = await newestEntries(kv, selection, { until: endMs }, CANDIDATES_BESIDE);
   const candidates = [...later, ...earlier.entries];
   return { mismatch: isCutOff ? "COMPACTED" : "NOT_FOUND", candidates, hasMore: false };
+}
+
+export interface FirstRevisionOptions {
+  /** Accept the history's oldest millisecond, although some of its changes may have been compacted. Default: false. */
+  readonly acceptsOldestTime?: boolean;
+}
+
+/**
+ * Returns the first revision at or after a time. That revision may not exist yet.
+ * @throws KvError as `revisionAt` does
+ */
+export async function firstRevisionSince(
+  kv: Pick<KvClient, "revisionAt" | "log">,
+  timeMs: number,
+  { acceptsOldestTime = false }: FirstRevisionOptions = {},
+): Promise<number> {
+  try {
+    return (await kv.revisionAt(Math.max(0, timeMs - 1))) + 1;
+  } catch (error) {
+    if (!acceptsOldestTime || !hasCode(error, "COMPACTED")) throw error;
+  }
+  const current = await kv.revisionAt(timeMs);
+  let first = current + 1;
+  for await (const { entries } of kv.log({ revision: current, since: timeMs, withLocks: true }))
+    first = entries.at(-1)?.revision ?? first;
+  return first;
 }

@@ -2,6 +2,7 @@ import { parsePeriod, TimeError, type TimePeriod } from "../../../base/time-peri
 import type { KvReadOptions } from "../../client/arguments/call-options.ts";
 import { KvError } from "../../client/errors.ts";
 import { isNamedBy, oldestVersion } from "../../client/keys/oldest-version.ts";
+import { firstRevisionSince } from "../../client/keys/revision-search.ts";
 import { invalid } from "./problem.ts";
 import type { ApiRequest } from "./route.ts";
 
@@ -71,7 +72,7 @@ export async function revisionOf(
 export async function firstRevisionOf(request: ApiRequest, name: string): Promise<number | undefined> {
   const given = revisionOrTimeOf(request, name);
   if (typeof given !== "object") return given;
-  return (await request.kv.revisionAt(Math.max(0, given.startMs - 1))) + 1;
+  return firstRevisionSince(request.kv, given.startMs);
 }
 
 /** The parameters that `readingOf` reads. */

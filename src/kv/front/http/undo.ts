@@ -1,9 +1,15 @@
 import { jsonData } from "../../../base/json-data.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
 import { changesAround } from "../../client/keys/changes-between.ts";
-import type { KvEntry } from "../../client/keys/entries.ts";
-import { type Expiry, expiryOf } from "../../client/keys/expiry.ts";
 import { KvTransaction } from "../../client/keys/transaction.ts";
+import {
+  type KeyVersions,
+  Undo,
+  type UndoHistory,
+  type UndoPolicy,
+  type UndoSkip,
+  undoActionFor,
+} from "../../client/keys/undo.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../../gen/kv.ts";
 import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
@@ -19,31 +25,30 @@ export const UNDO_ROUTES: readonly Route[] = [
   { method: "POST", path: "undo", parameters: PARAMETERS, lane: "listings", answer: undo },
 ];
 
-/** Only permanent data is restored, overwritten or deleted, as with `kv_client rollback --undo`. */
-const SKIP_REASONS: Readonly<Record<Expiry, string | undefined>> = {
-  permanent: undefined,
+/** Only permanent data is restored, overwritten or deleted. Values are not compared, so the plan need not read them. */
+const POLICY: UndoPolicy = { rewritesEqualValues: true };
+const SKIP_REASONS: Readonly<Record<UndoSkip, string>> = {
   lock: "lock",
-  expiring: "lease",
-  unknown: "unknownExpiry",
-  unrecorded: "unknownExpiry",
+  wouldOverwriteLock: "lock",
+  hadLease: "lease",
+  replacedPermanently: "lease",
+  wouldOverwriteLease: "lease",
+  wouldDeleteLease: "lease",
+  unknownExpiry: "unknownExpiry",
   possibleLock: "unknownExpiry",
 };
-const CONCURRENT_KEYS = 32;
 const ALL_KEYS = Buffer.alloc(0);
 
-/** A key before and after a revision. An entry is undefined if the key did not exist. */
-interface KeyChange {
+/** A key before and after the revision. */
+interface ChangedKey extends KeyVersions {
   readonly key: Buffer;
-  readonly before: KvEntry | undefined;
-  readonly after: KvEntry | undefined;
 }
 
 /** How to reverse a revision. It depends only on the history, so a repeated request makes the same transaction. */
 interface UndoPlan {
-  readonly revision: number;
-  readonly keys: readonly Buffer[];
-  readonly restored: KeyChange[];
-  readonly deleted: KeyChange[];
+  readonly reversal: Undo;
+  readonly restored: ChangedKey[];
+  readonly deleted: ChangedKey[];
   readonly skipped: { readonly key: Buffer; readonly reason: string }[];
   /** The number of readable keys that the revision changed outside the prefix. */
   readonly otherKeys: number;
@@ -71,7 +76,7 @@ async function undo(request: ApiRequest): Promise<Reply> {
  * with an Idempotency-Key records that it has passed this check, and its transaction then returns the original result.
  */
 async function requireNoConflict({ kv, idempotency, query }: ApiRequest, plan: UndoPlan): Promise<void> {
-  const fact = noConflictFact(plan.revision, query.bytes("prefix") ?? ALL_KEYS);
+  const fact = noConflictFact(plan.reversal.revision, query.bytes("prefix") ?? ALL_KEYS);
   const conflict = await findConflict(kv, plan);
   if (conflict !== undefined) {
     if (!(await idempotency?.isMarked(fact))) throw conflict;
@@ -108,19 +113,16 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   const otherKeys = changed.length - keys.length;
   const mayHaveHiddenKeys = (await denialOf(kv, ALL_KEYS)) !== undefined;
   const plan: UndoPlan = {
-    revision,
-    keys,
+    reversal: new Undo(historyOf(kv), revision, keys, POLICY),
     restored: [],
     deleted: [],
     skipped: [],
     otherKeys,
     mayHaveHiddenKeys,
   };
-  for (let at = 0; at < keys.length; at += CONCURRENT_KEYS) {
-    const reads = keys.slice(at, at + CONCURRENT_KEYS).map((key) => readChange(kv, key, revision));
-    for (const change of await Promise.all(reads)) addToPlan(plan, change);
-  }
-  const bytes = plan.restored.reduce((sum, { key, before }) => sum + key.length + before!.size, 0);
+  for await (const page of plan.reversal.versions(revision))
+    for (const versions of page) addToPlan(plan, versions);
+  const bytes = plan.restored.reduce((sum, { key, past }) => sum + key.length + past!.size, 0);
   if (bytes > KV_ITEM_MAX) throw tooLarge(revision);
   return plan;
 }
@@ -147,49 +149,39 @@ async function keysChangedAt(kv: Store, revision: number): Promise<Buffer[]> {
   return keys.sort(Buffer.compare);
 }
 
-async function readChange(kv: Store, key: Buffer, revision: number): Promise<KeyChange> {
-  const [before, after] = await Promise.all([
-    revision === 1 ? undefined : kv.entry(key, { revision: revision - 1 }),
-    kv.entry(key, { revision }),
-  ]);
-  return { key, before, after };
+function historyOf(kv: Store): UndoHistory {
+  return {
+    lookUp: (keys, revision) => Promise.all(keys.map((key) => kv.entry(key, { revision }))),
+    changesOf: (keys, first, last) => changesAround(kv, keys, first, last),
+  };
 }
 
-function addToPlan(plan: UndoPlan, change: KeyChange): void {
-  const { key, before, after } = change;
-  const reasonToSkip = (entry: KvEntry | undefined): string | undefined =>
-    entry && SKIP_REASONS[expiryOf(entry)];
-  const reason = reasonToSkip(before) ?? reasonToSkip(after);
-  if (reason !== undefined) plan.skipped.push({ key, reason });
-  else if (before !== undefined) plan.restored.push(change);
-  else if (after !== undefined) plan.deleted.push(change);
+function addToPlan(plan: UndoPlan, versions: KeyVersions): void {
+  const action = undoActionFor(versions, POLICY);
+  if (action === "keep") return;
+  const { key } = (versions.past ?? versions.current)!;
+  if (action === "restore") plan.restored.push({ key, ...versions });
+  else if (action === "delete") plan.deleted.push({ key, ...versions });
+  else plan.skipped.push({ key, reason: SKIP_REASONS[action] });
 }
 
-/** Searches the history for a later change of the keys. Their current state would not show a put and a deletion. */
-async function findConflict(kv: Store, { revision, keys }: UndoPlan): Promise<Problem | undefined> {
-  const names = new Set(keys.map((key) => key.toString("latin1")));
-  for await (const { key, modRevision } of changesAround(
-    kv,
-    keys,
-    revision + 1,
-    await kv.currentRevision(),
-  )) {
-    if (!names.has(key.toString("latin1"))) continue;
-    const detail = `the key ${JSON.stringify(key.toString())} changed again at revision ${modRevision}`;
-    return new Problem("CONFLICT", detail, { fields: jsonData("key", key) });
-  }
-  return undefined;
+async function findConflict(kv: Store, { reversal }: UndoPlan): Promise<Problem | undefined> {
+  const change = await reversal.findConflict(await kv.currentRevision());
+  if (change === undefined) return undefined;
+  const detail = `the key ${JSON.stringify(change.key.toString())} changed again at revision ${change.modRevision}`;
+  return new Problem("CONFLICT", detail, { fields: jsonData("key", change.key) });
 }
 
 /** Applies the plan if its keys are still as the revision left them. Returns the new revision. */
 async function commit(
   { kv, idempotency }: ApiRequest,
-  { revision, restored, deleted }: UndoPlan,
+  { reversal: { revision }, restored, deleted }: UndoPlan,
 ): Promise<number> {
   const keys = restored.map(({ key }) => key);
   const pairs = await kv.getMany(keys, { revision: revision - 1 });
   const txn = new KvTransaction((branches) => kv.transact(branches, {}, idempotency?.session));
-  for (const { key, after } of [...restored, ...deleted]) txn.if(key).hasRevision(after?.modRevision ?? 0);
+  for (const { key, current } of [...restored, ...deleted])
+    txn.if(key).hasRevision(current?.modRevision ?? 0);
   for (const { key } of deleted) txn.delete(key);
   for (const pair of pairs) txn.put(pair!.key, pair!.value);
   try {
