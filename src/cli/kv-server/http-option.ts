@@ -18,8 +18,8 @@ import type { ServerFlags } from "./server-options.ts";
 export interface HttpSettings {
   readonly address: HostPort;
   readonly hasApi: boolean;
-  /** Whether a server with certificates accepts plain HTTP too. */
-  readonly takesPlain: boolean;
+  /** Whether a server with certificates accepts plain HTTP too. Default: false. */
+  readonly takesPlain?: boolean;
   readonly names: readonly string[];
   readonly origins: readonly string[];
 }
@@ -102,7 +102,7 @@ function parseListenAddress(text: string): HostPort {
  * @param rpcPort  returns the RPC listener once the engine has started. HTTPS then uses that listener's certificates
  */
 export async function openSite(
-  { address, takesPlain, names: given, origins }: HttpSettings,
+  { address, takesPlain = false, names: given, origins }: HttpSettings,
   { certs, advertise, observation }: Pick<PortOptions, "certs" | "advertise" | "observation">,
   api: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,

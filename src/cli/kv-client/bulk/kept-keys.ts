@@ -1,7 +1,7 @@
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { KeyChange } from "../../../kv/client/keys/undo.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
-import type { KeyChange } from "./differences.ts";
 import { KeySet } from "./key-set.ts";
 import { spanAround } from "./store-reader.ts";
 
