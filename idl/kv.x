@@ -634,7 +634,7 @@ enum kv_author_kind {
 
 union kv_author switch (kv_author_kind kind) {
 case KV_AUTHOR_USER:
-    string user<KV_USER_MAX>;       /* the common name of the client's certificate */
+    string user<KV_USER_MAX>;       /* the user that the client's certificate names */
 default:
     void;
 };
@@ -1479,6 +1479,10 @@ struct kv_snapshot_history_res {
  * A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
  * leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
  * the first right.
+ *
+ * A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName its user
+ * (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as who, its
+ * end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the field.
  */
 const KV_WHO_MAX = 80;
 const KV_RIGHTS_MAX = 1024;         /* permissions in the cluster; their total size is limited to 60,000 bytes */
@@ -1564,6 +1568,28 @@ struct kv_whoami_res {
     kv_whoami_result result;
 };
 
+/* KV_IDENTITY returns the caller's user in full, or the reason why there is none. Any caller may use it. */
+const KV_URI_MAX = 2048;
+
+struct kv_identity_ok {
+    string user<KV_URI_MAX>;        /* empty if the caller has no user */
+    bool has_certificate;
+    string reason<KV_TEXT_MAX>;     /* why the caller has no user; otherwise empty */
+    bool uri_users;                 /* whether the cluster names users by URIs */
+};
+
+union kv_identity_result switch (kv_status status) {
+case KV_OK:
+    kv_identity_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_identity_res {
+    kv_header header;
+    kv_identity_result result;
+};
+
 /*
  * KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an HTTP
  * request from this secret and the request's Idempotency-Key. Only servers make this call: a cluster with permissions
@@ -1633,5 +1659,6 @@ program KV_PROGRAM {
         kv_log_res KV_LOG(kv_log_args) = 43;
         kv_resources_res KV_RESOURCES(kv_resources_args) = 44;
         kv_clients_res KV_CLIENTS(void) = 45;
+        kv_identity_res KV_IDENTITY(kv_access_args) = 46;
     } = 1;
 } = 0x20004B56;

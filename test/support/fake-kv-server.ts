@@ -98,7 +98,10 @@ export interface SeenWrite {
 /** A KV server with a real map behind it, for tests of clients. It is reached in memory, or over TCP by `listen`. */
 export class FakeKvServer
   implements
-    Omit<KvV1Handlers, "entries" | "history" | "whoami" | "stamps" | "revisionAt" | "log" | "resources">
+    Omit<
+      KvV1Handlers,
+      "entries" | "history" | "whoami" | "identity" | "stamps" | "revisionAt" | "log" | "resources"
+    >
 {
   readonly id: number;
   readonly store: FakeKvStore;

@@ -3,7 +3,7 @@ import type { CallEnd, Guard } from "../../kv/front/guard.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
 import type { ExpiredLeases } from "../../kv/native/node/background/lease-expirer.ts";
-import { holderOf } from "../../kv/platform/certs/certificate.ts";
+import { BY_COMMON_NAME, identityOf, type Naming } from "../../kv/platform/certs/identity.ts";
 import { Deadline } from "../../kv/platform/deadline.ts";
 import { processClock } from "../../kv/platform/process-clock.ts";
 import { sleep } from "../../kv/platform/sleep.ts";
@@ -43,6 +43,7 @@ interface Answer {
 export class Audit implements Guard {
   /** Finds the keys that a call has deleted without naming them. */
   port: Pick<ClientPort, "changesIn"> | undefined;
+  private naming: Naming = BY_COMMON_NAME;
   private readonly file: AuditFile;
   /** The audit log lines that are held back until their changed keys have been looked up. */
   private readonly unfinished = new Set<Fields>();
@@ -64,6 +65,12 @@ export class Audit implements Guard {
     });
   }
 
+  /** Connects the log to the server, which starts after it. */
+  attach(port: ClientPort): void {
+    this.port = port;
+    this.naming = port;
+  }
+
   begin(name: KvName, touched: Touched, context: CallContext, args: unknown): CallEnd {
     const time = new Date().toISOString();
     const { call, route } = PROCEDURES[name];
@@ -76,7 +83,7 @@ export class Audit implements Guard {
       const mayBeApplied = status === KvStatus.KV_UNCERTAIN || (status === undefined && !isDenied);
       this.write({
         time,
-        ...callerOf(context),
+        ...this.callerOf(context),
         procedure: call.name,
         ...aboutOf(touched),
         ...REQUEST_FIELDS[name]?.(args as never),
@@ -90,7 +97,7 @@ export class Audit implements Guard {
 
   deniedOverHttp({ request, reason, ...caller }: HttpDenial): void {
     const time = new Date().toISOString();
-    this.write({ time, ...callerOf(caller), procedure: "HTTP", request, outcome: "DENIED", reason });
+    this.write({ time, ...this.callerOf(caller), procedure: "HTTP", request, outcome: "DENIED", reason });
   }
 
   /** Logs the expired leases that this server has revoked as the leader. */
@@ -110,6 +117,15 @@ export class Audit implements Guard {
     const deadline = new Deadline(processClock, CLOSING_MS);
     while ((this.unfinished.size > 0 || !this.file.isFlushed) && !deadline.hasPassed)
       await sleep(processClock, CLOSING_POLL_MS);
+  }
+
+  private callerOf({ tls, peer: address }: Pick<CallContext, "tls" | "peer">): Fields {
+    const certificate = tls?.peerCertificate;
+    if (certificate === undefined) return { user: null, address };
+    const identity = identityOf(certificate, this.naming);
+    const names =
+      identity.user === undefined ? { user: null } : { user: identity.user, groups: identity.groups };
+    return { ...names, serial: certificate.serialNumber, address };
   }
 
   private write({ unknown, ...line }: EffectFields): void {
@@ -136,16 +152,6 @@ function answerIn(name: KvName, answer: unknown): Answer {
   return (
     answer instanceof Uint8Array ? decodeXdr<unknown>(PROCEDURES[name].call.result, answer) : answer
   ) as Answer;
-}
-
-const CALLERS = new WeakMap<object, Fields>();
-
-function callerOf({ tls, peer }: Pick<CallContext, "tls" | "peer">): Fields {
-  const certificate = tls?.peerCertificate;
-  if (certificate === undefined) return { user: null, address: peer };
-  if (!CALLERS.has(certificate))
-    CALLERS.set(certificate, { user: null, ...holderOf(certificate), serial: certificate.serialNumber });
-  return { ...CALLERS.get(certificate), address: peer };
 }
 
 function aboutOf({ reads = [], writes = [] }: Touched): Fields {

@@ -91,7 +91,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const reservedFiles = api?.connectionsLimit ?? 0;
   const heapGrowth = await limitHeapGrowth();
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
-  if (audit !== undefined) audit.port = server.port;
+  audit?.attach(server.port);
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   server.port.resources.add(site?.gauges);
   site?.show(server.port.monitor);

@@ -1,5 +1,5 @@
 import { type KvRight, KvStatus } from "../gen/kv.ts";
-import { Access, RIGHTS_CHANGED } from "../protocol/model/access.ts";
+import { Access, anonymousIdentity, RIGHTS_CHANGED } from "../protocol/model/access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { isAt } from "./compares.ts";
 import { Refused } from "./errors.ts";
@@ -7,6 +7,7 @@ import type { EtcdCall } from "./etcd-call.ts";
 import { ACCESS_KEY } from "./keys.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
+import { storedForm } from "./stored-rights.ts";
 
 /**
  * Confirms that the permissions have not changed since the caller was authorized. Use it before a request that etcd
@@ -26,7 +27,9 @@ export function requireRights({ rights }: EtcdParts, checked: readonly KvRight[]
   if (rights.access.all !== checked) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
 }
 
-export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "whoami" | "changeAccess"> {
+export function etcdAccessAnswers(
+  parts: EtcdParts,
+): EtcdAnswers<"access" | "whoami" | "identity" | "changeAccess"> {
   const { etcd, rights } = parts;
   return {
     async access({ consistency }, call) {
@@ -37,6 +40,10 @@ export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "who
       await new EtcdReader(parts, call, 0, consistency).read();
       return okWith(rights.access.of(new Set()));
     },
+    async identity({ consistency }, call) {
+      await new EtcdReader(parts, call, 0, consistency).read();
+      return okWith(anonymousIdentity(rights.access));
+    },
     async changeAccess(args, call) {
       const { version, all } = rights.access;
       await confirmRights(parts, call);
@@ -46,7 +53,7 @@ export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "who
       const look = { range: { key: ACCESS_KEY } };
       const request = {
         compare: [isAt(ACCESS_KEY, version)],
-        success: [{ put: { key: ACCESS_KEY, value: next.save() } }, look],
+        success: [{ put: { key: ACCESS_KEY, value: storedForm(next) } }, look],
         failure: [look],
       };
       const { epoch } = rights;

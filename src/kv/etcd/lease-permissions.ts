@@ -1,7 +1,7 @@
 import { LruCache } from "../../base/lru-cache.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
-import { namesOf } from "../front/rights-guard.ts";
+import { namesOf } from "../front/caller-names.ts";
 import { KV_MAY_WRITE } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import type { KvContext } from "../protocol/handlers.ts";
@@ -37,7 +37,7 @@ export class LeasePermissions {
   /** Whether there is any key that the caller may not write. */
   isRestricted(context: KvContext): boolean {
     const { access } = this.parts.rights;
-    return !access.isOpen && access.gapIn(ALL_KEYS, KV_MAY_WRITE, namesOf(context)) !== undefined;
+    return !access.isOpen && access.gapIn(ALL_KEYS, KV_MAY_WRITE, namesOf(context, access)) !== undefined;
   }
 
   /**
@@ -48,7 +48,7 @@ export class LeasePermissions {
     const { parts, renewableUntilMs } = this;
     if (!this.isRestricted(context)) return confirmRights(parts, call);
     const { all: checked, version } = parts.rights.access;
-    const names = namesOf(context);
+    const names = namesOf(context, parts.rights.access);
     const cachePrefix = JSON.stringify([parts.rights.epoch, version, ...names]);
     const nowMs = parts.etcd.clock.nowMs();
     const isCached = (id: string): boolean =>

@@ -1,6 +1,7 @@
-import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
+import { encodeXdr, uint32Codec, XdrError, XdrReader } from "../../xdr/index.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_MAY_ADMINISTER, type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
+import { URI_USERS_LEVEL } from "../protocol/feature-level.ts";
 import { Access } from "../protocol/model/access.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
@@ -89,9 +90,24 @@ export class StoredRights {
 /** The fallback for stored permissions that cannot be decoded, which must not open the store to everybody. */
 const FOR_NOBODY: KvRight = { who: "", denied: true, may: KV_MAY_ADMINISTER, start: NO_KEY, end: NO_KEY };
 
+/**
+ * Follows the permissions while users are named by URIs. An older gateway would let a common name pass for a URI. It
+ * cannot decode this value, so it denies every request instead.
+ */
+const URI_USERS_MARK = encodeXdr(uint32Codec, URI_USERS_LEVEL);
+
+/** Returns the value that stores the permissions in etcd. */
+export function storedForm(access: Access): Uint8Array {
+  return access.hasUriUsers ? Buffer.concat([access.save(), URI_USERS_MARK]) : access.save();
+}
+
 function rightsIn(pair: KvPair | undefined): readonly KvRight[] {
+  if (pair === undefined) return [];
   try {
-    return pair === undefined ? [] : decodeXdr(kvAccessOkCodec, pair.value).rights;
+    const reader = new XdrReader(pair.value);
+    const { rights } = kvAccessOkCodec.decode(reader);
+    const isKnown = reader.remaining === 0 || Buffer.compare(reader.rest(), URI_USERS_MARK) === 0;
+    return isKnown ? rights : [FOR_NOBODY];
   } catch (error) {
     if (error instanceof XdrError) return [FOR_NOBODY];
     throw error;

@@ -4,6 +4,7 @@
  *
  * Start reading at the constructor of `ClientPort` below, which wraps the engine's handlers in these layers.
  */
+import type { X509Certificate } from "node:crypto";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
@@ -19,12 +20,15 @@ import {
   type KvResource,
   KvStatus,
 } from "../gen/kv.ts";
+import { urisOf } from "../platform/certs/certificate.ts";
+import { identityOf, type Naming } from "../platform/certs/identity.ts";
 import type { Clock, Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
 import { nameOf } from "../protocol/procedures.ts";
 import { statusText } from "../protocol/refusal.ts";
 import type { Gauges, ResourceUse } from "../protocol/resources.ts";
+import { namesOf } from "./caller-names.ts";
 import type { PortEvent } from "./events.ts";
 import { Fairness } from "./fairness/fairness.ts";
 import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
@@ -40,7 +44,7 @@ import { TimeSpent } from "./monitor/time-spent.ts";
 import { connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
 import { IDLE_TIMEOUT_MS, RESOURCE_CHECK_MS } from "./policy.ts";
 import { busyMs, realClock } from "./real-ports.ts";
-import { type KnownRights, namesOf, withRights } from "./rights-guard.ts";
+import { type KnownRights, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
@@ -109,7 +113,7 @@ export interface EngineNeeds {
 const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
 
 /** All that stands between clients and an engine: the socket, certificates, rights, guards and metrics. */
-export class ClientPort {
+export class ClientPort implements Naming {
   readonly observation: Observation;
   readonly certificates: ServerCertificates | undefined;
   /** The network for calls to other servers. */
@@ -133,7 +137,11 @@ export class ClientPort {
     this.options = options;
     this.observation = observation;
     this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
-    if (this.certificates !== undefined) this.certificates.revoked = () => this.engine.rights?.access.revoked;
+    observation.clients.naming = this;
+    if (this.certificates !== undefined) {
+      this.certificates.revoked = () => this.engine.rights?.access.revoked;
+      this.certificates.naming = this;
+    }
     const network = tcpNetwork(this.certificates, onConnectionError);
     this.network = observation.meters.network(network);
     this.monitor = this.makeMonitor();
@@ -145,13 +153,14 @@ export class ClientPort {
     );
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
-    this.watcherSlots = WatcherSlots.within(connections);
+    this.watcherSlots = WatcherSlots.within(connections, this);
     const current = following(() => this.service);
     const checked = withRights(current, () => this.rightsInForce(), this.certificates);
     this.fairness = new Fairness({
       clock: realClock,
       meters: observation.meters,
       clients: observation.clients,
+      naming: this,
       queueTimeoutMs: options.requestTimeoutMs,
       header: () => this.engine.rights?.header ?? NO_HEADER,
       isEager: () => this.engine.gateway !== undefined,
@@ -194,6 +203,20 @@ export class ClientPort {
   /** The id of the etcd cluster behind a gateway. Unlike a member's cluster, it can change while the server runs. */
   get etcdCluster(): number | undefined {
     return this.engine.gateway && this.engine.rights?.header.cluster;
+  }
+
+  /** Whether the cluster names users by URIs, as far as this server knows. */
+  get hasUriUsers(): boolean {
+    return this.engine.rights?.access.hasUriUsers === true;
+  }
+
+  /**
+   * Returns a certificate's user as all servers name it, or an empty string if it has none. Returns undefined if that
+   * depends on the cluster's setting, and this server cannot catch up.
+   */
+  async agreedUserOf(certificate: X509Certificate): Promise<string | undefined> {
+    if (urisOf(certificate).length > 0 && !(await this.engine.rights?.catchUp())) return undefined;
+    return identityOf(certificate, this).user ?? "";
   }
 
   /** Returns the cluster's wall-clock time, which differs from this machine's if the majority overrules it. */
@@ -312,7 +335,7 @@ export class ClientPort {
       network: this.network,
       mayAdminister: (tls) => {
         const access = this.engine.rights?.access;
-        return access !== undefined && (access.isOpen || access.mayAdminister(namesOf({ tls })));
+        return access !== undefined && (access.isOpen || access.mayAdminister(namesOf({ tls }, access)));
       },
       lapseOf: (shown) => {
         this.certificates?.see(shown);

@@ -1,9 +1,12 @@
 import type { X509Certificate } from "node:crypto";
-import { holderOf, serialName } from "../platform/certs/certificate.ts";
+import { KV_USER_MAX } from "../gen/kv.ts";
+import { serialName } from "../platform/certs/certificate.ts";
+import { BY_COMMON_NAME, type Naming } from "../platform/certs/identity.ts";
 import type { PeerChain } from "../platform/certs/peer-chains.ts";
 import { daysLeft, endMs, isPast, lastDay, warningPeriodMs } from "../platform/certs/validity.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { CertificateEvent } from "./events.ts";
+import { userIn } from "./monitor/client-name.ts";
 import type { ExpiringClient } from "./monitor/families.ts";
 import { CERTIFICATE_IN_USE_MS } from "./policy.ts";
 
@@ -11,7 +14,6 @@ import { CERTIFICATE_IN_USE_MS } from "./policy.ts";
 const USERS_MAX = 1_000;
 /** The most users that are listed, which bounds the number of metric series. */
 const LISTED_MAX = 20;
-const NAME_MAX = 128;
 const LOG_REPEAT_MS = 86_400_000;
 
 /** The facts about a client's certificate, including the CAs above it. */
@@ -39,7 +41,9 @@ export class ExpiringClients {
   private readonly clock: Pick<Clock, "nowMs">;
   private readonly onEvent: (event: CertificateEvent) => void;
   private readonly entries = new Map<string, Entry>();
-  private readonly credentials = new WeakMap<PeerChain, Credential>();
+  private credentials = new WeakMap<PeerChain, Credential>();
+  /** The setting under which the remembered users were named. */
+  private naming = BY_COMMON_NAME;
 
   constructor(clock: Pick<Clock, "nowMs">, onEvent: (event: CertificateEvent) => void) {
     this.clock = clock;
@@ -47,7 +51,13 @@ export class ExpiringClients {
   }
 
   /** Records that a client is using a certificate, and logs a warning once a day if it expires soon. */
-  see(shown: X509Certificate, chain: PeerChain): void {
+  see(shown: X509Certificate, chain: PeerChain, { hasUriUsers }: Naming = BY_COMMON_NAME): void {
+    if (hasUriUsers !== this.naming.hasUriUsers) {
+      // Forget the old names, because no renewal would ever end their listing.
+      this.naming = { hasUriUsers };
+      this.entries.clear();
+      this.credentials = new WeakMap();
+    }
     const credential = this.credentialOf(shown, chain);
     if (credential === undefined) return;
     const known = this.entries.get(credential.user);
@@ -106,7 +116,7 @@ export class ExpiringClients {
     if (endingFirst === undefined) return undefined;
     let credential = this.credentials.get(chain);
     if (credential === undefined) {
-      const user = (holderOf(shown)?.user ?? serialName(shown.serialNumber)).slice(0, NAME_MAX);
+      const user = userIn(shown, this.naming) || serialName(shown.serialNumber).slice(0, KV_USER_MAX);
       const warningMs = warningPeriodMs(endingFirst);
       credential = { user, serials, endingFirst, endMs: endMs(endingFirst), warningMs };
       this.credentials.set(chain, credential);

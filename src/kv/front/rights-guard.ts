@@ -11,17 +11,21 @@ import {
   KV_MAY_WRITE,
   type KvChangeAccessArgs,
   type KvHeader,
+  type KvIdentityRes,
   KvStatus,
   type KvWhoamiRes,
   kvChangeAccessArgsCodec,
 } from "../gen/kv.ts";
-import { holderOf, isOfServer } from "../platform/certs/certificate.ts";
+import { isOfServer } from "../platform/certs/certificate.ts";
+import { BY_URI } from "../platform/certs/identity.ts";
 import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
-import type { AnyHandler, KvContext } from "../protocol/handlers.ts";
+import type { AnyHandler } from "../protocol/handlers.ts";
 import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
 import type { KvProcedure, Touched } from "../protocol/procedure-row.ts";
 import { nameOf, PROCEDURES } from "../protocol/procedures.ts";
 import { refusal, statusOfAnswer } from "../protocol/refusal.ts";
+import { isUriUsers } from "../protocol/uri-users.ts";
+import { namesOf, reportIdentity } from "./caller-names.ts";
 import { withHandlers } from "./guard.ts";
 
 /** The cluster's permissions, as far as this server has applied them. */
@@ -34,11 +38,11 @@ export interface KnownRights {
   readonly peerAddresses?: readonly string[];
 }
 
-const NOBODY: Names = new Set();
 const REVOKED = "the certificate was revoked";
 const LAST_ADMINISTRATOR =
   "this change would lock out the last administrator, whose group is denied admin; first grant admin to another user or group";
-const NAMES = new WeakMap<X509Certificate, Names>();
+const RENAMES_CALLER =
+  "this change would give the caller's certificate another user or none, without the admin permission; first grant admin to its new user, or use another certificate";
 
 /** The questions about certificates that the guard needs answered. */
 export interface CertificateChecks {
@@ -82,9 +86,9 @@ export function withRights(
       if (shown !== undefined && certificates?.isRevoked(shown)) return REVOKED;
       if (access.isOpen && !isChange) return undefined;
       if (procedure.isOpenToMembers && isOfPeer(shown, member)) return undefined;
-      const caller = namesOf(context);
-      if (isChange && caller.size === 0) return "changing permissions requires a client certificate";
-      return access.isOpen ? undefined : missingIn(access, permissions(args), caller);
+      if (isChange && !hasUser(context, access, args as KvChangeAccessArgs))
+        return "changing permissions requires a client certificate";
+      return access.isOpen ? undefined : missingIn(access, permissions(args), namesOf(context, access));
     };
     const require = (member: KnownRights, args: unknown, context: CallContext): void => {
       const found = problem(member, args, context);
@@ -110,15 +114,15 @@ export function withRights(
       if (!isWritten) return read(member, args, context);
       if (!isChange) return handler(args, context);
       const change = withoutCondition(args as KvChangeAccessArgs);
-      if (member.access.locksOutLastAdministrator(change, namesOf(context)))
-        return { header: member.header, result: refusal(KvStatus.KV_INVALID, LAST_ADMINISTRATOR) };
+      const loss = lossOfAdmin(member.access, change, context);
+      if (loss !== undefined) return { header: member.header, result: refusal(KvStatus.KV_INVALID, loss) };
       const revokes = change.granted.some(({ who }) => who.startsWith("cert:"));
       return revokes ? revoke(member, args, context) : handler(args, context);
     };
     const answerWhenCurrent: typeof answer = async (member, args, context) => {
       if (!(await member.catchUp()) && problem(member, args, context) !== REVOKED)
         return { header: member.header, result: refusal(KvStatus.KV_UNAVAILABLE) };
-      const allowed = narrowed(procedure, args, member.access, namesOf(context));
+      const allowed = narrowed(procedure, args, member.access, namesOf(context, member.access));
       require(member, allowed, context);
       return answer(member, allowed, context);
     };
@@ -130,6 +134,24 @@ export function withRights(
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
+}
+
+/**
+ * Whether the caller of a change has a user. A URI counts in the change that turns URI users on, because a cluster whose
+ * CA issues no common names could otherwise never get its first administrator.
+ */
+function hasUser(context: CallContext, access: Access, { granted }: KvChangeAccessArgs): boolean {
+  return namesOf(context, access).size > 0 || (granted.some(isUriUsers) && namesOf(context, BY_URI).size > 0);
+}
+
+/** Returns the reason to refuse a change after which the cluster may have no usable administrator. */
+function lossOfAdmin(access: Access, change: KvChangeAccessArgs, context: CallContext): string | undefined {
+  const next = access.after(change);
+  if (next === undefined || next.isOpen) return undefined;
+  const caller = namesOf(context, next);
+  // The setting can rename every administrator, and only the caller's certificate is known here.
+  if (next.hasUriUsers !== access.hasUriUsers) return next.mayAdminister(caller) ? undefined : RENAMES_CALLER;
+  return next.locksOutLastAdministrator(caller) ? LAST_ADMINISTRATOR : undefined;
 }
 
 /** Whether a certificate is that of another member. Such a certificate can already read the whole store through Raft. */
@@ -197,18 +219,29 @@ function forCaller(
   if (accessControl === "reportsCaller")
     return async (args, context) => {
       const res = (await handler(args, context)) as KvWhoamiRes;
-      const ok = known()?.access.of(namesOf(context));
-      return statusOfAnswer(res) === KvStatus.KV_OK && ok !== undefined
-        ? { ...res, result: { ...res.result, ok } }
-        : res;
+      const access = known()?.access;
+      return withResult(res, access?.of(namesOf(context, access)));
+    };
+  if (accessControl === "reportsIdentity")
+    return async (args, context) => {
+      const res = (await handler(args, context)) as KvIdentityRes;
+      const access = known()?.access;
+      const certificate = context.tls?.peerCertificate;
+      return withResult(res, access && certificate && reportIdentity(certificate, access));
     };
   if (withoutAdmin === undefined) return handler;
   return (args, context) => {
     const access = known()?.access;
-    if (access?.isOpen === true || access?.mayAdminister(namesOf(context)) === true)
+    if (access?.isOpen === true || access?.mayAdminister(namesOf(context, access)) === true)
       return handler(args, context);
     return handler(withoutAdmin(args), context);
   };
+}
+
+/** Replaces the result of a successful response, if there is a replacement. */
+function withResult(res: KvWhoamiRes | KvIdentityRes, ok: object | undefined): unknown {
+  const isReplaced = statusOfAnswer(res) === KvStatus.KV_OK && ok !== undefined;
+  return isReplaced ? { ...res, result: { ...res.result, ok } } : res;
 }
 
 /** Refuses to revoke the certificate of the caller or of a server. Without a quorum, nobody could undo that. */
@@ -226,21 +259,6 @@ async function lockOut(
   if (owner === undefined) return undefined;
   const message = `revoking this certificate would lock out ${owner}; first switch ${owner} to a certificate that this revocation does not cover`;
   return { header: member.header, result: refusal(KvStatus.KV_INVALID, message) };
-}
-
-/** Returns the user and groups in the caller's certificate. */
-export function namesOf({ tls }: Pick<KvContext, "tls">): Names {
-  const certificate = tls?.peerCertificate;
-  if (certificate === undefined) return NOBODY;
-  const found = NAMES.get(certificate) ?? namesIn(certificate);
-  NAMES.set(certificate, found);
-  return found;
-}
-
-function namesIn(certificate: X509Certificate): Names {
-  const holder = holderOf(certificate);
-  if (holder === undefined) return NOBODY;
-  return new Set([`user:${holder.user}`, ...holder.groups.map((group) => `group:${group}`)]);
 }
 
 /** Why the call is denied; undefined if it is allowed. */

@@ -25,6 +25,7 @@ import {
 } from "../platform/certs/directory.ts";
 import { CertificateError } from "../platform/certs/errors.ts";
 import { adviceOfServer } from "../platform/certs/handshake-advice.ts";
+import { BY_COMMON_NAME, type Naming } from "../platform/certs/identity.ts";
 import { type PeerChain, PeerChains } from "../platform/certs/peer-chains.ts";
 import { directoryTransport } from "../platform/certs/transport.ts";
 import { refusalInTrial } from "../platform/certs/trial.ts";
@@ -59,6 +60,7 @@ const FETCH_STEP_TIMEOUT_MS = 1_000;
 export class ServerCertificates implements CertificateChecks {
   /** Returns the serial numbers that the cluster has revoked, or undefined if the server is in no cluster yet. */
   revoked: () => ReadonlySet<string> | undefined = () => undefined;
+  naming: Naming = BY_COMMON_NAME;
   private readonly options: CertificateOptions;
   private readonly host: string;
   private readonly clock: EventClock;
@@ -159,7 +161,7 @@ export class ServerCertificates implements CertificateChecks {
   /** Records that a caller is using a certificate. Other servers are skipped, because they raise their own alarm. */
   see(shown: X509Certificate): void {
     if (isOfServer(shown) && [...this.serverHosts].some((host) => isForHost(shown, host))) return;
-    if (!this.isRevoked(shown)) this.clients.see(shown, this.chains.of(shown));
+    if (!this.isRevoked(shown)) this.clients.see(shown, this.chains.of(shown), this.naming);
   }
 
   /**
@@ -354,7 +356,7 @@ export class ServerCertificates implements CertificateChecks {
     const shown = outcome.outcome === "secured" ? outcome.session.peerCertificate : undefined;
     if (shown !== undefined) this.see(shown);
     // Cache the user's name now. Otherwise the table of clients could have to parse thousands of certificates in one turn.
-    if (shown !== undefined) userIn(shown);
+    if (shown !== undefined) userIn(shown, this.naming);
     if (outcome.outcome !== "failed") return;
     const { host } = parseAddress(outcome.peer);
     this.logUnlessRepeated({

@@ -1902,7 +1902,7 @@ function checkKvAuthorKind(value: number): KvAuthorKind {
 export type KvAuthor =
   | {
       readonly kind: typeof KvAuthorKind.KV_AUTHOR_USER;
-      /** the common name of the client's certificate */
+      /** the user that the client's certificate names */
       readonly user: string;
     }
   | { readonly kind: Exclude<KvAuthorKind, typeof KvAuthorKind.KV_AUTHOR_USER> };
@@ -4535,6 +4535,13 @@ export const kvSnapshotHistoryResCodec: Codec<KvSnapshotHistoryRes> = {
  * leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does
  * not count as
  * the first right.
+ *
+ * A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName
+ * its user
+ * (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as
+ * who, its
+ * end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the
+ * field.
  */
 export const KV_WHO_MAX = 80;
 /** permissions in the cluster; their total size is limited to 60,000 bytes */
@@ -4806,6 +4813,77 @@ export const kvWhoamiResCodec: Codec<KvWhoamiRes> = {
   },
   decode(reader) {
     return { header: kvHeaderCodec.decode(reader), result: kvWhoamiResultCodec.decode(reader) };
+  },
+};
+
+/** KV_IDENTITY returns the caller's user in full, or the reason why there is none. Any caller may use it. */
+export const KV_URI_MAX = 2048;
+
+/** struct kv_identity_ok */
+export interface KvIdentityOk {
+  /** empty if the caller has no user */
+  readonly user: string;
+  readonly hasCertificate: boolean;
+  /** why the caller has no user; otherwise empty */
+  readonly reason: string;
+  /** whether the cluster names users by URIs */
+  readonly uriUsers: boolean;
+}
+export const kvIdentityOkCodec: Codec<KvIdentityOk> = {
+  encode(writer, value) {
+    writer.string(value.user, KV_URI_MAX, "kv_identity_ok.user");
+    writer.bool(value.hasCertificate, "kv_identity_ok.has_certificate");
+    writer.string(value.reason, KV_TEXT_MAX, "kv_identity_ok.reason");
+    writer.bool(value.uriUsers, "kv_identity_ok.uri_users");
+  },
+  decode(reader) {
+    return {
+      user: reader.string(KV_URI_MAX, "kv_identity_ok.user"),
+      hasCertificate: reader.bool("kv_identity_ok.has_certificate"),
+      reason: reader.string(KV_TEXT_MAX, "kv_identity_ok.reason"),
+      uriUsers: reader.bool("kv_identity_ok.uri_users"),
+    };
+  },
+};
+
+/** union kv_identity_result */
+export type KvIdentityResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvIdentityOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvIdentityResultCodec: Codec<KvIdentityResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvIdentityOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_identity_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvIdentityOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_identity_result.message") };
+    }
+  },
+};
+
+/** struct kv_identity_res */
+export interface KvIdentityRes {
+  readonly header: KvHeader;
+  readonly result: KvIdentityResult;
+}
+export const kvIdentityResCodec: Codec<KvIdentityRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvIdentityResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvIdentityResultCodec.decode(reader) };
   },
 };
 
@@ -5244,6 +5322,15 @@ export const KV_CLIENTS: Procedure<void, KvClientsRes> = {
   result: kvClientsResCodec,
 };
 
+export const KV_IDENTITY: Procedure<KvAccessArgs, KvIdentityRes> = {
+  name: "KV_IDENTITY",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 46,
+  args: kvAccessArgsCodec,
+  result: kvIdentityResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5415,6 +5502,10 @@ export class KvV1Client {
   clients(options?: CallOptions): Promise<KvClientsRes> {
     return this.#caller.call(KV_CLIENTS, undefined, options);
   }
+
+  identity(args: KvAccessArgs, options?: CallOptions): Promise<KvIdentityRes> {
+    return this.#caller.call(KV_IDENTITY, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5481,6 +5572,7 @@ export interface KvV1Handlers {
   log(args: KvLogArgs, context: CallContext): KvLogRes | Promise<KvLogRes>;
   resources(args: KvResourcesArgs, context: CallContext): KvResourcesRes | Promise<KvResourcesRes>;
   clients(context: CallContext): KvClientsRes | Promise<KvClientsRes>;
+  identity(args: KvAccessArgs, context: CallContext): KvIdentityRes | Promise<KvIdentityRes>;
 }
 
 /**
@@ -5539,6 +5631,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_LOG, "log", (args, context) => handlers.log!(args, context)),
       dispatch(KV_RESOURCES, "resources", (args, context) => handlers.resources!(args, context)),
       dispatch(KV_CLIENTS, "clients", (_args, context) => handlers.clients!(context)),
+      dispatch(KV_IDENTITY, "identity", (args, context) => handlers.identity!(args, context)),
     ]),
   };
 }

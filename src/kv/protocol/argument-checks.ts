@@ -27,6 +27,7 @@ import {
 } from "../gen/kv.ts";
 import type { KvLimits, Problem } from "./arguments.ts";
 import { refusal } from "./refusal.ts";
+import { isUriUsers, URI_USERS } from "./uri-users.ts";
 
 /* The checks for the `problem` column of `procedures.ts`. Each returns undefined if the arguments are valid. */
 
@@ -70,7 +71,9 @@ export function unfitRights({ granted, revoked }: KvChangeAccessArgs): Problem |
   for (const { who, denied, may, start, end } of [...granted, ...revoked]) {
     const invalid = (message: string): Problem => refusal(KvStatus.KV_INVALID, message);
     const isCertificate = /^cert:(0|[1-9A-F][0-9A-F]*)$/.test(who) && denied && may === MAY;
-    if (!/^(user|group):./s.test(who) && !isCertificate)
+    const isSetting =
+      isUriUsers({ who }) && !denied && may === URI_USERS.may && start.length + end.length === 0;
+    if (!/^(user|group):./s.test(who) && !isCertificate && !isSetting)
       return invalid(`expected user:NAME or group:NAME; got "${who}"`);
     if (may === 0 || (may & ~MAY) !== 0) return invalid("unknown permission");
     if ((may & KV_MAY_ADMINISTER) !== 0 && start.length + end.length > 0)

@@ -70,8 +70,8 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly narrowedTo?: (args: Args, readable: readonly KeySpan[]) => Args;
   /** Another member of the cluster may make the call without any permission. */
   readonly isOpenToMembers?: true;
-  /** Set if the call changes the cluster's permissions, or reports those of the caller. */
-  readonly accessControl?: "changes" | "reportsCaller";
+  /** Set if the call changes the cluster's permissions, or reports the caller's permissions or user. */
+  readonly accessControl?: "changes" | "reportsCaller" | "reportsIdentity";
   readonly again: Again;
   /**
    * The bytes that the call holds in addition to its arguments (see `call-costs.ts`).

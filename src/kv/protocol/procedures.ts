@@ -22,6 +22,7 @@ import {
   KV_ENTRIES,
   KV_GET,
   KV_HISTORY,
+  KV_IDENTITY,
   KV_JOURNAL,
   KV_LEASE_GRANT,
   KV_LEASE_RENEW,
@@ -81,6 +82,7 @@ import {
   SITES_LEVEL,
   STAMP_LEVEL,
   TRANSACTION_LEVEL,
+  URI_USERS_LEVEL,
 } from "./feature-level.ts";
 import { keyAfter, keyOrSpan } from "./key-prefix.ts";
 import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
@@ -88,6 +90,7 @@ import type { KvProcedure, Reading, Touched } from "./procedure-row.ts";
 import { refusal } from "./refusal.ts";
 import { addsToStore, levelOfTransaction, touchedByTransaction, unfitTransaction } from "./transaction.ts";
 import { rightsForTransaction } from "./transaction-rights.ts";
+import { changesUriUsers } from "./uri-users.ts";
 
 export type { KeySpan, KvLimits, Problem } from "./arguments.ts";
 
@@ -377,8 +380,10 @@ export const PROCEDURES: {
     cost: costs.largeResult,
     accessControl: "changes",
     since: ACCESS_LEVEL,
-    sinceWith: ({ granted, revoked }) =>
-      [...granted, ...revoked].some(isRevocation) ? REVOCATION_LEVEL : undefined,
+    sinceWith: (change) => {
+      if (changesUriUsers(change)) return URI_USERS_LEVEL;
+      return [...change.granted, ...change.revoked].some(isRevocation) ? REVOCATION_LEVEL : undefined;
+    },
     problem: unfitRights,
   },
   createSecret: {
@@ -396,6 +401,14 @@ export const PROCEDURES: {
     again: "nothing",
     cost: costs.none,
     accessControl: "reportsCaller",
+  },
+  identity: {
+    call: KV_IDENTITY,
+    route: "read",
+    touches: nothing,
+    again: "nothing",
+    cost: costs.none,
+    accessControl: "reportsIdentity",
   },
   metrics: {
     call: KV_METRICS,

@@ -93,6 +93,7 @@ const ROWS: readonly Row[] = [
   { line: "relay --listen=unix:DIR/relay --certs=DIR/certs/ann", servers: "none", until: "interrupt" },
   { line: "whoami" },
   { line: "access list" },
+  { line: "access uri-users" },
   { line: "access test user:ann read a" },
   // A client without a certificate cannot change permissions.
   { line: "access grant user:ann admin", code: 3, output: "none" },

@@ -82,9 +82,10 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   revisionAt: { timeMs: 1, consistency },
   log: { spans: [{ start: KEY, end: KEY }] } as unknown as ArgsOf<"log">,
   whoami: { consistency },
+  identity: { consistency },
 };
 const ANSWERED_AS_THEY_ARE = (Object.keys(PROCEDURES) as KvName[]).filter(
-  (name) => name !== "whoami" && name !== "createSecret",
+  (name) => name !== "whoami" && name !== "identity" && name !== "createSecret",
 );
 /** These reveal no keys and change nothing. */
 const OPEN: readonly KvName[] = [

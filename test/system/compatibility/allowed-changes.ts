@@ -61,6 +61,11 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
   "other-authorities": {
     wrongResult: "`whoami` and `cert show` described the certificates of other CAs incorrectly.",
     concerns: /whoami|cert/,
+    row: [
+      "reads `kv_client whoami` or `cert show` for another CA's certificate",
+      "gets the user, or the reason why there is none. A client's certificate that also allows `serverAuth` is listed as `client`.",
+      "None.",
+    ],
   },
   "import-header": {
     wrongResult:

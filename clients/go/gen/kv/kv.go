@@ -1866,7 +1866,7 @@ func WriteKvAuthorKind(w *xdr.Writer, v KvAuthorKind) {
 
 type KvAuthor struct {
 	Kind KvAuthorKind
-	// the common name of the client's certificate
+	// the user that the client's certificate names
 	User string
 }
 
@@ -4424,6 +4424,10 @@ func WriteKvSnapshotHistoryRes(w *xdr.Writer, v KvSnapshotHistoryRes) {
 // A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
 // leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
 // the first right.
+//
+// A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName its user
+// (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as who, its
+// end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the field.
 const KV_WHO_MAX = 80
 
 // permissions in the cluster; their total size is limited to 60,000 bytes
@@ -4688,6 +4692,82 @@ func ReadKvWhoamiRes(r *xdr.Reader) (v KvWhoamiRes) {
 func WriteKvWhoamiRes(w *xdr.Writer, v KvWhoamiRes) {
 	WriteKvHeader(w, v.Header)
 	WriteKvWhoamiResult(w, v.Result)
+}
+
+// KV_IDENTITY returns the caller's user in full, or the reason why there is none. Any caller may use it.
+const KV_URI_MAX = 2048
+
+type KvIdentityOk struct {
+	// empty if the caller has no user
+	User           string
+	HasCertificate bool
+	// why the caller has no user; otherwise empty
+	Reason string
+	// whether the cluster names users by URIs
+	UriUsers bool
+}
+
+func ReadKvIdentityOk(r *xdr.Reader) (v KvIdentityOk) {
+	v.User = r.Text(KV_URI_MAX, "kv_identity_ok.user")
+	v.HasCertificate = r.Bool()
+	v.Reason = r.Text(KV_TEXT_MAX, "kv_identity_ok.reason")
+	v.UriUsers = r.Bool()
+	return v
+}
+
+func WriteKvIdentityOk(w *xdr.Writer, v KvIdentityOk) {
+	w.Text(v.User, KV_URI_MAX, "kv_identity_ok.user")
+	w.Bool(v.HasCertificate)
+	w.Text(v.Reason, KV_TEXT_MAX, "kv_identity_ok.reason")
+	w.Bool(v.UriUsers)
+}
+
+type KvIdentityResult struct {
+	Status  KvStatus
+	Ok      *KvIdentityOk
+	Message string
+}
+
+func ReadKvIdentityResult(r *xdr.Reader) (v KvIdentityResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_identity_result.ok") {
+			v.Ok = new(KvIdentityOk)
+			*v.Ok = ReadKvIdentityOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_identity_result.message")
+	}
+	return v
+}
+
+func WriteKvIdentityResult(w *xdr.Writer, v KvIdentityResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_identity_result.ok") {
+			WriteKvIdentityOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_identity_result.message")
+	}
+}
+
+type KvIdentityRes struct {
+	Header KvHeader
+	Result KvIdentityResult
+}
+
+func ReadKvIdentityRes(r *xdr.Reader) (v KvIdentityRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvIdentityResult(r)
+	return v
+}
+
+func WriteKvIdentityRes(w *xdr.Writer, v KvIdentityRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvIdentityResult(w, v.Result)
 }
 
 // KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an HTTP
@@ -4995,4 +5075,10 @@ func (c KvV1Client) Resources(ctx context.Context, args KvResourcesArgs) (KvReso
 func (c KvV1Client) Clients(ctx context.Context) (KvClientsRes, error) {
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 45, func(w *xdr.Writer) {
 	}, ReadKvClientsRes)
+}
+
+func (c KvV1Client) Identity(ctx context.Context, args KvAccessArgs) (KvIdentityRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 46, func(w *xdr.Writer) {
+		WriteKvAccessArgs(w, args)
+	}, ReadKvIdentityRes)
 }

@@ -1598,7 +1598,7 @@ def write_kv_author_kind(w: xdr.Writer, v: KvAuthorKind) -> None:
 @dataclass(slots=True)
 class KvAuthor:
     kind: KvAuthorKind
-    # the common name of the client's certificate
+    # the user that the client's certificate names
     user: str | None = None
 
 
@@ -3924,6 +3924,10 @@ def write_kv_snapshot_history_res(w: xdr.Writer, v: KvSnapshotHistoryRes) -> Non
 # A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
 # leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
 # the first right.
+#
+# A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName its user
+# (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as who, its
+# end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the field.
 KV_WHO_MAX: Final = 80
 # permissions in the cluster; their total size is limited to 60,000 bytes
 KV_RIGHTS_MAX: Final = 1024
@@ -4174,6 +4178,75 @@ def read_kv_whoami_res(r: xdr.Reader) -> KvWhoamiRes:
 def write_kv_whoami_res(w: xdr.Writer, v: KvWhoamiRes) -> None:
     write_kv_header(w, v.header)
     write_kv_whoami_result(w, v.result)
+
+
+# KV_IDENTITY returns the caller's user in full, or the reason why there is none. Any caller may use it.
+KV_URI_MAX: Final = 2048
+
+
+@dataclass(slots=True)
+class KvIdentityOk:
+    # empty if the caller has no user
+    user: str
+    has_certificate: bool
+    # why the caller has no user; otherwise empty
+    reason: str
+    # whether the cluster names users by URIs
+    uri_users: bool
+
+
+def read_kv_identity_ok(r: xdr.Reader) -> KvIdentityOk:
+    return KvIdentityOk(
+        r.string(KV_URI_MAX, "kv_identity_ok.user"),
+        r.boolean(),
+        r.string(KV_TEXT_MAX, "kv_identity_ok.reason"),
+        r.boolean(),
+    )
+
+
+def write_kv_identity_ok(w: xdr.Writer, v: KvIdentityOk) -> None:
+    w.string(v.user, KV_URI_MAX, "kv_identity_ok.user")
+    w.boolean(v.has_certificate)
+    w.string(v.reason, KV_TEXT_MAX, "kv_identity_ok.reason")
+    w.boolean(v.uri_users)
+
+
+@dataclass(slots=True)
+class KvIdentityResult:
+    status: KvStatus
+    ok: KvIdentityOk | None = None
+    message: str | None = None
+
+
+def read_kv_identity_result(r: xdr.Reader) -> KvIdentityResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvIdentityResult(tag, ok=read_kv_identity_ok(r))
+    return KvIdentityResult(tag, message=r.string(KV_TEXT_MAX, "kv_identity_result.message"))
+
+
+def write_kv_identity_result(w: xdr.Writer, v: KvIdentityResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_identity_ok(w, xdr.chosen(v.ok, "kv_identity_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_identity_result.message"), KV_TEXT_MAX, "kv_identity_result.message")
+
+
+@dataclass(slots=True)
+class KvIdentityRes:
+    header: KvHeader
+    result: KvIdentityResult
+
+
+def read_kv_identity_res(r: xdr.Reader) -> KvIdentityRes:
+    return KvIdentityRes(read_kv_header(r), read_kv_identity_result(r))
+
+
+def write_kv_identity_res(w: xdr.Writer, v: KvIdentityRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_identity_result(w, v.result)
 
 
 # KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an HTTP
@@ -4439,3 +4512,8 @@ class KvV1Client:
     def clients(self, timeout: float | None = None) -> KvClientsRes:
         w = xdr.Writer()
         return self._rpc.call(KV_PROGRAM, KV_V1, 45, w, read_kv_clients_res, timeout)
+
+    def identity(self, args: KvAccessArgs, timeout: float | None = None) -> KvIdentityRes:
+        w = xdr.Writer()
+        write_kv_access_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 46, w, read_kv_identity_res, timeout)

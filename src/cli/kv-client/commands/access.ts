@@ -1,9 +1,12 @@
 import type { Command } from "commander";
+import { askIdentity } from "../../../kv/client/admin/identity.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import { isRevocation } from "../../../kv/protocol/arguments.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/protocol/key-prefix.ts";
+import { whoOfUri } from "../../../kv/protocol/long-uris.ts";
 import { Access } from "../../../kv/protocol/model/access.ts";
 import { RIGHTS, rightText } from "../../../kv/protocol/right-text.ts";
+import { isForUri, isRule, isUriUsers } from "../../../kv/protocol/uri-users.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
@@ -37,18 +40,31 @@ export async function accessAdd(
   const denied = command.name() === "deny";
   const rules = parseRules(prefix === undefined ? [who, rights] : [who, rights, prefix, ...more]);
   const added = rules.map((rule) => rightsOf(context, { ...rule, denied }));
-  await context.connect().access.change({ granted: added.flat() });
+  const kv = context.connect();
+  const isUriIgnored = rules.some(isForUri) && (await askIdentity(kv))?.uriUsers !== true;
+  await kv.access.change({ granted: added.flat() });
+  if (isUriIgnored)
+    await context.note(
+      "warning: until kv_client access uri-users on, a rule for a URI applies to the certificates with that common name",
+    );
   const lines = added.map(
     (own) => `${own[0]!.who} ${denied ? "may not" : "may"} ${own.map(rightText).join(", ")}`,
   );
   await printResult(context, lines.join("\n"));
 }
 
+/** Returns the name under which permissions are stored, which is shorter for a long URI. */
+function parseWho(who: string): string {
+  if (isUriUsers({ who }))
+    throw new CommandFailure(ExitCode.USAGE, `${who} is a setting; use kv_client access uri-users`);
+  return isForUri({ who }) ? whoOfUri(who.slice("user:".length)) : who;
+}
+
 /** Splits the arguments into rules. RIGHTS decides whether a prefix follows, so a prefix may look like a user. */
 function parseRules(words: readonly string[]): Rule[] {
   const rules: Rule[] = [];
   for (const rest = [...words]; rest.length > 0; ) {
-    const who = rest.shift()!;
+    const who = parseWho(rest.shift()!);
     const rights = rest.shift();
     if (isRevocation({ who }))
       throw new CommandFailure(ExitCode.USAGE, `${who} is a certificate; use kv_client cert revoke`);
@@ -65,10 +81,11 @@ function parseRules(words: readonly string[]): Rule[] {
 /** Revokes the named rights and denials, or all those of a user or group. */
 export async function accessRevoke(
   context: CommandContext,
-  who: string,
+  whoText: string,
   rights: string | undefined,
   prefix: string | undefined,
 ): Promise<void> {
+  const who = parseWho(whoText);
   const client = context.connect();
   const { rights: all } = await client.access.list();
   const may = rights === undefined ? ALL : mayOf(rights);
@@ -101,10 +118,11 @@ export async function accessList({ io, options, connect }: CommandContext): Prom
   const { rights } = await connect().access.list();
   const text = await render(options.output, {
     json: () => rightsJson(rights, options.hex),
-    table: () => rightsTable(rights),
+    table: () => rightsTable(rights.filter((right) => !isUriUsers(right))),
   });
   await io.stdout.write(text);
-  if (rights.every(isRevocation))
+  if (rights.some(isUriUsers)) await io.stderr.write("users are named by the URIs in their certificates\n");
+  if (!rights.some(isRule))
     await io.stderr.write(
       "no permissions have been granted yet, so every user with a certificate may do everything\n",
     );
@@ -123,7 +141,7 @@ export async function accessTest(
   const needed = mayOf(right);
   const { rights } = await context.connect().access.list();
   const access = new Access(rights);
-  const names = new Set([who, ...groups.map((group) => `group:${group}`)]);
+  const names = new Set([parseWho(who), ...groups.map((group) => `group:${group}`)]);
   const start = key === undefined ? NO_KEY : parseData(key, context.options.hex);
   const span = { start, end: key === undefined ? NO_KEY : keyAfter(start) };
   const isAllowed =

@@ -1,11 +1,12 @@
 import type { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { holderOf, hostsOf, isOfClient, isOfServer } from "../../../kv/platform/certs/certificate.ts";
 import { AUTHORITY_FILE, CertificateDirectory } from "../../../kv/platform/certs/directory.ts";
 import { CertificateError } from "../../../kv/platform/certs/errors.ts";
+import { BY_COMMON_NAME, BY_URI, identityOf } from "../../../kv/platform/certs/identity.ts";
 import { certificatesIn } from "../../../kv/platform/certs/pem.ts";
 import { refusalInTrial } from "../../../kv/platform/certs/trial.ts";
 import { daysLeft, endMs, endsSoon, hasExpired, lastDay } from "../../../kv/platform/certs/validity.ts";
@@ -21,9 +22,11 @@ interface CertificateRow {
   readonly groups: readonly string[];
   /** The expiry date, or an empty string if the certificate cannot be read. */
   readonly until: string;
-  /** The certificate's problems, including an approaching expiry. */
+  /** The certificate's problems, including an approaching expiry, and the conditions for its user. */
   readonly notes: readonly string[];
 }
+
+type Owner = Pick<CertificateRow, "names" | "groups" | "notes">;
 
 /** Lists the certificates in the `--certs` directory and its direct subdirectories. */
 export async function certShow({ io, options }: CommandContext): Promise<void> {
@@ -84,18 +87,51 @@ async function certificatesOfFile(directory: string, name: string): Promise<Cert
 }
 
 function described(file: string, certificate: X509Certificate, problems: readonly string[]): CertificateRow {
-  const { user = "", groups = [] } = holderOf(certificate) ?? {};
-  const days = daysLeft(certificate);
   const isEnding = endsSoon(certificate) && !hasExpired(certificate);
-  const kind = certificate.ca ? "authority" : isOfServer(certificate) ? "server" : "client";
+  const kind = kindOf(basename(file), certificate);
+  const { names, groups, notes } = ownerOf(kind, basename(file), certificate);
   return {
     file,
     kind,
-    names: kind === "server" ? hostsOf(certificate) : [user],
+    names,
     groups,
     until: lastDay(certificate),
-    notes: [...(isEnding ? [`ends in ${days} days`] : []), ...problems],
+    notes: [...(isEnding ? [`ends in ${daysLeft(certificate)} days`] : []), ...problems, ...notes],
   };
+}
+
+/** Many CAs issue every certificate for both servers and clients. Its file name or its hosts then decide. */
+function kindOf(name: string, certificate: X509Certificate): CertificateRow["kind"] {
+  if (certificate.ca) return "authority";
+  if (!isOfServer(certificate)) return "client";
+  if (!isOfClient(certificate) || name === "server.crt") return "server";
+  return name === "client.crt" || hostsOf(certificate).length === 0 ? "client" : "server";
+}
+
+function ownerOf(kind: CertificateRow["kind"], name: string, certificate: X509Certificate): Owner {
+  if (kind === "client") return userOf(certificate);
+  const { user = "", groups = [] } = holderOf(certificate) ?? {};
+  if (kind === "authority") return { names: [user], groups, notes: [] };
+  const hosts = hostsOf(certificate);
+  // A file such as tls.crt can serve a client too, whose user must not be missing from the list.
+  const client = name !== "server.crt" && isOfClient(certificate) ? userOf(certificate) : undefined;
+  const users = client?.names.filter((one) => !hosts.includes(one)) ?? [];
+  const notes = users.length === 0 ? [] : [`as a client, the user is ${users[0]}`, ...client!.notes];
+  return { names: hosts, groups, notes };
+}
+
+/** Describes a client's user. The command calls no server, so it covers both states of `access uri-users`. */
+function userOf(certificate: X509Certificate): Owner {
+  const byName = identityOf(certificate, BY_COMMON_NAME);
+  const byUri = identityOf(certificate, BY_URI);
+  if (byName.user !== undefined) {
+    const change =
+      byUri.user === undefined ? `there is no user: ${byUri.reason}` : `the user is ${byUri.user}`;
+    const notes = byUri.user === byName.user ? [] : [`with access uri-users on, ${change}`];
+    return { names: [byName.user], groups: byName.groups, notes };
+  }
+  if (byUri.user === undefined) return { names: [], groups: [], notes: [`no user: ${byUri.reason}`] };
+  return { names: [byUri.user], groups: byUri.groups, notes: ["this user needs access uri-users on"] };
 }
 
 /** Returns the reason why a TLS peer would reject the certificate, and a warning if others can read its key. */

@@ -1,6 +1,8 @@
 import { changeJson, logEntryJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvLogChange, KvLogEntry, KvLogOptions } from "../../../kv/client/keys/revision-log.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { KV_USER_MAX } from "../../../kv/gen/kv.ts";
+import { fitUri } from "../../../kv/protocol/long-uris.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData } from "../data-text.ts";
@@ -80,7 +82,7 @@ async function requestOf(
     ...(until !== undefined && (await resolveLogEnd(context, until, { serializable }))),
     limit: limit ?? (context.io.stdout.isTerminal && output !== "json" ? TERMINAL_LIMIT : undefined),
     values: patch,
-    user,
+    user: user && fitUri(user, KV_USER_MAX),
     withLocks,
     serializable,
   };

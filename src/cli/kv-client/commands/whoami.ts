@@ -1,16 +1,43 @@
-import type { CommandContext } from "../command-context.ts";
+import { askIdentity } from "../../../kv/client/admin/identity.ts";
+import type { KvIdentityOk } from "../../../kv/gen/kv.ts";
+import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData } from "../data-text.ts";
 import { rightsJson, rightsTable } from "../output/right-views.ts";
 import { renderTable } from "../output/table.ts";
 
+type Identity = Omit<KvIdentityOk, "uriUsers">;
+
 export async function whoami({ io, options, connect }: CommandContext): Promise<void> {
-  const { names, unrestricted, rights } = await connect().access.whoami();
-  if (options.output === "json")
-    return io.stdout.write(
-      `${JSON.stringify({ names, unrestricted, rights: rightsJson(rights, options.hex) })}\n`,
-    );
-  const who =
-    names.length === 0 ? "nobody: there is no certificate" : formatData(Buffer.from(names.join(", ")), false);
-  const none = unrestricted ? "may do everything: the cluster has no rights yet\n" : "has no rights\n";
+  const kv = connect();
+  const { names, unrestricted, rights } = await kv.access.whoami();
+  const { user, reason, hasCertificate } = (await askIdentity(kv)) ?? identityAtOldServers(names, options);
+  if (options.output === "json") {
+    const json = {
+      names,
+      unrestricted,
+      rights: rightsJson(rights, options.hex),
+      user: user || null,
+      reason: reason || null,
+    };
+    return io.stdout.write(`${JSON.stringify(json)}\n`);
+  }
+  // `names` has a long URI in its short form, and omits a long common name.
+  const fullNames = [`user:${user}`, ...names.filter((name) => !name.startsWith("user:"))];
+  const who = user === "" ? `nobody: ${reason}` : formatData(Buffer.from(fullNames.join(", ")), false);
+  const exception = user === "" && hasCertificate ? " except change permissions" : "";
+  const none = unrestricted
+    ? `may do everything${exception}: the cluster has no rights yet\n`
+    : "has no rights\n";
   await io.stdout.write(`${who}\n${rights.length === 0 ? none : renderTable(rightsTable(rights))}`);
+}
+
+/** Derives the identity from KV_WHOAMI, for servers that lack KV_IDENTITY. */
+function identityAtOldServers(names: readonly string[], { certs }: GlobalOptions): Identity {
+  const user = names.find((name) => name.startsWith("user:"))?.slice("user:".length);
+  if (user !== undefined) return { user, reason: "", hasCertificate: true };
+  if (certs === undefined && names.length === 0)
+    return { user: "", reason: "there is no certificate", hasCertificate: false };
+  const reason =
+    "these servers report a user only for a certificate with one common name of at most 75 bytes";
+  return { user: "", reason, hasCertificate: true };
 }

@@ -37,4 +37,11 @@ export function addAccess(program: Command, run: Runner): void {
     )
     .option("--group <name>", "assume that the user is in this group; may be repeated", collectValues)
     .action(run(code, "accessTest"));
+  access
+    .command("uri-users [state]")
+    .summary("Show whether the URI in a certificate names its user, or turn that on or off.")
+    .description(
+      "Show whether the URI in a certificate, such as a SPIFFE ID, names its user. STATE is on or off. While it is on, a certificate with a URI is the user user:URI instead of its common name. Upgrade all servers and gateways first.",
+    )
+    .action(run(() => import("../commands/access-uri-users.ts"), "accessUriUsers"));
 }

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "commander";
 import { KV_USER_MAX } from "../../../kv/gen/kv.ts";
+import { isUriName } from "../../../kv/platform/uri-name.ts";
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
@@ -30,6 +31,6 @@ export function addLog(program: Command, run: Runner): void {
 
 function parseUser(text: string): string {
   const name = text.replace(/^user:/, "");
-  if (name !== "" && Buffer.byteLength(name) <= KV_USER_MAX) return name;
+  if (isUriName(name) || (name !== "" && Buffer.byteLength(name) <= KV_USER_MAX)) return name;
   throw new InvalidArgumentError(`Name a user in at most ${KV_USER_MAX} bytes, as in --user ann.`);
 }

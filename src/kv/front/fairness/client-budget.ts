@@ -1,6 +1,7 @@
 import type { ConnectionBudget } from "../../../oncrpc/connection-budget.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
 import { KV_PROGRAM } from "../../gen/kv.ts";
+import type { Naming } from "../../platform/certs/identity.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import { ClientActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
@@ -39,6 +40,7 @@ export interface MemoryAccount {
 
 export interface SharedBudgets {
   readonly turns: TurnBudget;
+  readonly naming: Naming;
   report(client: string, reason: ThrottleReason): void;
   /** Called when a connection has closed. */
   forget(client: ClientBudget): void;
@@ -107,7 +109,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 
   report(reason: ThrottleReason): void {
-    this.shared.report(clientName(this.connection), reason);
+    this.shared.report(clientName(this.connection, this.shared.naming), reason);
   }
 
   closed(): void {

@@ -8,10 +8,12 @@
  *
  * Start reading at `Fairness.admitting`.
  */
+
 import { getHeapStatistics } from "node:v8";
 import type { CallContext } from "../../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
 import { type KvHeader, KvStatus } from "../../gen/kv.ts";
+import { BY_COMMON_NAME, type Naming } from "../../platform/certs/identity.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
@@ -52,10 +54,13 @@ export interface FairnessOptions {
   readonly onHeavyClient: (client: string, reason: ThrottleReason) => void;
   /** The size of each of the two memory pools. Default: an eighth of V8's heap limit. */
   readonly poolBytes?: number;
+  /** Default: by common name. */
+  readonly naming?: Naming;
 }
 
 export class Fairness {
   readonly turns: TurnBudget;
+  readonly naming: Naming;
   readonly window: WorkWindow;
   readonly activePool: MemoryPool;
   readonly pollingPool: MemoryPool;
@@ -70,6 +75,7 @@ export class Fairness {
   constructor(options: FairnessOptions) {
     const { clock, poolBytes = POOL_BYTES, onHeavyClient } = options;
     this.options = options;
+    this.naming = options.naming ?? BY_COMMON_NAME;
     this.turns = new TurnBudget(clock);
     this.window = new WorkWindow(clock);
     this.activePool = new MemoryPool(poolBytes);
@@ -120,7 +126,7 @@ export class Fairness {
   }
 
   private holders(heldBy: (client: ClientBudget) => number): [string, number][] {
-    return this.clients.map((client) => [userOrHost(client.connection), heldBy(client)]);
+    return this.clients.map((client) => [userOrHost(client.connection, this.naming), heldBy(client)]);
   }
 
   /** Sends all delayed refusals now, and later ones at once, so that they do not delay a shutdown. */

@@ -3,8 +3,10 @@ import { CallQueue } from "../../client/calls/call-queue.ts";
 import { realWorld, WITHOUT_CHECKS } from "../../client/client-world.ts";
 import { FrontEndClient } from "../../client/front-end-client.ts";
 import { TIMEOUT_MAX_MS } from "../../client/policy.ts";
-import { holderOf } from "../../platform/certs/certificate.ts";
+import { KvStatus } from "../../gen/kv.ts";
+import { statusText } from "../../protocol/refusal.ts";
 import type { ClientPort } from "../client-port.ts";
+import { clientName } from "../monitor/client-name.ts";
 import { REFUSAL_GRACE_MS } from "../policy.ts";
 import { type HttpConnection, requireTrusted } from "./connection.ts";
 import { Problem } from "./problem.ts";
@@ -27,8 +29,8 @@ export interface Caller {
   readonly kv: Store;
   /** The value of `ClientPort.etcdCluster` when the client was created. */
   readonly etcdCluster: number | undefined;
-  /** The user name in the client certificate, or an empty string without a certificate. */
-  readonly user: string;
+  /** Returns the user in the client certificate, or an empty string if there is none. Rejects with `Problem`. */
+  user(): Promise<string>;
   /** The abort controllers of this caller's long polls and streams. */
   readonly waits: Set<AbortController>;
   /** Limits concurrent requests, if the lane has a limit. */
@@ -73,7 +75,7 @@ export class Callers {
 
   /** Counts a refusal in the metrics, and names the caller in the log. */
   reportRefusal(connection: HttpConnection): void {
-    this.port.fairness.report(connection.name, "refused");
+    this.port.fairness.report(clientName(connection, this.port), "refused");
   }
 
   /** Ends all requests that wait. */
@@ -84,7 +86,6 @@ export class Callers {
   private open(name: string, connection: HttpConnection, lane: Lane): Caller {
     const { port, timeoutMs } = this;
     const { address, tls } = connection;
-    const certificate = tls?.peerCertificate;
     const waits = new Set<AbortController>();
     const endWaits = (problem: unknown): void => {
       for (const wait of waits) wait.abort(problem);
@@ -118,14 +119,13 @@ export class Callers {
       this.known.delete(name);
       kv.close();
     };
-    const user = (certificate && holderOf(certificate)?.user) ?? "";
-    const logName = connection.name;
-    const share = port.fairness.turns.newShare(() => port.fairness.report(logName, "cpu"));
+    const client = { peer: connection.peer, tls };
+    const share = port.fairness.turns.newShare(() => port.fairness.report(clientName(client, port), "cpu"));
     const concurrency = CONCURRENCY[lane];
     const caller = {
       kv,
       etcdCluster: port.etcdCluster,
-      user,
+      user: () => userAt(port, tls),
       queue: concurrency === undefined ? undefined : new CallQueue(world, concurrency),
       watchPages: new CallQueue(world, Number.POSITIVE_INFINITY),
       compute: <Result>(work: () => Result): Promise<Result> => share.run(work),
@@ -138,4 +138,10 @@ export class Callers {
     this.known.set(name, caller);
     return caller;
   }
+}
+
+async function userAt(port: ClientPort, tls: HttpConnection["tls"]): Promise<string> {
+  const user = tls?.peerCertificate === undefined ? "" : await port.agreedUserOf(tls.peerCertificate);
+  if (user === undefined) throw new Problem("UNAVAILABLE", statusText(KvStatus.KV_UNAVAILABLE));
+  return user;
 }

@@ -3,6 +3,7 @@ import { TLSSocket } from "node:tls";
 import { formatAddress } from "../../../oncrpc/address.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import { fingerprintsOf } from "../../platform/certs/chain.ts";
+import type { Naming } from "../../platform/certs/identity.ts";
 import { HttpActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
 import type { Monitor } from "../monitor/monitor.ts";
@@ -20,7 +21,7 @@ export class HttpConnection {
   readonly peer: string;
   /** Identifies the caller. It is the same for all connections from one address with the same certificate chain. */
   readonly caller: string;
-  /** The user and the address, which share one part of each limit. */
+  /** The user and the address, which share one part of each limit. It stays the same while the connection is open. */
   readonly name: string;
   readonly tls: TlsSession | undefined;
   readonly activity: HttpActivity;
@@ -32,7 +33,11 @@ export class HttpConnection {
   /** Protects this connection from eviction. See `NewestConnections.keep`. */
   readonly keep: () => (() => void) | undefined;
 
-  constructor(socket: Socket, keep: (peer: string, caller: string) => (() => void) | undefined) {
+  constructor(
+    socket: Socket,
+    naming: Naming | undefined,
+    keep: (peer: string, caller: string) => (() => void) | undefined,
+  ) {
     // Lift the limit on listeners, because each pipelined request listens for the end of the connection.
     this.socket = socket.setMaxListeners(0);
     this.address = socket.remoteAddress ?? "unknown";
@@ -40,7 +45,7 @@ export class HttpConnection {
     this.tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
     this.caller = `${this.address} ${this.tls?.peerCertificate && fingerprintsOf(this.tls.peerCertificate)}`;
     this.activity = new HttpActivity(socket);
-    this.name = clientName(this);
+    this.name = clientName(this, naming);
     this.keep = () => keep(this.peer, this.name);
   }
 }

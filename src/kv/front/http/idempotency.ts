@@ -27,10 +27,12 @@ export function idempotencyKeyOf(headers: IncomingHttpHeaders): string | undefin
  */
 export async function answerOnce(
   key: string,
-  { kv, user }: Pick<Caller, "kv" | "user">,
+  caller: Pick<Caller, "kv" | "user">,
   secrets: SecretSource,
   answer: (idempotency: Idempotency) => Promise<Reply>,
 ): Promise<Reply> {
+  const { kv } = caller;
+  const user = await caller.user();
   // Include the user, so that two users who choose the same key do not collide.
   const seed = JSON.stringify([user, key]);
   const withPublicIds = new Idempotency(kv, seed, undefined);

@@ -170,7 +170,9 @@ export class HttpServer {
   private connectionOf(socket: Socket): HttpConnection {
     let connection = this.connections.get(socket);
     if (connection === undefined) {
-      connection = new HttpConnection(socket, (peer, caller) => this.newest.keep(peer, caller));
+      connection = new HttpConnection(socket, this.options.clients?.naming, (peer, caller) =>
+        this.newest.keep(peer, caller),
+      );
       this.connections.set(socket, connection);
       this.list(connection);
     }

@@ -1,4 +1,5 @@
 import { KV_CLIENTS_MAX, type KvClientsOk, type KvClientUse } from "../../gen/kv.ts";
+import { BY_COMMON_NAME, type Naming } from "../../platform/certs/identity.ts";
 import { endMs } from "../../platform/certs/validity.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { clientKey, sumByClient } from "../../protocol/client-use.ts";
@@ -39,6 +40,8 @@ const NO_CALLS = {
 
 /** Records who uses a server, for KV_CLIENTS. */
 export class ClientTable {
+  /** How the cluster names its users. The client port sets it, because the table exists before the port. */
+  naming: Naming = BY_COMMON_NAME;
   private readonly clock: Pick<Clock, "nowMs">;
   private readonly open = new Map<ListedConnection, ClientActivity>();
   /** The clients that have made a call, least recently seen first. */
@@ -90,7 +93,7 @@ export class ClientTable {
     const connected = [...this.open].filter(([connection]) => !connection.isKept);
     const all = sumByClient([
       ...[...this.rows.values()].map((row) => pastUse(row, seconds, nowMs)),
-      ...connected.map(([connection, activity]) => presentUse(connection, activity)),
+      ...connected.map(([connection, activity]) => presentUse(connection, activity, this.naming)),
     ]);
     return { clients: all.slice(0, KV_CLIENTS_MAX), omitted: Math.max(0, all.length - KV_CLIENTS_MAX) };
   }
@@ -102,7 +105,7 @@ export class ClientTable {
   private collect(connection: ListedConnection, activity: ClientActivity, nowMs: number): void {
     if (connection.isKept) return;
     const { calls, bytes, refusals } = activity.take();
-    const client = { user: clientUser(connection), address: clientHost(connection) };
+    const client = { user: clientUser(connection, this.naming), address: clientHost(connection) };
     const key = clientKey(client);
     // A connection that makes no call, such as a load balancer's probe, is not remembered.
     if (!this.rows.has(key) && calls === 0) return;
@@ -134,10 +137,10 @@ function pastUse(row: Row, seconds: number, nowMs: number): KvClientUse {
   };
 }
 
-function presentUse(connection: ListedConnection, activity: ClientActivity): KvClientUse {
+function presentUse(connection: ListedConnection, activity: ClientActivity, naming: Naming): KvClientUse {
   const isHttp = activity instanceof HttpActivity;
   return {
-    user: clientUser(connection),
+    user: clientUser(connection, naming),
     address: clientHost(connection),
     rpcConnections: isHttp ? 0 : 1,
     httpConnections: isHttp ? 1 : 0,

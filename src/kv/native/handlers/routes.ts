@@ -79,7 +79,8 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
       if (parts.raft.role === "leader") parts.reserve.admitted(argBytes.length);
       const exactlyOnce = again === "sameEnd" || hasSession(args);
       const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
-      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, userOf(context));
+      const user = userOf(context, parts.machine.access);
+      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, user);
     };
   }
   const answer = answers[name] as AnyHandler;

@@ -4,6 +4,9 @@ import type { X509Certificate } from "node:crypto";
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
+/** Node's typings declare each attribute as a string, but a repeated attribute is an array. */
+type Subject = Partial<Record<"CN" | "O", string | string[]>>;
+
 /** The user and groups that a certificate identifies. */
 export interface Holder {
   /** The common name (CN) of the certificate's subject. */
@@ -14,16 +17,20 @@ export interface Holder {
 
 /** Returns a certificate's user and groups, or undefined unless it has exactly one common name. */
 export function holderOf(certificate: X509Certificate): Holder | undefined {
-  // Node's typings declare each attribute as a string, but a repeated attribute is an array.
-  const subject = certificate.toLegacyObject().subject as Partial<Record<string, string | string[]>> | null;
-  const names = listOf(subject?.["CN"]);
+  const names = subjectValues(certificate, "CN");
   return names.length === 1 && names[0] !== ""
-    ? { user: names[0]!, groups: listOf(subject?.["O"]) }
+    ? { user: names[0]!, groups: subjectValues(certificate, "O") }
     : undefined;
 }
 
-function listOf(value: string | string[] | undefined): readonly string[] {
-  return value === undefined ? [] : [value].flat();
+/** Converting a certificate is slow, so each subject is kept. */
+const SUBJECTS = new WeakMap<X509Certificate, Subject>();
+
+/** Returns the values of one attribute of the certificate's subject. */
+export function subjectValues(certificate: X509Certificate, attribute: "CN" | "O"): readonly string[] {
+  const subject = SUBJECTS.get(certificate) ?? { ...certificate.toLegacyObject().subject };
+  SUBJECTS.set(certificate, subject);
+  return [subject[attribute] ?? []].flat();
 }
 
 /** Returns whether the certificate's extended key usage explicitly includes serverAuth. */
@@ -45,6 +52,18 @@ function usagesOf({ keyUsage }: X509Certificate): readonly string[] | undefined 
  */
 export function hostsOf({ subjectAltName = "" }: X509Certificate): readonly string[] {
   return subjectAltName.split(", ").flatMap((name) => /^(?:DNS|IP Address):(.+)/.exec(name)?.[1] ?? []);
+}
+
+/**
+ * Returns the URIs among the certificate's alternative names. Node.js writes a name with special characters as a JSON
+ * string with escaped commas, so one name cannot pass for several.
+ */
+export function urisOf({ subjectAltName = "" }: X509Certificate): readonly string[] {
+  return subjectAltName
+    .split(", ")
+    .filter((name) => name.startsWith("URI:"))
+    .map((name) => name.slice("URI:".length))
+    .map((uri) => (uri.startsWith('"') ? (JSON.parse(uri) as string) : uri));
 }
 
 /** Normalizes a hexadecimal serial number to the form `cert:SERIAL`, which revocations use. */

@@ -6,6 +6,7 @@ import {
   KV_WHO_MAX,
   type KvChangeAccessArgs,
   type KvChangeAccessResult,
+  type KvIdentityOk,
   type KvRight,
   KvStatus,
   type KvWhoamiOk,
@@ -14,6 +15,7 @@ import {
 import { isRevocation, type KeySpan } from "../arguments.ts";
 import { refusal } from "../refusal.ts";
 import type { ResourceUse } from "../resources.ts";
+import { isForUri, isRule, isUriUsers } from "../uri-users.ts";
 import { Allowance } from "./allowance.ts";
 import { carryOut, type Decision, Effect } from "./decision.ts";
 
@@ -28,12 +30,21 @@ export const RIGHTS_CHANGED = "rights were changed while the call was under way;
 // Sessions store this message, so it must never be reworded (see `refusal.ts`).
 const NOBODY_LEFT =
   "nobody could change rights any more: grant admin to a user or group first, or with the same call";
+const URI_RULES_LEFT =
+  "a common name could then use the permissions of a URI: revoke those permissions first";
+
+/** An engine's result for KV_IDENTITY. The front replaces it if the caller has a certificate. */
+export function anonymousIdentity({ hasUriUsers }: Access): KvIdentityOk {
+  return { user: "", hasCertificate: false, reason: "there is no certificate", uriUsers: hasUriUsers };
+}
 
 /** The permissions of all users and groups. This is replicated state, which only log entries change. */
 export class Access {
   private rights: readonly KvRight[];
   /** The revoked certificates among `rights`, as `cert:SERIAL`. */
   private revocations: Names;
+  private hasRules: boolean;
+  private namesByUri: boolean;
   private changes = 0;
   private isChanged = false;
   private checksum = 0;
@@ -43,6 +54,8 @@ export class Access {
   constructor(rights: readonly KvRight[] = []) {
     this.rights = rights;
     this.revocations = revocationsIn(rights);
+    this.hasRules = rights.some(isRule);
+    this.namesByUri = rights.some(isUriUsers);
   }
 
   /** The number of changes to the permissions, or 0 if none was ever made. */
@@ -61,7 +74,12 @@ export class Access {
 
   /** True if no permissions are defined, so that every caller has full access. */
   get isOpen(): boolean {
-    return this.rights.length === this.revocations.size;
+    return !this.hasRules;
+  }
+
+  /** Whether the URI in a certificate names its user. */
+  get hasUriUsers(): boolean {
+    return this.namesByUri;
   }
 
   /** The certificates that are revoked, as `cert:SERIAL`. */
@@ -100,23 +118,29 @@ export class Access {
         "there are too many rights: give them to groups, and to longer spans",
       );
     const changed = [...granted, ...revoked];
-    const onlyRevocations = changed.length > 0 && changed.every(isRevocation);
-    if (!onlyRevocations && !hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
+    const leavesRules = changed.length > 0 && !changed.some(isRule);
+    if (!leavesRules && !hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
+    if (this.namesByUri && !next.some(isUriUsers) && next.some(isForUri))
+      return refusal(KvStatus.KV_INVALID, URI_RULES_LEFT);
     return new Effect({ status: KvStatus.KV_OK, rightsVersion: this.changes + 1 }, () => {
       this.set(this.changes + 1, next);
       this.isChanged = true;
     });
   }
 
+  /** Returns the permissions that a change would lead to, or undefined if the change would be refused. */
+  after(args: KvChangeAccessArgs): Access | undefined {
+    const next = new Access(this.rights);
+    return next.change(args).status === KvStatus.KV_OK ? next : undefined;
+  }
+
   /**
-   * Whether a change would leave the caller as the only administrator, but denied through one of its groups.
+   * Whether the caller is the only administrator, but is denied through one of its groups.
    * `decide` cannot detect this, because the log does not record who is in a group.
    */
-  locksOutLastAdministrator(args: KvChangeAccessArgs, caller: Names): boolean {
-    const next = new Access(this.rights);
-    if (next.change(args).status !== KvStatus.KV_OK || next.isOpen || next.mayAdminister(caller))
-      return false;
-    return !hasAdministrator(next.all.filter(({ who }) => !(who.startsWith("user:") && caller.has(who))));
+  locksOutLastAdministrator(caller: Names): boolean {
+    if (this.isOpen || this.mayAdminister(caller)) return false;
+    return !hasAdministrator(this.rights.filter(({ who }) => !(who.startsWith("user:") && caller.has(who))));
   }
 
   /**
@@ -171,6 +195,8 @@ export class Access {
     this.changes = version;
     this.rights = rights;
     this.revocations = revocationsIn(rights);
+    this.hasRules = rights.some(isRule);
+    this.namesByUri = rights.some(isUriUsers);
     this.checksum = crc32(this.save());
     this.allowances = new WeakMap();
   }

@@ -22,6 +22,7 @@ const OTHERS: readonly KvName[] = [
   "settings",
   "access",
   "whoami",
+  "identity",
   "status",
   "metrics",
   "compact",

@@ -573,6 +573,9 @@ WITHOUT_LEASES(history)
 typedef kv_access_args kv_whoami_args;
 WITHOUT_LEASES(whoami)
 
+typedef kv_access_args kv_identity_args;
+WITHOUT_LEASES(identity)
+
 kv_lock_res *kv_lock_wait_1_svc(kv_lock_wait_args *args, struct svc_req *request)
 {
     (void)args;

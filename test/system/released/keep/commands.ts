@@ -82,6 +82,7 @@ settings --output=json
 settings colour=blue
 access list
 access list --output=json
+access uri-users
 access test user:alice write shop/ --group=ops
 cert ca
 cert ca

@@ -1,8 +1,10 @@
 /** Records the data directory of an etcd in which a release's gateway has stored its own records. */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER } from "../../../../src/kv/gen/kv.ts";
 import type { KvClient } from "../../../../src/kv/index.ts";
+import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { RealEtcd } from "../../../support/real-etcd.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
@@ -28,7 +30,7 @@ export async function recordGateway(release: Release): Promise<void> {
   try {
     await useDataDirectory(etcd, directory);
     const record = async (kv: KvClient): Promise<void> => {
-      await kv.access.change({ granted: [ADMIN] });
+      await kv.access.change({ granted: [ADMIN, URI_USERS] });
       await kv.put("permanent", "value");
       await kv.put("expiring", "value", { ttlMs: KV_LEASE_MAX_MS });
       const secretGrant = await grantWithSecret(kv);

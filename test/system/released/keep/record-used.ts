@@ -6,6 +6,7 @@
  * - `restored`: a server that was restored from `used.sundial`, so that its revisions have leaped, and was then used again.
  * - `upgraded`: a server that release 0.4.0 created. It has a secret but records no stamps, so it is at feature level 11.
  */
+
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -18,7 +19,8 @@ import {
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
-import { SECRET_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { SECRET_LEVEL, URI_USERS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -61,7 +63,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
   let oldest = 0;
   await withServer(release, ["--disk-reserve-mib=0"], async (cluster, server, kv, disk) => {
     user.connect(kv, server);
-    await kv.access.change({ granted: [ADMIN] });
+    await kv.access.change({ granted: [ADMIN, URI_USERS] });
     await user.use("image");
     await leaveGaps(cluster, server, kv);
     oldest = await makeImages(cluster);
@@ -88,7 +90,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     server.start();
     await saveSnapshot(cluster, release, join(into, "restored.sundial"));
   });
-  const features = { level: STAMP_LEVEL, hasSecret: true, hasStamps: true };
+  const features = { level: URI_USERS_LEVEL, hasSecret: true, hasStamps: true };
   await requireStored(release, "used", { ...features, isSplit: true });
   await requireStored(release, "restored", { ...features, isSplit: false });
 }

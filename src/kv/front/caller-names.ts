@@ -1,0 +1,40 @@
+/** The names of a caller, as permissions and KV_IDENTITY have them. */
+import type { X509Certificate } from "node:crypto";
+import { KV_URI_MAX, type KvIdentityOk } from "../gen/kv.ts";
+import { type Identity, identityOf, type Naming } from "../platform/certs/identity.ts";
+import type { KvContext } from "../protocol/handlers.ts";
+import { whoOfUri } from "../protocol/long-uris.ts";
+import type { Names } from "../protocol/model/access.ts";
+import { userIn } from "./monitor/client-name.ts";
+
+const NOBODY: Names = new Set();
+const NAMES = new WeakMap<Identity, Names>();
+
+/** Returns the user and groups in the caller's certificate. */
+export function namesOf({ tls }: Pick<KvContext, "tls">, naming: Naming): Names {
+  const certificate = tls?.peerCertificate;
+  if (certificate === undefined) return NOBODY;
+  const identity = identityOf(certificate, naming);
+  let names = NAMES.get(identity);
+  if (names === undefined) {
+    names = namesIn(identity);
+    NAMES.set(identity, names);
+  }
+  return names;
+}
+
+function namesIn(identity: Identity): Names {
+  if (identity.user === undefined) return NOBODY;
+  const { user, groups, isUri } = identity;
+  return new Set([isUri ? whoOfUri(user) : `user:${user}`, ...groups.map((group) => `group:${group}`)]);
+}
+
+/** Returns the result of KV_IDENTITY for a caller with a certificate. */
+export function reportIdentity(certificate: X509Certificate, naming: Naming): KvIdentityOk {
+  return {
+    user: userIn(certificate, naming, KV_URI_MAX),
+    hasCertificate: true,
+    reason: identityOf(certificate, naming).reason ?? "",
+    uriUsers: naming.hasUriUsers,
+  };
+}

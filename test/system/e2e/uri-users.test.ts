@@ -1,0 +1,243 @@
+// test-budget-s: 25
+// test-limit-ms: 300000
+/** Users that are named by a URI, on both engines and beside the servers of release 1.0.0. */
+import { readFileSync, renameSync } from "node:fs";
+import { Agent } from "node:https";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { certificates, KvClient } from "../../../src/kv/index.ts";
+import { URI_USERS } from "../../../src/kv/protocol/uri-users.ts";
+import {
+  Authority,
+  CERTIFICATE_TOOLS_MISSING,
+  certificateFolder,
+  type Wish,
+} from "../../support/certificates.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { HttpCaller } from "../../support/http-api.ts";
+import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { withServers } from "../../support/real-cluster.ts";
+import { testWithEtcd } from "../../support/real-etcd.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { Release } from "../released/release.ts";
+
+const OPS = "spiffe://example.org/ops";
+const WEB = "spiffe://example.org/web";
+/** These two differ only beyond the limits of both permissions and the history. */
+const LONG = `${WEB.padEnd(300, "x")}/1`;
+const TWIN = `${WEB.padEnd(300, "x")}/2`;
+const keyUsages = "serverAuth,clientAuth";
+const svid = (uri: string, commonName = ""): Wish => ({ commonName, altNames: `URI:${uri}`, keyUsages });
+const WISHES = {
+  server: { altNames: "DNS:localhost,IP:127.0.0.1", keyUsages },
+  ann: { commonName: "ann", keyUsages },
+  ops: svid(OPS),
+  web: svid(WEB),
+  both: svid("spiffe://example.org/both", "both"),
+  long: svid(LONG),
+  twin: svid(TWIN),
+  namesake: { commonName: WEB.replaceAll("/", "\\/") },
+} satisfies Record<string, Wish>;
+type User = keyof typeof WISHES;
+
+const LACK = lackOf(CERTIFICATE_TOOLS_MISSING);
+const OLD = new Release("1.0.0");
+const folders = new Map<User, string>();
+let authority: Authority | undefined;
+
+function certsOf(user: User): string {
+  authority ??= new Authority();
+  const role = user === "server" ? "server" : "client";
+  if (!folders.has(user))
+    folders.set(user, certificateFolder(role, authority.issue(WISHES[user]), authority.cert));
+  return folders.get(user)!;
+}
+
+/** Returns a function that runs a command line as a user, checks its exit code, and returns all its output. */
+function commandsAt(...addresses: string[]) {
+  return async (user: User, line: string, exitCode = 0): Promise<string> => {
+    const args = [`--certs=${certsOf(user)}`, "--timeout=60s", ...line.split(" ")];
+    const result = await runKvClient({ addresses }, args);
+    assert.is(result.exitCode, exitCode, `${user}: ${line}: ${result.stdout}${result.stderr}`);
+    return result.stdout + result.stderr;
+  };
+}
+
+function httpOf(user: User, port: number, agent: Agent): HttpCaller {
+  const file = (name: string): Buffer => readFileSync(join(certsOf(user), name));
+  return new HttpCaller(port, {
+    agent,
+    ca: file("ca.crt"),
+    cert: file("client.crt"),
+    key: file("client.key"),
+  });
+}
+
+/** Starts with a cluster without permissions, and ends with the setting on. */
+async function checkUriUsers(address: string, httpPort: number, audit: string): Promise<void> {
+  const as = commandsAt(address);
+  const agent = new Agent({ keepAlive: true });
+  const web = new KvClient({
+    servers: [address],
+    transport: certificates(certsOf("web")),
+    timeoutMs: 60_000,
+  });
+  try {
+    const webHttp = await httpOf("web", httpPort, agent).ready();
+    const namesakeHttp = await httpOf("namesake", httpPort, agent).ready();
+    assert.equal((await web.access.whoami()).names, []);
+    assert.match(
+      await as("web", "whoami"),
+      /^nobody: .*no common name.*uri-users on\n.*except change permissions/,
+    );
+    assert.match(await as("namesake", "whoami"), `user:${WEB}\n`);
+
+    // No common name is needed to set the cluster up, and the setting alone restricts nobody.
+    await as("ops", "access uri-users on");
+    await as("namesake", "put open 1");
+    await as("ops", `access grant user:${OPS} admin user:ann admin user:${WEB} read,write web/`);
+    await as("ops", `access grant user:${LONG} read,write long/ user:both admin`);
+
+    // These connections were opened before the change.
+    await web.put("web/rpc", "1");
+    const once = { headers: { "idempotency-key": "once" } };
+    const first = await webHttp.ask("PUT keys/web/http", once);
+    assert.equal([first.status, (await webHttp.ask("PUT keys/web/http", once)).json], [201, first.json]);
+    assert.is(await namesakeHttp.outcome("PUT keys/web/http", once), "403 DENIED");
+    assert.equal((await webHttp.ask("GET whoami")).json.names, [`user:${WEB}`]);
+    assert.match(await as("ann", "clients"), new RegExp(`^${WEB} `, "m"));
+
+    await as("web", "get open", 4);
+    await as("namesake", "get web/rpc", 4);
+    assert.match(await as("namesake", "whoami"), /^nobody: .*form of a URI/);
+    await as("both", "get open", 4);
+    await as("long", "put long/a 1");
+    await as("twin", "put long/a 2", 4);
+    await as("ann", `access test user:${LONG} write long/a`);
+    assert.is(JSON.parse(await as("long", "whoami -o json")).user, LONG);
+    const outcomes = await eventually("the denial is audited", () => {
+      const lines = readFileSync(audit, "utf8").trim().split("\n");
+      const found = lines.map((line) => JSON.parse(line)).map(({ user, outcome }) => `${user} ${outcome}`);
+      return found.includes(`${TWIN} DENIED`) ? found : undefined;
+    });
+    for (const line of [`${WEB} OK`, `${LONG} OK`, "null DENIED"]) assert.ok(outcomes.includes(line), line);
+
+    assert.match(await as("ops", "access uri-users off", 4), /revoke those permissions first/);
+    await as("ann", `cert revoke ${certsOf("long")}`);
+    assert.match(await as("long", "get long/a", 4), /revoked/);
+  } finally {
+    web.close();
+    agent.destroy();
+  }
+}
+
+testThatNeeds(LACK, "sundial: a URI is the user for grants, the audit log and the history", async () => {
+  const audit = join(scratchDirectory(), "audit");
+  const flags = [...PATIENT, `--certs=${certsOf("server")}`, `--audit=${audit}`];
+  const { cluster, ports } = await startHttpCluster(2, flags, certsOf("ann"));
+  try {
+    const follower = await cluster.follower();
+    await checkUriUsers(follower.address, ports[cluster.servers.indexOf(follower)]!, audit);
+    const as = commandsAt(...cluster.addresses);
+    assert.match(await as("ann", `log --user user:${WEB}`), /web\/http\n.*web\/rpc\n/);
+    assert.match(await as("ann", `log --user ${LONG}`), "long/a");
+    assert.not.match(await as("ann", `log --user ${TWIN}`, 1), "long/a");
+
+    for (const uri of [OPS, WEB, LONG]) await as("ann", `access revoke user:${uri}`);
+    await as("ann", "access uri-users off");
+    assert.match(await as("both", "access uri-users on", 4), /first grant admin to its new user/);
+    assert.match(await as("both", "access grant user:spiffe://example.org/both admin"), /warning: until/);
+    await as("both", "access uri-users on");
+  } finally {
+    await cluster.stop();
+  }
+});
+
+testWithEtcd("etcd: a URI is the user, and an older gateway serves no keys meanwhile", {}, async (etcd) => {
+  const audit = join(scratchDirectory(), "audit");
+  const [httpPort] = (await freePorts(1)) as [number];
+  const flags = [`--certs=${certsOf("server")}`, "--request-timeout-ms=60000"];
+  const { address } = await etcd.gateway([...flags, `--audit=${audit}`, `--http=${httpPort}`, "--http-data"]);
+  const old = await etcd.gateway(flags, {}, await OLD.program("kv_server"));
+  assert.match(
+    await commandsAt(address, old.address)("ann", "access uri-users on", 4),
+    `upgrade ${old.address} first`,
+  );
+  const atOld = commandsAt(old.address);
+  assert.match(await atOld("web", "whoami"), /^nobody: .*common name/);
+  await checkUriUsers(address, httpPort, audit);
+  for (const line of ["get web/rpc", "put web/rpc 2"]) await atOld("namesake", line, 4);
+
+  const as = commandsAt(address);
+  for (const uri of [OPS, WEB, LONG]) await as("ann", `access revoke user:${uri}`);
+  await as("ann", "access uri-users off");
+  assert.is(await atOld("ann", "get web/rpc --raw"), "1");
+});
+
+testThatNeeds(LACK, "a member of release 1.0.0 prevents the setting until it is upgraded", async () => {
+  await withServers({ size: 2, flags: [...PATIENT, `--certs=${certsOf("server")}`] }, async (cluster) => {
+    const [current, old] = [cluster.server(1), cluster.server(2)];
+    old.executable = await OLD.program("kv_server");
+    for (const server of cluster.servers) {
+      server.certs = certsOf("ann");
+      server.start();
+    }
+    await cluster.leader();
+    const kv = cluster.client({
+      servers: [current.address],
+      transport: certificates(certsOf("ann")),
+      timeoutMs: 500,
+    });
+    await eventually("the cluster names the older member", () =>
+      kv.access.change({ granted: [URI_USERS] }).then(
+        () => assert.unreachable("the setting was accepted"),
+        (error: Error) => /server 2 .* upgrade all servers first/.test(error.message) || undefined,
+      ),
+    );
+    const as = commandsAt(current.address);
+    assert.is(await as("ann", "access uri-users"), "off\n");
+    await old.kill("SIGTERM");
+    old.executable = current.executable;
+    old.start();
+    await as("ann", "access uri-users on");
+    assert.match(await commandsAt(old.address)("web", "whoami"), `user:${WEB}\n`);
+  });
+});
+
+testThatNeeds(
+  LACK,
+  "cert show gives the user of another CA's certificate, or the reason why it has none",
+  async () => {
+    const shown = async (directory: string) => {
+      const { stdout } = await runKvClient(
+        { addresses: [] },
+        [`--certs=${directory}`, "cert", "show", "-o", "json"],
+        { isAlone: true },
+      );
+      const { kind, names, notes } = JSON.parse(stdout).at(-1);
+      return [kind, ...names, ...notes.filter((note: string) => !note.includes("chmod"))].join(" | ");
+    };
+    assert.is(await shown(certsOf("ann")), "client | ann");
+    assert.is(await shown(certsOf("web")), `client | ${WEB} | this user needs access uri-users on`);
+    assert.match(
+      await shown(certsOf("both")),
+      "client | both | with access uri-users on, the user is spiffe:",
+    );
+    const folder = (wish: Wish): string =>
+      certificateFolder("client", authority!.issue(wish), authority!.cert);
+    assert.is(
+      await shown(folder({ commonName: "", altNames: "DNS:a.test" })),
+      "client | no user: the certificate has no common name",
+    );
+    const secret = folder(svid(`${WEB},DNS:web.test`));
+    for (const ending of ["crt", "key"])
+      renameSync(join(secret, `client.${ending}`), join(secret, `tls.${ending}`));
+    assert.match(await shown(secret), `server | web.test | as a client, the user is ${WEB}`);
+  },
+);
+
+test.run();
