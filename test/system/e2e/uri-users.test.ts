@@ -145,7 +145,7 @@ testThatNeeds(LACK, "sundial: a URI is the user for grants, the audit log and th
     const as = commandsAt(...cluster.addresses);
     assert.match(await as("ann", `log --user user:${WEB}`), /web\/http\n.*web\/rpc\n/);
     assert.match(await as("ann", `log --user ${LONG}`), "long/a");
-    assert.not.match(await as("ann", `log --user ${TWIN}`, 1), "long/a");
+    assert.not.match(await as("ann", `log --user ${TWIN}`), "long/a");
 
     for (const uri of [OPS, WEB, LONG]) await as("ann", `access revoke user:${uri}`);
     await as("ann", "access uri-users off");

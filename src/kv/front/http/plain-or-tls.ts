@@ -1,5 +1,6 @@
 import type { Server } from "node:https";
 import { HTTP_RECEIVE_TIMEOUT_MS } from "../policy.ts";
+import { realClock } from "../real-ports.ts";
 import type { Socket } from "./connection.ts";
 
 /** The first byte of a TLS handshake (RFC 8446 §5.1). No HTTP method begins with it. */
@@ -27,9 +28,10 @@ export function acceptPlainToo(server: Server): void {
 /** Reports a socket's first byte, and leaves the socket paused with its data unread. A silent socket is closed. */
 function peekFirstByte(socket: Socket, onByte: (byte: number) => void): void {
   const close = (): void => void socket.destroy();
-  socket.on("error", close).on("timeout", close).setTimeout(HTTP_RECEIVE_TIMEOUT_MS);
+  const cancelTimeout = realClock.after(HTTP_RECEIVE_TIMEOUT_MS, close);
+  socket.on("error", close).once("close", cancelTimeout);
   socket.once("data", (chunk: Buffer) => {
-    socket.off("timeout", close).setTimeout(0);
+    cancelTimeout();
     socket.pause().unshift(chunk);
     onByte(chunk[0]!);
   });
