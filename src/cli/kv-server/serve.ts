@@ -91,14 +91,14 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const reservedFiles = api?.connectionsLimit ?? 0;
   const heapGrowth = await limitHeapGrowth();
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
-  if (audit !== undefined) audit.port = server.port;
+  audit?.attach(server.port);
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   server.port.resources.add(site?.gauges);
   site?.show(server.port.monitor);
   api?.open(server.port);
   tellServiceManager("READY=1", say);
   heapGrowth?.adaptToLoad();
-  if (http !== undefined) say(whereText(http.address, options.certs?.directory, api !== undefined));
+  if (http !== undefined) say(whereText(http, options.certs));
   if (!rpcbind || isStopping) return;
   await listing.begin(server.port.address!).catch(async (error: unknown) => {
     isStopping = true;

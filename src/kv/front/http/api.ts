@@ -141,7 +141,7 @@ export class HttpApi implements HttpService {
   private beginWait(request: HttpRequest, { waits, compute }: Caller): AbortSignal {
     const { connection } = request;
     const { socket } = connection;
-    const endWaiting = this.waiting.take(connection.name, userOrHost(connection));
+    const endWaiting = this.waiting.take(connection.name, userOrHost(connection, this.callers!.port));
     if (endWaiting === undefined)
       throw new Problem(
         "BUSY",
