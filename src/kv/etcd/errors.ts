@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import { ETCD_DENIED, HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
+import { compactedWatchText, ETCD_DENIED, HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
 
 export type EtcdErrorCode =
   /** The etcd member cannot serve requests now. A retry may succeed later, or on another member. */
@@ -61,6 +61,10 @@ export function unless(code: EtcdErrorCode): (error: unknown) => undefined {
 export function compactedAt(oldest: number): EtcdError {
   const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}`;
   return new EtcdError("COMPACTED", KvStatus.KV_COMPACTED, message);
+}
+
+export function watchCompactedAt(oldest: number): EtcdError {
+  return new EtcdError("COMPACTED", KvStatus.KV_COMPACTED, compactedWatchText(oldest));
 }
 
 export const ETCD_FULL =

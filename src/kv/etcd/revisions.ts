@@ -2,7 +2,7 @@ import { EventType } from "../gen/etcd.ts";
 import { type KvEvent, KvEventKind } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
-import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
+import { etcdErrorOf, hasCode, watchCompactedAt } from "./errors.ts";
 import { ACCESS_KEY, isReserved, uniqueRangeOfAllKeys } from "./keys.ts";
 import { type EtcdPair, pairOf } from "./pair.ts";
 import { RANGE, WATCH } from "./protocol.ts";
@@ -89,7 +89,7 @@ async function* watchAll(
   const revisions: EtcdRevision[] = [];
   const { epoch } = rights;
   for await (const response of connection.stream(WATCH, [{ create }], envelope, signal)) {
-    if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
+    if (response.compactRevision !== "0") throw watchCompactedAt(Number(response.compactRevision));
     if (response.canceled) {
       const error = etcdErrorOf(connection.url, response.cancelReason);
       // Test the auth token with a read, which throws TOKEN_OLD if it has expired. On a watch, older versions of etcd

@@ -65,6 +65,12 @@ export function statusText(status: KvStatus): string {
   }
 }
 
+/** Returns the message for a watch that starts at or before `oldest`, the oldest revision that can be read. */
+export function compactedWatchText(oldest: number): string {
+  const reason = "its own changes are gone, so a watch must start after it";
+  return `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}; ${reason}; read the keys again, then watch from the next revision`;
+}
+
 /** Builds the result of a rejected call. A message that is too long for the wire is shortened in the middle. */
 export function refusal<Status extends KvStatus>(
   status: Status,

@@ -24,6 +24,8 @@ export const TIME_AND_AUTHOR = "time-and-author";
 export interface ParsedSettings extends Partial<Record<keyof KvSettings, number | null>> {
   preferredLeaders?: number[];
   timeAndAuthor?: true;
+  /** The names of the limits whose value was given as `default`. */
+  defaulted?: string[];
 }
 
 const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
@@ -74,6 +76,7 @@ export function parseSettings(words: readonly string[]): ParsedSettings {
     if (value === undefined) throw usage(`write a value after ${found.name}, as in ${found.name}=none`);
     if (found.key in changes) throw usage(`${found.name} is given twice`);
     changes[found.key] = limitOf(found, value);
+    if (isDefaultWord(value)) changes.defaulted = [...(changes.defaulted ?? []), found.name];
   }
   return changes;
 }
@@ -94,9 +97,13 @@ function pairsIn(text: string): string[] {
 
 const NAMES_TEXT = `the settings are ${SETTING_NAMES.map(({ name }) => name).join(", ")}, ${PREFERRED_LEADERS}, ${TIME_AND_AUTHOR}`;
 
+function isDefaultWord(text: string): boolean {
+  return text.toLowerCase() === "default";
+}
+
 function limitOf({ name, key, kind }: SettingName, text: string): number | null {
   if (text.toLowerCase() === "none") return null;
-  if (text.toLowerCase() === "default") return DEFAULT_LIMITS.get(SETTING_NUMBERS[key]) ?? null;
+  if (isDefaultWord(text)) return DEFAULT_LIMITS.get(SETTING_NUMBERS[key]) ?? null;
   const [, digits, unit = ""] = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text) ?? [];
   const limit = Number(digits) * (UNITS[kind][unit.toLowerCase()] ?? Number.NaN);
   const isRight = limit <= Number.MAX_SAFE_INTEGER && (kind !== "number" || Number.isInteger(limit));

@@ -20,7 +20,7 @@ import type { Table } from "../output/table.ts";
  * @param words  the changes, each as `name=value`. If there are none, the settings are only printed.
  */
 export async function settings(context: CommandContext, words: readonly string[]): Promise<void> {
-  const { preferredLeaders, timeAndAuthor, ...changes } = parseSettings(words);
+  const { preferredLeaders, timeAndAuthor, defaulted = [], ...changes } = parseSettings(words);
   const client = context.connect();
   if (preferredLeaders !== undefined) {
     await client.cluster.preferLeaders(preferredLeaders);
@@ -51,6 +51,11 @@ export async function settings(context: CommandContext, words: readonly string[]
     }).concat(leaderRows, stampRows),
   });
   await context.io.stdout.write(await render(context.options.output, { json, table }));
+  // The protocol cannot unset a limit, so `default` stores the default value as an explicit limit.
+  for (const name of defaulted)
+    await context.note(
+      `${name} now has its default value; only a limit that has never been set is marked as "default"`,
+    );
   if (words.length === 0) await noteUnknownTimes(context, client);
 }
 

@@ -11,7 +11,7 @@ import { StoreRecordKind } from "../../gen/store.ts";
 import { RESULT_BYTES_MAX } from "../../protocol/arguments.ts";
 import { PAIR_BYTES, shownPair } from "../../protocol/model/events.ts";
 import { bytesOf, type Pair } from "../../protocol/model/pairs.ts";
-import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import { compactedWatchText, refusal } from "../../protocol/refusal.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import type { Found } from "../node/change-waiters.ts";
 import { modRevisionOf, pairOf } from "../store/change.ts";
@@ -20,8 +20,7 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 type Result = KvWatchRes["result"];
 
 export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
-  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}; read the keys again, then watch from the next revision`;
-  return refusal(KvStatus.KV_COMPACTED, message);
+  return refusal(KvStatus.KV_COMPACTED, compactedWatchText(oldest));
 }
 
 /**
