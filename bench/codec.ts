@@ -9,6 +9,15 @@ import { buildPeer, buildWorkers, ROOT, workerArgs } from "./harness/workers.ts"
 import type { Workspace } from "./harness/workspace.ts";
 import type { CodecTiming } from "./workers/codec.ts";
 
+/*
+ * Two costs limit the generated codecs:
+ *
+ * - `encodeXdr` allocates separate memory for a result of more than 64 bytes, so that it can be transferred. RPC calls and
+ *   replies use reused buffers, and do not have this cost.
+ * - V8 inlines at most 920 bytes into a function, which covers about eight fields. Each further field costs a call. Reading
+ *   all words into an array first is a little faster, but the generated code would no longer resemble the `.x` file.
+ */
+
 const JS_XDR = "@stellar/js-xdr";
 const JS_XDR_PEER = "bench/peers/js-xdr";
 const JS_XDR_TARGET: Target = { kind: "atLeast", ratio: 10 };

@@ -1,5 +1,5 @@
 /**
- * How long the worst legal entries hold up a server: `npx tsx bench/entries.ts [DELETED KEYS …]`.
+ * How long the worst legal entries hold up a server: `npm run bench -- entries [DELETED KEYS …]`.
  *
  * One state machine on a real LMDB file, with as many existing keys as deleted ones. Each entry is checked, applied
  * and answered as by a leader. Prints the processor time of the slowest of three runs, the first of which finds

@@ -1,7 +1,7 @@
 /**
- * Measures how much one heavy client hurts a quiet client. See "Fairness" in README.md.
+ * Measures how much one heavy client hurts a quiet client. See "fairness" in README.md.
  *
- *     npx tsx bench/fairness.ts [LOAD …] [--seconds=8] [--without-etcd] [--root=DIRECTORY]
+ *     npm run bench -- fairness [LOAD …] [--seconds=8] [--without-etcd] [--root=DIRECTORY]
  */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";

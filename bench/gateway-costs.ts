@@ -1,4 +1,11 @@
-/** Measures what the gateway costs etcd as jobs grow. See bench/README.md. */
+/**
+ * Measures what the gateway costs etcd as jobs grow, with one etcd member. Exits with 1 if a result misses its target.
+ *
+ *     npm run bench -- gateway-costs [--keys=200000] [--waiters=1000] [--hashed] [--root=DIRECTORY]
+ *
+ * `--hashed` uses hashes as keys instead of consecutive numbers, and `--root` measures another build. `--keys=0` and
+ * `--waiters=0` omit those measurements.
+ */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { parseArgs } from "node:util";

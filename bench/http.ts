@@ -14,7 +14,7 @@ import { SundialCluster } from "./sundial/sundial-cluster.ts";
 const CLIENTS = 64;
 const STREAMS = 1_000;
 const VALUE = "v".repeat(VALUE_BYTES);
-export const OPERATIONS = ["put", "get"] as const;
+const OPERATIONS = ["put", "get"] as const;
 
 /** A request for a key, and what a right answer ends with. */
 type Dialect = Record<(typeof OPERATIONS)[number], readonly [(key: string) => string, RegExp]>;
@@ -23,7 +23,7 @@ const request = (line: string, body = ""): string =>
   `${line} HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
-export const SUNDIAL: Dialect = {
+const SUNDIAL: Dialect = {
   put: [(key) => request(`PUT /v1/keys/${key}`, VALUE), /\{"revision":\d+\}\n$/],
   get: [(key) => request(`GET /v1/keys/${key}`), new RegExp(`\n${VALUE}$`)],
 };
@@ -108,7 +108,7 @@ export const http: Part = {
 };
 
 /** Each client has a connection, and one request at a time. @returns requests per second */
-export async function load(port: number, [requestFor, end]: Dialect["put"], total: number): Promise<number> {
+async function load(port: number, [requestFor, end]: Dialect["put"], total: number): Promise<number> {
   let next = 0;
   const startMs = performance.now();
   const client = (): Promise<void> =>

@@ -15,7 +15,12 @@ import type { JsonRates } from "./workers/json.ts";
 const MB = 1e6;
 const LISTING = "directory_listing";
 
-/** What the JSON form costs: beside the generated codecs, and in memory for a long stream. */
+/**
+ * What the JSON form costs: beside the generated codecs, and in memory for a long stream.
+ *
+ * JSON needs opaque data as hex text, whereas a generated codec returns a view. A codec that is built at run time must also
+ * assign fields one by one, whereas generated code uses an object literal. Copying a template object is even slower.
+ */
 export const json: Part = {
   name: "json",
   run: async ({ workspace, quick, progress }: PartContext): Promise<PartReport> => {

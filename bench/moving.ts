@@ -83,13 +83,13 @@ export const moving: Part = {
   },
 };
 
-export interface CommandCost {
+interface CommandCost {
   readonly seconds: number;
   readonly peakMb: number;
 }
 
 /** Runs the kv_client of the build in `root`. It writes a temporary file into `directory`. */
-export async function measureCommand(
+async function measureCommand(
   workspace: Workspace,
   { root, server, directory }: Readonly<Record<"root" | "server" | "directory", string>>,
   args: readonly string[],
@@ -102,7 +102,7 @@ export async function measureCommand(
   return { seconds, peakMb: (Number(readFileSync(peakFile, "utf8")) * 1_024) / 1e6 };
 }
 
-export async function load(kv: KvClient, prefix: string, pairs: number): Promise<void> {
+async function load(kv: KvClient, prefix: string, pairs: number): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
     while (next < pairs) {
@@ -115,7 +115,7 @@ export async function load(kv: KvClient, prefix: string, pairs: number): Promise
   await Promise.all(Array.from({ length: BATCHES_AT_ONCE }, write));
 }
 
-export async function requirePairs(kv: KvClient, prefix: string, pairs: number): Promise<void> {
+async function requirePairs(kv: KvClient, prefix: string, pairs: number): Promise<void> {
   let bytes = 0;
   for await (const { value } of kv.scan({ prefix })) bytes += value.length;
   if (bytes !== pairs * VALUE.length) throw new Error(`the values under ${prefix} have ${bytes} bytes`);

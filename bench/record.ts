@@ -10,6 +10,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describeMachine } from "./harness/machine.ts";
+import { formatRows } from "./harness/table.ts";
 import { ROOT } from "./harness/workers.ts";
 import { headlinePages } from "./headlines/pages.ts";
 
@@ -48,10 +49,45 @@ function withoutTargets(table: string): string {
   return at === -1 ? table : rows.map((cells) => `${cells.slice(0, at).join("|")}|`).join("\n");
 }
 
-function sectionOf({ name, command, date, commit, machine, output }: Recording): string {
-  const results = resultsIn(output).map((text) =>
-    text.startsWith("|") ? withoutTargets(text) : `\`\`\`\n${text}\n\`\`\``,
+/** Moves the peer's name from the rows of a result table to its heading, if all rows have the same peer. */
+function withPeerInHeading(table: string): string {
+  const [headings = [], , ...rows] = rowsOfTable(table);
+  const column = headings.indexOf("peer");
+  if (column === -1) return table;
+  const cells = rows.map((row) => row[column]!.split(" "));
+  const names = new Set(cells.map((words) => words.slice(0, -1).join(" ")).filter((name) => name !== ""));
+  if (names.size !== 1) return table;
+  const figures = rows.map((row, at) => row.with(column, cells[at]!.at(-1)!));
+  return formatRows(
+    [headings.with(column, [...names][0]!), ...figures],
+    new Set([column - 1, column, column + 1]),
   );
+}
+
+/** Splits a table into cells. A cell keeps its indentation, which marks a row as a detail of the row above. */
+function rowsOfTable(table: string): string[][] {
+  return table.split("\n").map((line) =>
+    line
+      .split("|")
+      .slice(1, -1)
+      .map((cell, column) => (column === 0 ? cell.slice(1).trimEnd() : cell.trim())),
+  );
+}
+
+/** Removes the lines that describe the machine, because the first line of a section already does that. */
+function withoutMachine(text: string, machine: readonly string[]): string {
+  const lines = text.split("\n");
+  const notes = lines.map((line) => line.replace(/^Measured:/, "").trim());
+  if (!machine.every((line) => notes.includes(line))) return text;
+  return notes.filter((line) => !machine.includes(line)).join("\n");
+}
+
+function sectionOf({ name, command, date, commit, machine, output }: Recording): string {
+  const results = resultsIn(output).flatMap((text) => {
+    if (text.startsWith("|")) return [withPeerInHeading(withoutTargets(text))];
+    const notes = withoutMachine(text, machine);
+    return notes === "" ? [] : [`\`\`\`\n${notes}\n\`\`\``];
+  });
   const about = `${date}, commit \`${commit}\`, ${machine.join(", ")}:`;
   return [`## ${name}`, `    ${command}`, about, ...results].join("\n\n");
 }

@@ -1,15 +1,15 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|overload|http|log|moving|clients|asyncio|startup|embedded|failover|scale|leases|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- PART…] [--quick]`. README.md describes the parts.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
+ * The parts in `separate-parts.ts` run alone, with their own arguments.
  */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { clients } from "./clients.ts";
-import { cluster } from "./cluster.ts";
 import { codec } from "./codec.ts";
 import { embedded } from "./embedded.ts";
 import { failover } from "./failover.ts";
@@ -30,6 +30,7 @@ import { overload } from "./overload.ts";
 import { pythonAsyncio } from "./python-asyncio.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
+import { runSeparatePart, SEPARATE_PARTS } from "./separate-parts.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
@@ -37,7 +38,6 @@ const PARTS: readonly Part[] = [
   codec,
   json,
   rpc,
-  cluster,
   work,
   jobs,
   overload,
@@ -98,7 +98,12 @@ function save(report: Report, quick: boolean): string {
 function pick(names: readonly string[]): readonly Part[] {
   const unknown = names.find((name) => !PARTS.some((part) => part.name === name));
   if (unknown !== undefined) {
-    throw new Error(`no part "${unknown}": there are ${PARTS.map((part) => part.name).join(", ")}`);
+    if (SEPARATE_PARTS.has(unknown))
+      throw new Error(
+        `the part "${unknown}" runs alone, and its name comes first: npm run bench -- ${unknown}`,
+      );
+    const known = [...PARTS.map((part) => part.name), ...SEPARATE_PARTS.keys()];
+    throw new Error(`no part "${unknown}": there are ${known.join(", ")}`);
   }
   return names.length === 0 ? PARTS : PARTS.filter((part) => names.includes(part.name));
 }
@@ -141,7 +146,9 @@ async function main(): Promise<void> {
 }
 
 try {
-  await main();
+  const [first = "", ...args] = process.argv.slice(2);
+  if (SEPARATE_PARTS.has(first)) process.exitCode = await runSeparatePart(first, args);
+  else await main();
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exit(2);

@@ -1,5 +1,5 @@
 /**
- * What encryption costs: `npx tsx bench/tls.ts [ROUNDS]`.
+ * What encryption costs: `npm run bench -- tls [ROUNDS]`.
  *
  * Two clusters of three servers, one with certificates, take turns with the same load. Prints the medians, and the median of the
  * rounds' ratios. Handshakes are those of new connections to one server, each with one call; a bare Node TLS server
@@ -180,6 +180,7 @@ async function main(): Promise<void> {
   const { positionals } = parseArgs({ allowPositionals: true });
   const workspace = new Workspace();
   process.on("exit", () => workspace.close());
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
   const { server, client } = makeCertificates(workspace.subdirectory("certs"));
   const plain: Contestant = {
     cluster: await SundialCluster.start(workspace, ROOT, "plain-"),

@@ -1,4 +1,4 @@
-/** How a load is shaped. The same for every contestant. */
+/** The shape of a load that `kv_client bench` sends. */
 export interface Load {
   readonly operation: "put" | "get";
   /** Clients, each with one call at a time. */
@@ -8,8 +8,6 @@ export interface Load {
   /** Calls in all. */
   readonly total: number;
   readonly target: "leader" | "all";
-  /** Default: as for every load that is compared with another store's. */
-  readonly keySpace?: number;
   readonly keyBytes?: number;
   readonly valueBytes?: number;
 }
@@ -49,11 +47,7 @@ export interface KvCluster {
   /** `host:port` of each, separated by commas. */
   readonly addresses: string;
   readonly pids: readonly number[];
-  /** @throws Error when a call fails */
-  load(load: Load): Promise<LoadSummary>;
   contents(): Promise<Contents>;
-  /** The most memory that each server has held, in bytes. */
-  peakMemoryBytes(): number[];
   /** Waits until all servers answer and agree on a leader, except those that `end` has stopped. */
   leader(): Promise<number>;
   /** Sends a server a signal that ends it; resolves when it has ended. */

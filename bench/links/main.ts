@@ -1,4 +1,4 @@
-/** Runs Sundial and etcd on emulated wide-area links. See "Slow links" in bench/README.md. */
+/** Runs Sundial and etcd on emulated wide-area links. See "links" in bench/README.md. */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { formatLinkShape, type LinkShape, parseLinkShape } from "../../test/support/network/link-shape.ts";
 import { enterNetworkNamespaces, withLinkedCluster } from "../../test/support/network/linked-cluster.ts";
@@ -76,7 +76,7 @@ async function runMatrix(flags: Flags): Promise<void> {
   if (stores.includes("etcd")) console.log(etcdVersion());
 }
 
-const program = new Command("node --import tsx bench/links/main.ts")
+const program = new Command("npm run bench -- links")
   .description("Exits with 1 if Sundial has an election, a failed call or a lost lock on any link.")
   .addOption(
     new Option("--links <list>", "links, each as RTT_MS/MBIT or RTT_MS/MBIT/LOSS_PERCENT")

@@ -1,13 +1,12 @@
-/** Measures the detection of lost servers. See "Lost servers" in bench/README.md. */
+/** Measures the detection of lost servers. See "lost-server" in bench/README.md. */
 import { Command, Option } from "commander";
 import { integerParser } from "../../src/cli/command-line.ts";
 import { enterNetworkNamespaces } from "../../test/support/network/linked-cluster.ts";
 import { measureFalseElections } from "./false-elections.ts";
-import { measureIdleCpu } from "./idle-cpu.ts";
 import { measureOutages } from "./outages.ts";
 
 const count = integerParser(1, 100_000);
-const program = new Command("node --import tsx bench/lost-server/main.ts");
+const program = new Command("npm run bench -- lost-server");
 program
   .command("outages")
   .description("the time without writes after a server is frozen or disconnected")
@@ -19,12 +18,6 @@ program
   .description("elections under packet loss, pauses and CPU throttling")
   .option("--seconds <count>", "the duration", count, 600)
   .action(measureFalseElections);
-program
-  .command("idle-cpu")
-  .description("the CPU time of an idle cluster, compared with another build")
-  .argument("<root>", "the directory of the other build")
-  .option("--seconds <count>", "the duration", count, 60)
-  .action(measureIdleCpu);
 
 const lack = enterNetworkNamespaces();
 if (lack !== undefined) program.error(lack);

@@ -1,5 +1,5 @@
 /**
- * What clients notice of compaction: `npx tsx bench/size/compaction.ts [CHANGES]`, some three minutes.
+ * What clients notice of compaction: `npm run bench -- compaction [CHANGES]`, some three minutes.
  *
  * Three servers get that many changes of some keys; then 64 clients write all the time, on one connection. Puts count
  * while between 1 % and 99.5 % of the old history is removed, and are compared with those before and after.

@@ -1,5 +1,5 @@
 /**
- * What history costs, for the choice of `history-size`: `npx tsx bench/size/history.ts`, some five minutes and
+ * What history costs, for the choice of `history-size`: `npm run bench -- history`, some five minutes and
  * 25 GB of disk. Three servers without a limit get changes of 10,000 keys with values of 1 kB.
  */
 import { rmSync } from "node:fs";

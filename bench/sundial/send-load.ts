@@ -21,7 +21,7 @@ export async function sendLoad(
     connections: load.connections,
     total: load.total,
     "value-size": load.valueBytes ?? VALUE_BYTES,
-    "key-space": load.keySpace ?? KEY_SPACE,
+    "key-space": KEY_SPACE,
     ...(load.keyBytes !== undefined && { "key-size": load.keyBytes }),
   };
   const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);

@@ -14,15 +14,13 @@ import {
   SERVERS,
   VALUE_BYTES,
 } from "../harness/kv-cluster.ts";
-import { cpuSeconds, ownMemoryBytes, peakMemoryBytes } from "../harness/machine.ts";
+import { cpuSeconds, ownMemoryBytes } from "../harness/machine.ts";
 import { poll } from "../harness/poll.ts";
 import { ROOT } from "../harness/workers.ts";
 import type { Running, Workspace } from "../harness/workspace.ts";
 import { sendLoad } from "./send-load.ts";
 
 const START_TIMEOUT_MS = 30_000;
-/** With a large store to begin with. */
-const FILLED_TIMEOUT_MS = 1_800_000;
 const STATUS_TIMEOUT_MS = 1_000;
 
 const PROBE_INTERVAL_MS = 5;
@@ -85,9 +83,7 @@ export class SundialCluster implements KvCluster {
       return { name, port, args, running, dataDir };
     });
     const cluster = new SundialCluster(workspace, members, root, clientFlags);
-    await cluster.leader(
-      typeof flags === "function" || flags.length > 0 ? FILLED_TIMEOUT_MS : START_TIMEOUT_MS,
-    );
+    await cluster.leader();
     return cluster;
   }
 
@@ -99,6 +95,7 @@ export class SundialCluster implements KvCluster {
     return this.members.map(({ port }) => `127.0.0.1:${port}`).join();
   }
 
+  /** @throws Error when a call fails */
   load(load: Load): Promise<LoadSummary> {
     return sendLoad(this.workspace, this.kvClient, this.addresses, load);
   }
@@ -155,12 +152,8 @@ export class SundialCluster implements KvCluster {
     return (await this.leaderKnownTo(server).catch(() => 0)) !== 0;
   }
 
-  peakMemoryBytes(): number[] {
-    return this.members.map(({ running }) => peakMemoryBytes(running.pid));
-  }
-
-  leader(timeoutMs: number = START_TIMEOUT_MS): Promise<number> {
-    return poll("Sundial: a leader", timeoutMs, async () => {
+  leader(): Promise<number> {
+    return poll("Sundial: a leader", START_TIMEOUT_MS, async () => {
       const servers = [...this.members.keys()].filter((server) => !this.stopped.has(server));
       const ended = servers
         .map((server) => this.members[server]!)

@@ -5,14 +5,10 @@ import {
   type Acknowledgement,
   type Contents,
   type EndSignal,
-  KEY_SPACE,
   type KvCluster,
-  type Load,
-  type LoadSummary,
   SERVERS,
   VALUE_BYTES,
 } from "../../harness/kv-cluster.ts";
-import { peakMemoryBytes } from "../../harness/machine.ts";
 import { poll } from "../../harness/poll.ts";
 import { runForJson } from "../../harness/run-program.ts";
 import type { Running, Workspace } from "../../harness/workspace.ts";
@@ -94,22 +90,8 @@ export class EtcdCluster implements KvCluster {
     return [this.loadProgram, command, `--endpoints=${address}`];
   }
 
-  load(load: Load): Promise<LoadSummary> {
-    const flags = {
-      clients: load.clients,
-      conns: load.connections,
-      total: load.total,
-      "target-leader": load.target === "leader",
-    };
-    return this.run<LoadSummary>(load.operation, flags);
-  }
-
   contents(): Promise<Contents> {
     return this.run<Contents>("check", {});
-  }
-
-  peakMemoryBytes(): number[] {
-    return this.members.map(({ running }) => peakMemoryBytes(running.pid));
   }
 
   async leader(): Promise<number> {
@@ -160,7 +142,6 @@ export class EtcdCluster implements KvCluster {
     const flags = {
       endpoints: this.addresses,
       "value-size": VALUE_BYTES,
-      "key-space": KEY_SPACE,
       ...more,
     };
     return Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);

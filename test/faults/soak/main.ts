@@ -58,7 +58,7 @@ try {
   const { table, growing } = resources.judge();
   const verdict =
     growing.length === 0
-      ? "passed: no job ended, no write or change was lost, and all resources levelled off"
+      ? "passed: no job ended, no write or change was lost, and no resource grew by more than is allowed"
       : `FAILED: these did not level off: ${growing.join("; ")}`;
   console.log([`\n${table}\n`, conditions(), ...work, verdict].join("\n"));
   process.exit(growing.length === 0 ? 0 : EXIT_FAILED);

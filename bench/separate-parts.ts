@@ -1,0 +1,33 @@
+/** The parts of `npm run bench` that have their own arguments and their own table. Each is a program, and runs alone. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { constants } from "node:os";
+import { join } from "node:path";
+import { ROOT } from "./harness/workers.ts";
+
+/** Maps the name of each part to its program in bench/. */
+export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
+  ["fairness", "fairness.ts"],
+  ["links", "links/main.ts"],
+  ["lost-server", "lost-server/main.ts"],
+  ["tls", "tls.ts"],
+  ["compaction", "size/compaction.ts"],
+  ["history", "size/history.ts"],
+  ["memory-limit", "size/memory-limit.ts"],
+  ["entries", "entries.ts"],
+  ["gateway-costs", "gateway-costs.ts"],
+]);
+
+/**
+ * Runs a part in a process of its own, because some parts start their program again in network namespaces.
+ * @returns the part's exit code
+ */
+export async function runSeparatePart(name: string, args: readonly string[]): Promise<number> {
+  const program = join(ROOT, "bench", SEPARATE_PARTS.get(name)!);
+  const child = spawn(process.execPath, ["--import", import.meta.resolve("tsx"), program, ...args], {
+    stdio: "inherit",
+  });
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => child.kill(signal));
+  const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals];
+  return code ?? 128 + constants.signals[signal];
+}
