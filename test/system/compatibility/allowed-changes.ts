@@ -57,6 +57,11 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     wrongResult:
       "`serveRpc` cut off running calls when a stop signal arrived twice, and removed its own process's other registrations.",
     concerns: /serve-rpc/,
+    row: [
+      "runs `serveRpc`, and gets a second stop signal within half a second, or serves one program version with several calls of `serveRpc`",
+      "lets running calls finish, and keeps its own registrations for other transports",
+      "None. A later signal still ends the process at once.",
+    ],
   },
   "other-authorities": {
     wrongResult: "`whoami` and `cert show` described the certificates of other CAs incorrectly.",
@@ -66,5 +71,10 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     wrongResult:
       "`import` took any object with a `header` for an empty export of etcd, and reported success.",
     concerns: /import/,
+    row: [
+      "imports a JSON object that has no list of keys, and a `header` that is not etcd's",
+      "gets exit code 2 instead of `OK 0 written`",
+      "Add `--format=json` to import the document.",
+    ],
   },
 };
