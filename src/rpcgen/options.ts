@@ -1,8 +1,7 @@
 /** The options of `compile`, `compileModule` and `compileModules`. */
 export interface CompileOptions {
   /**
-   * The language to generate. For Python and Go, the output has types, codecs and clients. These targets
-   * ignore `hyper` and `server`. Default: "typescript".
+   * The language to generate. Python and Go ignore `hyper`. Default: "typescript".
    */
   readonly target?: "typescript" | "python" | "go" | undefined;
   /**
@@ -24,7 +23,10 @@ export interface CompileOptions {
   readonly strings?: Readonly<Record<string, "text" | "bytes">> | undefined;
   /** Whether to generate procedure constants and client classes. Default: true. */
   readonly client?: boolean | undefined;
-  /** Whether to generate procedure constants, handler interfaces and dispatch tables. Default: true. */
+  /**
+   * Whether to generate procedure constants, handler interfaces and dispatch tables. Default: true for
+   * TypeScript, and false for Python and Go.
+   */
   readonly server?: boolean | undefined;
   /** The module path of the XDR runtime. Default: "sundial-kv/xdr", or the target's equivalent. */
   readonly importXdr?: string | undefined;
@@ -73,11 +75,12 @@ export type ResolvedOptions = { readonly [Name in EmitterOption]: NonNullable<Co
 const RUNTIMES = { typescript: "sundial-kv/", python: "sundial.", go: "sundial.example/kv/" } as const;
 
 export function withDefaults(options: CompileOptions): ResolvedOptions {
-  const runtime = RUNTIMES[options.target ?? "typescript"];
+  const { target = "typescript" } = options;
+  const runtime = RUNTIMES[target];
   return {
     hyper: options.hyper ?? "bigint",
     client: options.client ?? true,
-    server: options.server ?? true,
+    server: options.server ?? target === "typescript",
     shareTypes: options.shareTypes ?? false,
     importXdr: options.importXdr ?? `${runtime}xdr`,
     importOncrpc: options.importOncrpc ?? `${runtime}oncrpc`,

@@ -18,22 +18,17 @@ import (
 	"sundial.example/kv/xdr"
 )
 
-const rpcbind, rpcbindPort, alpn = 100000, "111", "sunrpc"
+const alpn = "sunrpc"
 
-// otherAddressesTimeout limits the search at a host's other addresses, which may be unreachable.
-const otherAddressesTimeout = 5 * time.Second
-
-var (
-	hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:\s\[\],]+))(?::(\d+))?$`)
-	portAtEnd   = regexp.MustCompile(`\.\d+\.\d+$`)
-)
+var hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:\s\[\],]+))(?::(\d+))?$`)
 
 // Options configures a connection. The zero value means no encryption and no credential.
 type Options struct {
 	// TLS, if set, requires RPC-with-TLS (RFC 9289). Its ServerName defaults to the host.
 	TLS        *tls.Config
 	Credential *AuthSys
-	// RecordLimit is the maximum size of a call or a reply in bytes. The default is 4 MiB.
+	// RecordLimit is the maximum size of a call or a reply in bytes. The default is 4 MiB. Over UDP it applies only to
+	// calls, cannot exceed 65,507, and defaults to the 8,800 bytes that libtirpc's servers accept.
 	RecordLimit int
 	// Decoding configures how replies are decoded.
 	Decoding xdr.Options
@@ -43,9 +38,14 @@ type Options struct {
 	// Dialer opens the connection, and also the connection to rpcbind. Use it to set a source address, or to connect
 	// through a proxy or a tunnel. It receives the host name unresolved.
 	Dialer Dialer
-	// ReservedPort uses a TCP source port below 1024, as NFS servers require by default. This needs root or
+	// ReservedPort uses a source port below 1024, as NFS servers require by default. This needs root or
 	// CAP_NET_BIND_SERVICE. Dialer must be nil or a *net.Dialer.
 	ReservedPort bool
+	// UDP makes the calls over UDP. It cannot be combined with TLS or Dialer.
+	UDP bool
+	// RetransmitAfter is how long a call over UDP waits for its reply before it is sent again. The delay then doubles.
+	// A server without a reply cache executes every copy that arrives. The default is one second.
+	RetransmitAfter time.Duration
 }
 
 // Dialer opens connections. A *net.Dialer is a Dialer. The network is "tcp" or "unix".
@@ -84,23 +84,35 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	}
 	network := "unix"
 	target, isUnix := strings.CutPrefix(address, "unix:")
+	if options.UDP {
+		if isUnix || options.TLS != nil || options.Dialer != nil {
+			return nil, errors.New("Options.UDP cannot be combined with TLS, Dialer or a unix: address")
+		}
+		return dialUDP(ctx, host, port, prog, vers, credential, options)
+	}
+	isLookedUp := !isUnix && port == ""
 	if !isUnix {
 		serviceHost := host
-		if port == "" {
+		if isLookedUp {
 			if serviceHost, port, err = findService(ctx, host, prog, vers, options, options.resolve); err != nil {
-				return nil, failure(ErrConnectFailed, false, err)
+				return nil, lookupFailure(ctx, err, host, prog, vers, options)
 			}
 		}
 		network, target = "tcp", net.JoinHostPort(serviceHost, port)
 	}
 	socket, err := options.dial(ctx, network, target)
+	if err != nil && isLookedUp {
+		err = fmt.Errorf("%w; rpcbind lists this port for program %d", err, prog)
+	}
 	if err == nil && options.TLS != nil {
 		socket, err = startTLS(ctx, socket, host, prog, vers, options.TLS.Clone())
 	}
 	if err != nil {
 		return nil, failure(ErrConnectFailed, false, err)
 	}
-	return newConn(socket, credential, options), nil
+	limit := cmp.Or(options.RecordLimit, 4<<20)
+	link := newStreamLink(socket, limit, options.LastFragmentAfter)
+	return &Conn{link: link, socket: socket, credential: credential, callLimit: limit, decoding: options.Decoding}, nil
 }
 
 // SplitAddress splits an address for Dial into host and port. The port is empty if the address has none.
@@ -161,70 +173,4 @@ func startTLS(
 		return nil, &Error{ErrTLSFailed, false, err}
 	}
 	return secured, err
-}
-
-// resolve returns the addresses of a host, or none if the lookup fails or a custom Dialer resolves names itself.
-func (o Options) resolve(ctx context.Context, host string) (addresses []string) {
-	switch dialer := o.Dialer.(type) {
-	case nil:
-		addresses, _ = net.DefaultResolver.LookupHost(ctx, host)
-	case *net.Dialer:
-		addresses, _ = dialer.Resolver.LookupHost(ctx, host)
-	}
-	return addresses
-}
-
-// findService returns the host and port of a service. If the service is not found, each address of the host is tried,
-// because rpcbind answers only for the address family in which it is called.
-func findService(
-	ctx context.Context, host string, prog, vers uint32, options Options, resolve func(context.Context, string) []string,
-) (string, string, error) {
-	port, err := findPort(ctx, host, prog, vers, options)
-	if !errors.Is(err, ErrNotRegistered) {
-		return host, port, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, otherAddressesTimeout)
-	defer cancel()
-	if addresses := resolve(ctx, host); len(addresses) > 1 {
-		for _, address := range addresses {
-			if port, err := findPort(ctx, address, prog, vers, options); err == nil {
-				return address, port, nil
-			}
-		}
-	}
-	return "", "", err
-}
-
-// findPort asks by GETPORT over IPv4, which every port mapper has, and by GETADDR over IPv6 (RFC 1833).
-func findPort(ctx context.Context, host string, prog, vers uint32, options Options) (string, error) {
-	// The port mappers of some instruments send extra bytes, or do not clear their padding.
-	decoding := xdr.Options{AllowNonZeroPadding: true, AllowTrailingBytes: true}
-	options = Options{Dialer: options.Dialer, Decoding: decoding, LastFragmentAfter: portReplyBytes}
-	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, options)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	// The protocol and a port; or the netid, an address and an owner.
-	version, rest, read := uint32(2), "\x00\x00\x00\x06\x00\x00\x00\x00", (*xdr.Reader).Uint32
-	if remote, ok := conn.socket.RemoteAddr().(*net.TCPAddr); ok && remote.IP.To4() == nil {
-		version, rest, read = 3, "\x00\x00\x00\x04tcp6\x00\x00\x00\x00\x00\x00\x00\x00", readPortOfAddress
-	}
-	port, err := Call(ctx, conn, rpcbind, version, 3, func(w *xdr.Writer) {
-		w.Uint32(prog)
-		w.Uint32(vers)
-		w.FixedOpaque([]byte(rest))
-	}, read)
-	if err == nil && port == 0 {
-		err = &Error{ErrNotRegistered, false, fmt.Errorf("rpcbind on %s has no program %d with version %d", host, prog, vers)}
-	}
-	return strconv.Itoa(int(port)), err
-}
-
-func readPortOfAddress(r *xdr.Reader) uint32 {
-	var high, low uint8
-	if _, err := fmt.Sscanf(portAtEnd.FindString(r.Text(128, "address")), ".%d.%d", &high, &low); err != nil {
-		return 0
-	}
-	return uint32(high)<<8 | uint32(low)
 }

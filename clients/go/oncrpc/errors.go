@@ -18,6 +18,8 @@ const (
 	ErrCanceled       Code = "CANCELED" // the context is done; its error is also wrapped
 	ErrBadReply       Code = "BAD_REPLY"
 	ErrTooLarge       Code = "TOO_LARGE"
+	// ErrRegistrationRefused is returned by Serve.
+	ErrRegistrationRefused Code = "REGISTRATION_REFUSED"
 
 	// Errors that a server returns, named as in RFC 5531 §9.
 

@@ -14,6 +14,9 @@ import (
 
 const (
 	lastFragment = 1 << 31
+	markBytes    = 4
+	rpcVersion   = 2
+	msgCall      = 0
 	msgReply     = 1
 	authBytesMax = 400
 	// portReplyBytes is the size of a reply to GETPORT, which some devices send without the last-fragment bit.
@@ -64,12 +67,26 @@ func writeCredential(w *xdr.Writer, auth *AuthSys) {
 	binary.BigEndian.PutUint32(w.Data[4:], uint32(len(w.Data)-8))
 }
 
+func readAuthSys(r *xdr.Reader) *AuthSys {
+	r.Uint32() // the stamp
+	return &AuthSys{
+		Machine: r.Text(255, "Machine"),
+		UID:     r.Uint32(),
+		GID:     r.Uint32(),
+		GIDs:    xdr.ReadArray(r, 16, 4, (*xdr.Reader).Uint32, "GIDs"),
+	}
+}
+
+func writeWords(w *xdr.Writer, words ...uint32) {
+	for _, word := range words {
+		w.Uint32(word)
+	}
+}
+
 // beginCall writes all before the arguments, with room for what finishCall fills in.
 func beginCall(prog, vers, proc uint32, credential []byte) *xdr.Writer {
 	w := &xdr.Writer{Data: make([]byte, 12, 512)}
-	for _, word := range [...]uint32{2, prog, vers, proc} {
-		w.Uint32(word)
-	}
+	writeWords(w, rpcVersion, prog, vers, proc)
 	w.FixedOpaque(credential)
 	w.FixedOpaque(authNone)
 	return w

@@ -49,20 +49,27 @@ func fromReservedPort(template net.Dialer) tcp.DialFunc {
 		if configured, ok := template.LocalAddr.(*net.TCPAddr); ok && configured != nil {
 			local = *configured
 		}
-		// Many systems have no blacklist.
-		blacklist, _ := os.ReadFile(blacklistFile)
-		ports := reservedPorts(string(blacklist))
-		for _, index := range rand.Perm(len(ports)) {
+		return withReservedPort(func(port int) (net.Conn, error) {
 			dialer := template
-			dialer.LocalAddr = &net.TCPAddr{IP: local.IP, Zone: local.Zone, Port: ports[index]}
-			conn, err := dialer.DialContext(ctx, network, address)
-			if errors.Is(err, syscall.EACCES) {
-				return nil, fmt.Errorf("a reserved port requires root or CAP_NET_BIND_SERVICE: %w", err)
-			}
-			if !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, errAddrInUseOnWindows) {
-				return conn, err
-			}
-		}
-		return nil, errors.New("all reserved ports are in use, or are listed in " + blacklistFile)
+			dialer.LocalAddr = &net.TCPAddr{IP: local.IP, Zone: local.Zone, Port: port}
+			return dialer.DialContext(ctx, network, address)
+		})
 	}
+}
+
+// withReservedPort calls open with reserved ports, until it finds a free port.
+func withReservedPort[T any](open func(port int) (T, error)) (none T, _ error) {
+	// Many systems have no blacklist.
+	blacklist, _ := os.ReadFile(blacklistFile)
+	ports := reservedPorts(string(blacklist))
+	for _, index := range rand.Perm(len(ports)) {
+		socket, err := open(ports[index])
+		if errors.Is(err, syscall.EACCES) {
+			return none, fmt.Errorf("a reserved port requires root or CAP_NET_BIND_SERVICE: %w", err)
+		}
+		if !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, errAddrInUseOnWindows) {
+			return socket, err
+		}
+	}
+	return none, errors.New("all reserved ports are in use, or are listed in " + blacklistFile)
 }

@@ -25,7 +25,7 @@ type Options struct {
 	// AllowTrailingBytes ignores bytes that follow the value.
 	AllowTrailingBytes bool
 	// AllowUnknownEnums accepts enum values that the .x file does not define, as C does. They select the default arm
-	// of a union, and cannot be encoded.
+	// of a union, and only a Writer with AllowUnknownEnums can encode them.
 	AllowUnknownEnums bool
 }
 
@@ -71,7 +71,7 @@ func (r *Reader) padded(length uint64, field string) []byte {
 	taken := r.rest
 	r.rest = taken[end:]
 	if !bytes.Equal(taken[length:end], zeros[:end-length]) && !r.options.AllowNonZeroPadding {
-		r.fail(ErrBadPadding, "%s: the padding is not zero", field)
+		r.fail(ErrBadPadding, "%s: the padding is not zero; Options.AllowNonZeroPadding accepts that", field)
 	}
 	return taken[:length]
 }
@@ -95,7 +95,9 @@ func (r *Reader) Bool() bool { return r.Uint32() != 0 }
 
 // Member records an error if a number is not a member of its enum, unless the options allow that.
 func (r *Reader) Member(isMember bool, value int32, enum string) {
-	r.checks.Member(isMember || r.options.AllowUnknownEnums, value, enum)
+	if !isMember && !r.options.AllowUnknownEnums {
+		r.fail(ErrBadEnum, "%d is not a member of %s; Options.AllowUnknownEnums accepts that", value, enum)
+	}
 }
 
 func (r *Reader) Quadruple() (value [16]byte) {
@@ -123,6 +125,14 @@ func (r *Reader) Enter() bool {
 }
 
 func (r *Reader) Leave() { r.depth-- }
+
+// Finish records an error if bytes are left over, unless the options allow that. It returns the first error.
+func (r *Reader) Finish() error {
+	if len(r.rest) > 0 && !r.options.AllowTrailingBytes {
+		r.fail(ErrTrailing, "%d bytes are left over; Options.AllowTrailingBytes accepts that", len(r.rest))
+	}
+	return r.err
+}
 
 // ReadOptional reads an optional value whose encoding has at least size bytes.
 func ReadOptional[T any](r *Reader, size uint64, read func(*Reader) T, field string) *T {
@@ -160,10 +170,7 @@ func ReadFixedArray[T any](r *Reader, length uint32, size uint64, read func(*Rea
 // ReadLast reads a value that must consume all remaining bytes.
 func ReadLast[T any](r *Reader, read func(*Reader) T) (T, error) {
 	value := read(r)
-	if len(r.rest) > 0 && !r.options.AllowTrailingBytes {
-		r.fail(ErrTrailing, "%d bytes are left over", len(r.rest))
-	}
-	if r.err != nil {
+	if r.Finish() != nil {
 		var zero T
 		return zero, r.err
 	}

@@ -9,6 +9,8 @@ import (
 type Writer struct {
 	checks
 	Data []byte
+	// AllowUnknownEnums writes enum values that the .x file does not define, as C does.
+	AllowUnknownEnums bool
 }
 
 func (w *Writer) Uint32(value uint32)      { w.Data = binary.BigEndian.AppendUint32(w.Data, value) }
@@ -40,6 +42,13 @@ func (w *Writer) Opaque(value []byte, limit uint32, field string) {
 
 func (w *Writer) Text(value string, limit uint32, field string) {
 	w.Opaque([]byte(value), limit, field)
+}
+
+// Member records an error if a number is not a member of its enum (RFC 4506 §4.3), unless the writer allows that.
+func (w *Writer) Member(isMember bool, value int32, enum string) {
+	if !isMember && !w.AllowUnknownEnums {
+		w.fail(ErrBadEnum, "%d is not a member of %s", value, enum)
+	}
 }
 
 // Chosen reports whether the selected arm of a union is set, and records an error if not.

@@ -77,13 +77,6 @@ func (c *checks) bounded(length, limit uint64, field string) bool {
 	return c.err == nil
 }
 
-// Member records an error if a number is not a member of its enum (RFC 4506 §4.3).
-func (c *checks) Member(isMember bool, value int32, enum string) {
-	if !isMember {
-		c.fail(ErrBadEnum, "%d is not a member of %s", value, enum)
-	}
-}
-
 // NoArm records an error for a discriminant that selects no arm of the union.
 func (c *checks) NoArm(tag any, union string) {
 	c.fail(ErrBadUnion, "%s has no arm for %v", union, tag)

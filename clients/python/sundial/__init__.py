@@ -5,49 +5,54 @@ with sundial.Client(["localhost:9001", "localhost:9002", "localhost:9003"]) as k
     print(kv.get("mykey"))
 """
 
-from . import aio, check, codec, oncrpc, op, xdr
-from ._blocking import Cancellation
-from ._client import Client
-from ._core.call_hooks import Call, CallResult
-from ._core.lists import Entry, HistoryPage, Version
-from ._core.log import LogChange, LogEntry, LogPage
-from ._core.stamps import Stamp
-from ._core.transactions import Branch
-from ._core.watch import Batch, Change
-from ._errors import (
-    CancelledError,
-    ClosedError,
-    CompactedError,
-    ConflictError,
-    DecodeError,
-    DeniedError,
-    Error,
-    LimitError,
-    LostError,
-    OtherClusterError,
-    RefusedError,
-    TakenError,
-    UnavailableError,
-    UncertainError,
-    WaitTimeoutError,
-)
-from ._jobs import Cache, Registration, Update
-from ._keys import Span
-from ._leases import Lease, Lock
-from ._namespace import Namespace
-from ._recipes.cache_changes import CacheChanges
-from ._recipes.typed import (
-    KeyValue,
-    TypedBatch,
-    TypedChange,
-    TypedLogChange,
-    TypedOpResult,
-    TypedPage,
-    TypedPair,
-    TypedTxnResult,
-)
-from ._stream import Stream
-from .gen.kv import KvPair as Pair
+import importlib
+from typing import TYPE_CHECKING
+
+# At run time, `__getattr__` imports these names, so that `sundial.oncrpc` and `sundial.xdr` work without the store.
+if TYPE_CHECKING:
+    from . import aio, check, codec, oncrpc, op, xdr
+    from ._blocking import Cancellation
+    from ._client import Client
+    from ._core.call_hooks import Call, CallResult
+    from ._core.lists import Entry, HistoryPage, Version
+    from ._core.log import LogChange, LogEntry, LogPage
+    from ._core.stamps import Stamp
+    from ._core.transactions import Branch
+    from ._core.watch import Batch, Change
+    from ._errors import (
+        CancelledError,
+        ClosedError,
+        CompactedError,
+        ConflictError,
+        DecodeError,
+        DeniedError,
+        Error,
+        LimitError,
+        LostError,
+        OtherClusterError,
+        RefusedError,
+        TakenError,
+        UnavailableError,
+        UncertainError,
+        WaitTimeoutError,
+    )
+    from ._jobs import Cache, Registration, Update
+    from ._keys import Span
+    from ._leases import Lease, Lock
+    from ._namespace import Namespace
+    from ._recipes.cache_changes import CacheChanges
+    from ._recipes.typed import (
+        KeyValue,
+        TypedBatch,
+        TypedChange,
+        TypedLogChange,
+        TypedOpResult,
+        TypedPage,
+        TypedPair,
+        TypedTxnResult,
+    )
+    from ._stream import Stream
+    from .gen.kv import KvPair as Pair
 
 __all__ = [
     "Batch",
@@ -104,3 +109,73 @@ __all__ = [
     "op",
     "xdr",
 ]
+
+_SUBMODULES = ("aio", "check", "codec", "oncrpc", "op", "xdr")
+_NAMES_BY_MODULE = {
+    "._blocking": ("Cancellation",),
+    "._client": ("Client",),
+    "._core.call_hooks": ("Call", "CallResult"),
+    "._core.lists": ("Entry", "HistoryPage", "Version"),
+    "._core.log": ("LogChange", "LogEntry", "LogPage"),
+    "._core.stamps": ("Stamp",),
+    "._core.transactions": ("Branch",),
+    "._core.watch": ("Batch", "Change"),
+    "._errors": (
+        "CancelledError",
+        "ClosedError",
+        "CompactedError",
+        "ConflictError",
+        "DecodeError",
+        "DeniedError",
+        "Error",
+        "LimitError",
+        "LostError",
+        "OtherClusterError",
+        "RefusedError",
+        "TakenError",
+        "UnavailableError",
+        "UncertainError",
+        "WaitTimeoutError",
+    ),
+    "._jobs": ("Cache", "Registration", "Update"),
+    "._keys": ("Span",),
+    "._leases": ("Lease", "Lock"),
+    "._namespace": ("Namespace",),
+    "._recipes.cache_changes": ("CacheChanges",),
+    "._recipes.typed": (
+        "KeyValue",
+        "TypedBatch",
+        "TypedChange",
+        "TypedLogChange",
+        "TypedOpResult",
+        "TypedPage",
+        "TypedPair",
+        "TypedTxnResult",
+    ),
+    "._stream": ("Stream",),
+}
+
+
+def _load_store_client() -> None:
+    # Every thread imports in the same order, so that two first uses cannot deadlock.
+    importlib.import_module(".aio", __name__)
+    for path, names in _NAMES_BY_MODULE.items():
+        module = importlib.import_module(path, __name__)
+        for name in names:
+            globals().setdefault(name, getattr(module, name))
+    globals().setdefault("Pair", importlib.import_module(".gen.kv", __name__).KvPair)
+
+
+# Type checkers must not see `__getattr__`, or they would accept any misspelled name.
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        if name in _SUBMODULES:
+            return importlib.import_module(f".{name}", __name__)
+        if name not in __all__ and name != "gen":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        _load_store_client()
+        return globals()[name]
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})

@@ -31,9 +31,9 @@ _AUTH_STATS = {1: "BADCRED", 2: "REJECTEDCRED", 3: "BADVERF", 4: "REJECTEDVERF",
 class RpcError(Exception):
     """A call or a connection has failed.
 
-    `code` is CONNECT_FAILED, NOT_REGISTERED, TLS_FAILED, CONNECTION_LOST, TIMEOUT, BAD_REPLY, TOO_LARGE, or a
-    server error named as in RFC 5531, such as PROC_UNAVAIL or AUTH_TOOWEAK. If `may_have_run` is False, it is
-    certain that the server did not execute the procedure.
+    `code` is CONNECT_FAILED, NOT_REGISTERED, TLS_FAILED, CONNECTION_LOST, TIMEOUT, BAD_REPLY, TOO_LARGE,
+    REGISTRATION_REFUSED, or a server error named as in RFC 5531, such as PROC_UNAVAIL or AUTH_TOOWEAK. If
+    `may_have_run` is False, it is certain that the server did not execute the procedure.
     """
 
     def __init__(self, code: str, detail: object = "", may_have_run: bool = False) -> None:

@@ -10,8 +10,11 @@ import re
 import socket
 import threading
 import time
+from collections.abc import Callable
 from concurrent import futures
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 #: An address family, and a socket address of that family.
 Target = tuple[int, Any]
@@ -29,6 +32,16 @@ def parse_address(address: str) -> tuple[str, int]:
     if match is None or not 0 < int(match[3] or 1) < 65536:
         raise ValueError(f"{address!r} is not host:port, [IPv6]:port, host or unix:PATH")
     return match[1] or match[2], int(match[3] or 0)
+
+
+def format_address(host: str, port: int) -> str:
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def peer_of(address: tuple[Any, ...]) -> tuple[str, int]:
+    """Returns the host and port of a socket address. An IPv4 client of an IPv6 socket gets its IPv4 address."""
+    host: str = address[0]
+    return host.removeprefix("::ffff:") if "." in host else host, address[1]
 
 
 def without_zone(host: str) -> str:
@@ -60,6 +73,13 @@ def resolve(host: str, port: int) -> futures.Future[list[Target]]:
     return result
 
 
+def resolve_within(host: str, port: int, timeout: float) -> list[Target]:
+    lookup = resolve(host, port)
+    if not futures.wait([lookup], timeout).done:
+        raise TimeoutError(f"looking up {host} timed out")
+    return lookup.result()
+
+
 def _is_ip_address(host: str) -> bool:
     try:
         ipaddress.ip_address(host)
@@ -84,10 +104,7 @@ def is_interruption(error: OSError, deadline: float) -> bool:
 def connect_tcp(host: str, port: int, timeout: float, *, reserved_port: bool = False) -> socket.socket:
     """Tries the addresses of a host in turn, and divides the time among them."""
     deadline = time.monotonic() + timeout
-    lookup = resolve(host, port)
-    if not futures.wait([lookup], timeout).done:
-        raise TimeoutError(f"looking up {host} timed out")
-    targets = lookup.result()
+    targets = resolve_within(host, port, timeout)
     connect = _connect_from_reserved_port if reserved_port else _connect
     for index, target in enumerate(targets[:-1]):
         share_ends = time.monotonic() + time_left(deadline) / (len(targets) - index)
@@ -100,9 +117,14 @@ def connect_tcp(host: str, port: int, timeout: float, *, reserved_port: bool = F
 
 
 def _connect_from_reserved_port(target: Target, deadline: float) -> socket.socket:
+    return with_reserved_port(lambda source_port: _connect(target, deadline, source_port))
+
+
+def with_reserved_port(use: Callable[[int], T]) -> T:
+    """Calls `use` with ports below 1024, until it finds a free port."""
     for source_port in random.SystemRandom().sample(_RESERVED_PORTS, len(_RESERVED_PORTS)):
         try:
-            return _connect(target, deadline, source_port)
+            return use(source_port)
         except PermissionError as error:
             raise PermissionError(error.errno, "reserved_port needs root or CAP_NET_BIND_SERVICE") from error
         except OSError as error:

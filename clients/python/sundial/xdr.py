@@ -11,7 +11,7 @@ import struct
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import TypeVar, cast
+from typing import Concatenate, TypeVar, cast
 
 from ._linked_list import LinkedList as LinkedList
 
@@ -44,6 +44,10 @@ def _too_long(length: int, limit: int, field: str) -> XdrError:
     return XdrError("XDR_TOO_LONG", f"{field}: the length {length} exceeds the limit of {limit}")
 
 
+def _tolerable(code: str, problem: str, option: str) -> XdrError:
+    return XdrError(code, f"{problem}; DecodeOptions({option}=True) accepts that")
+
+
 def _reads(kind: type[T], layout: str) -> Callable[[Reader], T]:
     unpack, size = struct.Struct(layout).unpack_from, struct.calcsize(layout)
 
@@ -59,14 +63,16 @@ def _reads(kind: type[T], layout: str) -> Callable[[Reader], T]:
     return read
 
 
-def _writes(kind: type[T], layout: str) -> Callable[[Writer, T], None]:
+def _writes(kind: type[T], layout: str, name: str) -> Callable[Concatenate[Writer, T, ...], None]:
+    """Returns a method that takes a number, and optionally the name of its field for an error message."""
     pack = struct.Struct(layout).pack
 
-    def write(w: Writer, value: T) -> None:
+    def write(w: Writer, value: T, field: str = "") -> None:
         try:
             w.data += pack(value)
         except (struct.error, OverflowError) as error:
-            raise XdrError("XDR_OUT_OF_RANGE", f"{value!r} is not a valid {kind.__name__}: {error}") from None
+            problem = f"{value!r} is not a valid {name}: {error}"
+            raise XdrError("XDR_OUT_OF_RANGE", f"{field}: {problem}" if field else problem) from None
 
     return write
 
@@ -83,7 +89,7 @@ class DecodeOptions:
     #: Accept bytes after the end of the value.
     allow_trailing_bytes: bool = False
     #: Accept enum values that the .x file does not define, as C does. They are decoded as plain integers, select
-    #: the default arm of a union, and cannot be encoded.
+    #: the default arm of a union, and only a server can encode them.
     allow_unknown_enums: bool = False
 
     def __post_init__(self) -> None:
@@ -120,9 +126,12 @@ class Reader:
 
     def member(self, members: Members[E]) -> E:
         value = self.int32()
-        if self.options.allow_unknown_enums:
-            return members.get(value, cast(E, value))
-        return members[value]
+        try:
+            return members[value]
+        except XdrError as error:
+            if self.options.allow_unknown_enums:
+                return cast(E, value)
+            raise _tolerable(error.code, str(error), "allow_unknown_enums") from None
 
     def quadruple(self) -> bytes:
         return self.fixed_opaque(16, "quadruple")
@@ -134,7 +143,7 @@ class Reader:
         if padded > len(data):
             raise _truncated(field)
         if end != padded and data[end:padded] != _PADDING[end & 3] and not self.options.allow_non_zero_padding:
-            raise XdrError("XDR_BAD_PADDING", f"{field}: the padding is not zero")
+            raise _tolerable("XDR_BAD_PADDING", f"{field}: the padding is not zero", "allow_non_zero_padding")
         return data[start:end]
 
     def opaque(self, limit: int, field: str) -> bytes:
@@ -162,23 +171,28 @@ class Reader:
 
     def finish(self) -> None:
         if self.at != len(self.data) and not self.options.allow_trailing_bytes:
-            raise XdrError("XDR_TRAILING", f"{len(self.data) - self.at} bytes are left over")
+            raise _tolerable("XDR_TRAILING", f"{len(self.data) - self.at} bytes are left over", "allow_trailing_bytes")
 
 
 class Writer:
     """Appends encoded values to `data`."""
 
-    __slots__ = ("data",)
+    __slots__ = ("allow_unknown_enums", "data")
 
     def __init__(self) -> None:
         self.data = bytearray()
+        #: Whether to write enum values that the .x file does not define, as C does.
+        self.allow_unknown_enums = False
 
-    int32 = _writes(int, ">i")
-    uint32 = _writes(int, ">I")
-    int64 = _writes(int, ">q")
-    uint64 = _writes(int, ">Q")
-    float32 = _writes(float, ">f")
-    float64 = _writes(float, ">d")
+    int32 = _writes(int, ">i", "int")
+    uint32 = _writes(int, ">I", "unsigned int")
+    int64 = _writes(int, ">q", "hyper")
+    uint64 = _writes(int, ">Q", "unsigned hyper")
+    float32 = _writes(float, ">f", "float")
+    float64 = _writes(float, ">d", "double")
+
+    def member(self, members: Members[E], value: E) -> None:
+        self.int32(value if self.allow_unknown_enums else members[value])
 
     def boolean(self, value: bool) -> None:
         if value not in (False, True):

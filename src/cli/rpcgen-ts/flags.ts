@@ -75,6 +75,6 @@ export function compileOptions(flags: RpcgenFlags): CompileOptions {
     imports: flags.import ?? {},
     strings: flags.string ?? {},
     client: all || flags.client === true,
-    server: all || flags.server === true,
+    server: (all && target === "typescript") || flags.server === true,
   };
 }

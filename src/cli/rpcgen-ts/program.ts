@@ -79,9 +79,9 @@ Strings:
     --string entry.name=bytes     for one field that is declared directly as a string
 
 Python and Go:
-  These targets generate types, codecs and clients. The code imports sundial.xdr or sundial.example/kv/xdr, which
-  are in the repository's clients/ directory. Each module has its own copy of the types from other files,
-  unless you use --share-types:
+  These targets generate server code only with --server, or with --client --server for both sides. The code
+  imports sundial.xdr or sundial.example/kv/xdr, which are in the repository's clients/ directory. Each module
+  has its own copy of the types from other files, unless you use --share-types:
     --target python --out-dir app/gen --share-types --package app.gen
     --target go --out-dir gen --share-types --package example.com/app/gen
 
@@ -255,10 +255,8 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
   for (const [option, flag] of Object.entries(NONEMPTY_OPTIONS)) {
     if (flags[option as keyof typeof NONEMPTY_OPTIONS] === "") command.error(`error: ${flag} is empty`);
   }
-  if (target !== "typescript" && (flags.server === true || flags.hyper === "number"))
-    command.error(
-      `error: ${flags.server ? "--server" : "--hyper"} is for TypeScript, not for --target ${target}`,
-    );
+  if (target !== "typescript" && flags.hyper === "number")
+    command.error(`error: --hyper is for TypeScript, not for --target ${target}`);
   checkPackage(flags, command);
   if (output !== undefined && outDir !== undefined)
     command.error("error: --output and --out-dir cannot be used together");

@@ -104,7 +104,7 @@ function emitRow(procedure: ProcedureModel, context: EmitContext): Printable {
 }
 
 /** Whether this is the null procedure, which a server answers even without a handler (RFC 5531 §12.1). */
-function isPing({ number, args, result }: ProcedureModel): boolean {
+export function isPing({ number, args, result }: ProcedureModel): boolean {
   return number === 0 && args.length === 0 && result.kind === "void";
 }
 

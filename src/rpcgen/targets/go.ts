@@ -14,7 +14,6 @@ import {
   type LabelModel,
   type Model,
   type NamedType,
-  type ProgramModel,
   type StructModel,
   type Type,
   type TypedefModel,
@@ -24,14 +23,9 @@ import {
 import { linkedList } from "../resolve/recursion.ts";
 import type { Doc } from "../syntax/ast.ts";
 import { detachedComment, docComment } from "./go-comments.ts";
-import {
-  armsOf,
-  hasArmForAnyTag,
-  type Method,
-  type Spelling,
-  TargetModule,
-  typeName,
-} from "./target-module.ts";
+import { emitGoProgram, type GoValues } from "./go-program.ts";
+import { block, indent } from "./go-syntax.ts";
+import { armsOf, hasArmForAnyTag, type Spelling, TargetModule, typeName } from "./target-module.ts";
 
 const KEYWORDS =
   "break case chan const continue default defer else fallthrough for func go goto if import interface map package " +
@@ -77,9 +71,6 @@ const POINTER_ARM_KINDS: readonly Type["kind"][] = [
 /** A field or a constant: its comment, its name, and the rest of its line. */
 type Row = readonly [doc: Doc, name: string, rest: string];
 
-const indent = (lines: readonly string[]): string[] => lines.map((line) => line && `\t${line}`);
-const block = (head: string, lines: readonly string[]): string[] => [`${head} {`, ...indent(lines), "}"];
-
 /** Aligns fields or constants in columns as gofmt does, starting a new group at each comment. */
 function aligned(rows: readonly Row[]): string[] {
   const runs: Row[][] = [];
@@ -103,13 +94,13 @@ export function emitGo(model: Model, file: string, options: ResolvedOptions): st
     ...docComment(definition.doc),
     ...emitter.definition(definition),
   ]);
-  const hasClients = definitions.some(({ kind }) => kind === "program");
+  const hasPrograms = definitions.some(({ kind }) => kind === "program");
   const imports = [
-    ...(hasClients ? [options.importOncrpc] : []),
+    ...(hasPrograms ? [options.importOncrpc] : []),
     ...(definitions.some(({ kind }) => kind !== "const") ? [options.importXdr] : []),
   ].map((path) => `"${path}"`);
   const groups = [
-    hasClients ? ['"context"'] : [],
+    hasPrograms ? ['"context"'] : [],
     imports.sort(),
     module.imports.map(({ alias, path }) => `${alias} "${path}"`),
     ...externals.map((type) => [`of${module.name(type)} "${type.module}"`]),
@@ -129,7 +120,7 @@ export function emitGo(model: Model, file: string, options: ResolvedOptions): st
   return `${lines.join("\n")}\n`;
 }
 
-class GoEmitter {
+class GoEmitter implements GoValues {
   private readonly module: TargetModule;
 
   constructor(module: TargetModule) {
@@ -152,7 +143,7 @@ class GoEmitter {
       case "union":
         return this.union(definition);
       case "program":
-        return this.program(definition);
+        return emitGoProgram(definition, this.module, this);
     }
   }
 
@@ -271,38 +262,6 @@ class GoEmitter {
     };
   }
 
-  private program(program: ProgramModel): string[] {
-    const { module } = this;
-    const numbers = [program, ...program.versions].map((one) => `const ${module.name(one)} = ${one.number}`);
-    const clients = program.versions.flatMap((version) => {
-      const { name, methods } = module.client(program, version);
-      const called = `${module.name(program)}, ${module.name(version)}`;
-      return [
-        "",
-        ...docComment([`${name} calls ${version.name} of ${program.name}.`, ...version.doc]),
-        ...block(`type ${name} struct`, ["RPC *oncrpc.Conn"]),
-        ...methods.flatMap((method) => ["", ...this.method(name, called, method)]),
-      ];
-    });
-    return [...numbers, ...clients];
-  }
-
-  private method(client: string, called: string, { name, procedure, parameters }: Method): string[] {
-    const { result } = procedure;
-    const isVoid = result.kind === "void";
-    const declared = parameters.map((one) => `, ${one.name} ${this.type(one.type)}`).join("");
-    const results = isVoid ? "error" : `(${this.type(result)}, error)`;
-    return [
-      ...docComment(procedure.doc),
-      ...block(`func (c ${client}) ${name}(ctx context.Context${declared}) ${results}`, [
-        `${isVoid ? "_, err :=" : "return"} oncrpc.Call(ctx, c.RPC, ${called}, ${procedure.number}, func(w *xdr.Writer) {`,
-        ...indent(parameters.map((one) => this.write(one.type, one.name, procedure.name))),
-        `}, ${this.function("read", result)})`,
-        ...(isVoid ? ["return err"] : []),
-      ]),
-    ];
-  }
-
   private codec(type: NamedType, read: readonly string[], write: readonly string[]): string[] {
     const { module } = this;
     const name = module.name(type);
@@ -316,7 +275,7 @@ class GoEmitter {
     ];
   }
 
-  private type(type: Type): string {
+  type(type: Type): string {
     if (type.kind === "external") return `of${this.module.name(type)}.${typeName(type.name)}`;
     if ("name" in type) return this.module.name(type);
     if ("element" in type) return `${type.kind === "optional" ? "*" : "[]"}${this.type(type.element)}`;
@@ -326,7 +285,7 @@ class GoEmitter {
   }
 
   /** Returns the Go function that reads or writes an element or result, which is always a named type or a scalar. */
-  private function(verb: "read" | "write", type: Type): string {
+  function(verb: "read" | "write", type: Type): string {
     if (type.kind === "external")
       return `of${this.module.name(type)}.${SPELLING.codec(verb, typeName(type.name))}`;
     if ("name" in type) return this.module.codec(verb, type);
@@ -338,7 +297,7 @@ class GoEmitter {
   }
 
   /** The statement that reads a value into `target`. */
-  private read(type: Type, target: string, label: string): string {
+  read(type: Type, target: string, label: string): string {
     const { module } = this;
     if ("name" in type || ("range" in type && type.range !== undefined))
       return `${target} = ${this.function("read", type)}(r)`;
@@ -354,7 +313,7 @@ class GoEmitter {
   }
 
   /** The statement that writes `value`. */
-  private write(type: Type, value: string, label: string): string {
+  write(type: Type, value: string, label: string): string {
     const { module } = this;
     if ("name" in type || ("range" in type && type.range !== undefined))
       return `${this.function("write", type)}(w, ${value})`;

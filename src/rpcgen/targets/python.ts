@@ -13,18 +13,17 @@ import {
   type FieldModel,
   type Model,
   type NamedType,
-  type ProgramModel,
   type StructModel,
   type Type,
   type UnionModel,
   withoutTypedefs,
 } from "../resolve/model.ts";
 import { isBoxed, type LinkedList, linkedList } from "../resolve/recursion.ts";
+import { emitPythonProgram, type PythonValues } from "./python-program.ts";
 import { call, comment, docstring, importStatement, indent, suite } from "./python-syntax.ts";
 import {
   armsOf,
   hasArmForAnyTag,
-  type Method,
   type Spelling,
   snakeCase,
   TargetModule,
@@ -85,6 +84,7 @@ export function emitPython(model: Model, file: string, options: ResolvedOptions)
     "",
     "from __future__ import annotations",
     "",
+    ...(options.server && has("program") ? ["from collections.abc import Callable as _Callable"] : []),
     ...(has("struct", "union") ? ["from dataclasses import dataclass"] : []),
     ...(has("enum") ? ["from enum import IntEnum"] : []),
     ...(typing === "" ? [] : [`from typing import ${typing}`]),
@@ -104,7 +104,7 @@ export function emitPython(model: Model, file: string, options: ResolvedOptions)
   return `${lines.join("\n").trimEnd()}\n`;
 }
 
-class PythonEmitter {
+class PythonEmitter implements PythonValues {
   private readonly module: TargetModule;
 
   constructor(module: TargetModule) {
@@ -139,7 +139,7 @@ class PythonEmitter {
       case "union":
         return this.union(definition);
       case "program":
-        return this.program(definition);
+        return emitPythonProgram(definition, this.module, this);
     }
   }
 
@@ -157,7 +157,7 @@ class PythonEmitter {
       "",
       "",
       `${table} = xdr.Members(${name})`,
-      ...this.codec(type, [`return r.member(${table})`], [`w.int32(${table}[v])`]),
+      ...this.codec(type, [`return r.member(${table})`], [`w.member(${table}, v)`]),
     ];
   }
 
@@ -269,39 +269,6 @@ class PythonEmitter {
     ];
   }
 
-  private program(program: ProgramModel): string[] {
-    const { module } = this;
-    const numbers = [program, ...program.versions].map((one) => `${module.name(one)}: Final = ${one.number}`);
-    const clients = program.versions.flatMap((version) => {
-      const { name, methods } = module.client(program, version);
-      const called = `${module.name(program)}, ${module.name(version)}`;
-      return [
-        "",
-        "",
-        ...suite(`class ${name}`, [
-          ...docstring(version.doc.length > 0 ? version.doc : [`Calls ${version.name} of ${program.name}.`]),
-          "",
-          ...suite("def __init__(self, rpc: oncrpc.Connection) -> None", ["self._rpc = rpc"]),
-          ...methods.flatMap((method) => ["", ...this.method(called, method)]),
-        ]),
-      ];
-    });
-    return [...comment(program.doc), ...numbers, ...clients];
-  }
-
-  private method(called: string, { name, procedure, parameters }: Method): string[] {
-    const declared = parameters.map((one) => `${one.name}: ${this.type(one.type)}, `).join("");
-    const { result } = procedure;
-    const read =
-      "name" in result ? this.module.codec("read", result) : `lambda r: ${this.read(result, procedure.name)}`;
-    return suite(`def ${name}(self, ${declared}timeout: float | None = None) -> ${this.type(result)}`, [
-      ...docstring(procedure.doc),
-      "w = xdr.Writer()",
-      ...parameters.flatMap((one) => this.write(one.type, one.name, procedure.name)),
-      `return self._rpc.call(${called}, ${procedure.number}, w, ${read}, timeout)`,
-    ]);
-  }
-
   private dataclass(type: NamedType, fields: readonly string[]): string[] {
     const head = `class ${this.module.name(type)}`;
     const body = [...docstring(type.doc), ...fields];
@@ -327,7 +294,7 @@ class PythonEmitter {
     ];
   }
 
-  private type(type: Type): string {
+  type(type: Type): string {
     if ("name" in type) return this.module.name(type);
     if (type.kind === "optional")
       return `${isBoxed(type.element) ? `tuple[${this.type(type.element)}]` : this.type(type.element)} | None`;
@@ -342,7 +309,7 @@ class PythonEmitter {
   }
 
   /** The expression that reads a value. */
-  private read(type: Type, label: string): string {
+  read(type: Type, label: string): string {
     const { module } = this;
     if (type.kind === "typedef" && this.isInlined(type)) return this.read(type.target, label);
     if ("name" in type) return `${module.codec("read", type)}(r)`;
@@ -369,7 +336,7 @@ class PythonEmitter {
   }
 
   /** The statements that write `value`. */
-  private write(type: Type, value: string, label: string): string[] {
+  write(type: Type, value: string, label: string): string[] {
     const { module } = this;
     if (type.kind === "typedef" && this.isInlined(type)) return this.write(type.target, value, label);
     if ("name" in type) return [`${module.codec("write", type)}(w, ${value})`];
@@ -387,9 +354,11 @@ class PythonEmitter {
       return suite(`for ${item} in ${items}`, this.write(type.element, item, label));
     }
     if ("bound" in type) return [`w.${bytesMethod(type)}(${value}, ${module.bound(type.bound)}, "${label}")`];
-    const checked =
-      type.range === undefined ? value : `xdr.within(${value}, ${type.range.join(", ")}, "${label}")`;
-    return [`w.${SCALARS[type.kind][0]}(${checked})`];
+    const [method] = SCALARS[type.kind];
+    if (type.range !== undefined)
+      return [`w.${method}(xdr.within(${value}, ${type.range.join(", ")}, "${label}"))`];
+    const hasRange = type.kind !== "bool" && type.kind !== "quadruple";
+    return [`w.${method}(${value}${hasRange ? `, "${label}"` : ""})`];
   }
 }
 

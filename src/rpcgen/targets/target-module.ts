@@ -68,8 +68,8 @@ export class TargetModule {
   readonly externals: readonly ExternalType[];
   readonly recursion: Recursion;
   readonly sizes: EncodedSizes;
+  readonly options: ResolvedOptions;
   private readonly spelling: Spelling;
-  private readonly options: ResolvedOptions;
   private readonly owners: ReadonlyMap<object, ImportedModule>;
   private readonly imported = new Map<Model, Import>();
   private readonly scope: NameSpace;
@@ -144,6 +144,11 @@ export class TargetModule {
     return { name: this.scope.claim(`${typeName(version.name)}Client`), methods };
   }
 
+  /** Reserves a name for a version's server code. It yields to the names of all definitions. */
+  serverName(wanted: string): string {
+    return this.scope.claim(wanted);
+  }
+
   private importOf(named: object): Import | undefined {
     const owner = this.owners.get(named);
     if (owner === undefined) return undefined;
@@ -199,7 +204,7 @@ function ownersOf(model: Model): Map<object, ImportedModule> {
 }
 
 function ownDefinitions(model: Model, options: ResolvedOptions): DefinitionModel[] {
-  return model.definitions.filter(({ kind }) => options.client || kind !== "program");
+  return model.definitions.filter(({ kind }) => options.client || options.server || kind !== "program");
 }
 
 /** The other types that `definitions` need, directly or indirectly. The search stops at imported types. */

@@ -175,7 +175,6 @@ test("--target says the language, and where --out-dir puts the code; what is Typ
       const args = ["9p-calc_test.x", "--target", target, "--out-dir", "gen"];
       for (const more of [[], [], ["--check"]]) assert.is((await rpcgen([...args, ...more])).status, 0);
       assert.match(readFileSync(file, "utf8"), code);
-      assert.match((await rpcgen([...args, "--server"])).error, "--server is for TypeScript");
     }
   }));
 

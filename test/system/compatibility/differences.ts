@@ -35,6 +35,12 @@ export const TEST_EDITS: readonly TestEdit[] = [
     released: String.raw`/from "\.\.\/dist\/cli\/`,
     today: String.raw`/import\("\.\.\/dist\/cli\/`,
   },
+  {
+    cites: "call that failed and now works",
+    file: "test/cli/rpcgen-ts/program.test.ts",
+    released: `assert.match((await rpcgen([...args, "--server"])).error, "--server is for TypeScript");`,
+    today: "",
+  },
 ];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];

@@ -8,7 +8,7 @@ type Edit = Pick<TestEdit, "released" | "today">;
 const PROSE = /"[^"\n]* [^"\n]*"|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
 const ABOUT_A_MESSAGE = /stderr|message|warning|logged|Error[:(]|RaisesRegex/i;
 /** An assertion that expects an error, or the exit code of a rejected request. */
-const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\[exit 4\]|\/\^400 /;
+const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\)\.error, "|\[exit 4\]|\/\^400 /;
 /** A line with one string of a list, such as a list of invalid inputs. */
 const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */

@@ -98,7 +98,7 @@ def read_kv_revision(r: xdr.Reader) -> KvRevision:
 
 
 def write_kv_revision(w: xdr.Writer, v: KvRevision) -> None:
-    w.uint64(v)
+    w.uint64(v, "kv_revision")
 
 
 # A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the first write
@@ -183,7 +183,7 @@ def read_kv_status(r: xdr.Reader) -> KvStatus:
 
 
 def write_kv_status(w: xdr.Writer, v: KvStatus) -> None:
-    w.int32(_KvStatus_members[v])
+    w.member(_KvStatus_members, v)
 
 
 @dataclass(slots=True)
@@ -203,10 +203,10 @@ def read_kv_header(r: xdr.Reader) -> KvHeader:
 
 
 def write_kv_header(w: xdr.Writer, v: KvHeader) -> None:
-    w.uint64(v.cluster)
-    w.uint32(v.server)
-    w.uint64(v.term)
-    w.uint64(v.revision)
+    w.uint64(v.cluster, "kv_header.cluster")
+    w.uint32(v.server, "kv_header.server")
+    w.uint64(v.term, "kv_header.term")
+    w.uint64(v.revision, "kv_header.revision")
 
 
 @dataclass(slots=True)
@@ -232,9 +232,9 @@ def read_kv_pair(r: xdr.Reader) -> KvPair:
 def write_kv_pair(w: xdr.Writer, v: KvPair) -> None:
     w.opaque(v.key, KV_KEY_MAX, "kv_pair.key")
     w.opaque(v.value, KV_VALUE_MAX, "kv_pair.value")
-    w.uint64(v.create_revision)
-    w.uint64(v.mod_revision)
-    w.uint64(v.key_version)
+    w.uint64(v.create_revision, "kv_pair.create_revision")
+    w.uint64(v.mod_revision, "kv_pair.mod_revision")
+    w.uint64(v.key_version, "kv_pair.key_version")
 
 
 class KvWhen(IntEnum):
@@ -252,7 +252,7 @@ def read_kv_when(r: xdr.Reader) -> KvWhen:
 
 
 def write_kv_when(w: xdr.Writer, v: KvWhen) -> None:
-    w.int32(_KvWhen_members[v])
+    w.member(_KvWhen_members, v)
 
 
 @dataclass(slots=True)
@@ -276,7 +276,7 @@ def write_kv_condition(w: xdr.Writer, v: KvCondition) -> None:
     if tag == 0:  # KV_ALWAYS
         return
     if tag == 1:  # KV_IF_REVISION
-        w.uint64(xdr.chosen(v.mod_revision, "kv_condition.mod_revision"))
+        w.uint64(xdr.chosen(v.mod_revision, "kv_condition.mod_revision"), "kv_condition.mod_revision")
         return
     raise xdr.no_arm(tag, "kv_condition")
 
@@ -302,7 +302,7 @@ def read_kv_put_args(r: xdr.Reader) -> KvPutArgs:
 
 def write_kv_put_args(w: xdr.Writer, v: KvPutArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_put_args.session")
-    w.uint64(v.sequence)
+    w.uint64(v.sequence, "kv_put_args.sequence")
     w.opaque(v.key, KV_KEY_MAX, "kv_put_args.key")
     w.opaque(v.value, KV_VALUE_MAX, "kv_put_args.value")
     write_kv_condition(w, v.condition)
@@ -322,9 +322,9 @@ def read_kv_put_ok(r: xdr.Reader) -> KvPutOk:
 
 
 def write_kv_put_ok(w: xdr.Writer, v: KvPutOk) -> None:
-    w.uint64(v.revision)
-    w.uint64(v.prev_revision)
-    w.uint64(v.key_version)
+    w.uint64(v.revision, "kv_put_ok.revision")
+    w.uint64(v.prev_revision, "kv_put_ok.prev_revision")
+    w.uint64(v.key_version, "kv_put_ok.key_version")
 
 
 @dataclass(slots=True)
@@ -353,7 +353,7 @@ def write_kv_put_result(w: xdr.Writer, v: KvPutResult) -> None:
         write_kv_put_ok(w, xdr.chosen(v.ok, "kv_put_result.ok"))
         return
     if tag == 2:  # KV_CONFLICT
-        w.uint64(xdr.chosen(v.mod_revision, "kv_put_result.mod_revision"))
+        w.uint64(xdr.chosen(v.mod_revision, "kv_put_result.mod_revision"), "kv_put_result.mod_revision")
         return
     w.string(xdr.chosen(v.message, "kv_put_result.message"), KV_TEXT_MAX, "kv_put_result.message")
 
@@ -392,7 +392,7 @@ def read_kv_delete_args(r: xdr.Reader) -> KvDeleteArgs:
 
 def write_kv_delete_args(w: xdr.Writer, v: KvDeleteArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_delete_args.session")
-    w.uint64(v.sequence)
+    w.uint64(v.sequence, "kv_delete_args.sequence")
     w.opaque(v.key, KV_KEY_MAX, "kv_delete_args.key")
     write_kv_condition(w, v.condition)
 
@@ -410,8 +410,8 @@ def read_kv_delete_ok(r: xdr.Reader) -> KvDeleteOk:
 
 
 def write_kv_delete_ok(w: xdr.Writer, v: KvDeleteOk) -> None:
-    w.uint64(v.revision)
-    w.uint64(v.prev_revision)
+    w.uint64(v.revision, "kv_delete_ok.revision")
+    w.uint64(v.prev_revision, "kv_delete_ok.prev_revision")
 
 
 @dataclass(slots=True)
@@ -439,7 +439,7 @@ def write_kv_delete_result(w: xdr.Writer, v: KvDeleteResult) -> None:
         write_kv_delete_ok(w, xdr.chosen(v.ok, "kv_delete_result.ok"))
         return
     if tag == 2:  # KV_CONFLICT
-        w.uint64(xdr.chosen(v.mod_revision, "kv_delete_result.mod_revision"))
+        w.uint64(xdr.chosen(v.mod_revision, "kv_delete_result.mod_revision"), "kv_delete_result.mod_revision")
         return
     w.string(xdr.chosen(v.message, "kv_delete_result.message"), KV_TEXT_MAX, "kv_delete_result.message")
 
@@ -475,7 +475,7 @@ def read_kv_consistency(r: xdr.Reader) -> KvConsistency:
 
 
 def write_kv_consistency(w: xdr.Writer, v: KvConsistency) -> None:
-    w.int32(_KvConsistency_members[v])
+    w.member(_KvConsistency_members, v)
 
 
 @dataclass(slots=True)
@@ -492,7 +492,7 @@ def read_kv_get_args(r: xdr.Reader) -> KvGetArgs:
 
 def write_kv_get_args(w: xdr.Writer, v: KvGetArgs) -> None:
     w.opaque(v.key, KV_KEY_MAX, "kv_get_args.key")
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_get_args.revision")
     write_kv_consistency(w, v.consistency)
 
 
@@ -561,8 +561,8 @@ def read_kv_range_args(r: xdr.Reader) -> KvRangeArgs:
 def write_kv_range_args(w: xdr.Writer, v: KvRangeArgs) -> None:
     w.opaque(v.start, KV_KEY_MAX, "kv_range_args.start")
     w.opaque(v.end, KV_KEY_MAX, "kv_range_args.end")
-    w.uint32(v.limit)
-    w.uint64(v.revision)
+    w.uint32(v.limit, "kv_range_args.limit")
+    w.uint64(v.revision, "kv_range_args.revision")
     write_kv_consistency(w, v.consistency)
 
 
@@ -589,7 +589,7 @@ def write_kv_range_ok(w: xdr.Writer, v: KvRangeOk) -> None:
     for _item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_range_ok.pairs"):
         write_kv_pair(w, _item_pairs)
     w.boolean(v.more)
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_range_ok.revision")
 
 
 @dataclass(slots=True)
@@ -679,7 +679,7 @@ def read_kv_list_what(r: xdr.Reader) -> KvListWhat:
 
 
 def write_kv_list_what(w: xdr.Writer, v: KvListWhat) -> None:
-    w.int32(_KvListWhat_members[v])
+    w.member(_KvListWhat_members, v)
 
 
 @dataclass(slots=True)
@@ -716,9 +716,9 @@ def write_kv_list_args(w: xdr.Writer, v: KvListArgs) -> None:
     write_kv_span(w, v.span)
     write_kv_list_what(w, v.what)
     w.boolean(v.backwards)
-    w.uint32(v.separator)
-    w.uint32(v.limit)
-    w.uint64(v.revision)
+    w.uint32(v.separator, "kv_list_args.separator")
+    w.uint32(v.limit, "kv_list_args.limit")
+    w.uint64(v.revision, "kv_list_args.revision")
     write_kv_consistency(w, v.consistency)
     w.opaque(v.from_, KV_KEY_MAX, "kv_list_args.from")
 
@@ -754,9 +754,9 @@ def write_kv_list_ok(w: xdr.Writer, v: KvListOk) -> None:
         write_kv_pair(w, _item_pairs)
     for _item_keys in w.array(v.keys, KV_RANGE_MAX, "kv_list_ok.keys"):
         w.opaque(_item_keys, KV_KEY_MAX, "kv_list_ok.keys")
-    w.uint64(v.count)
+    w.uint64(v.count, "kv_list_ok.count")
     w.opaque(v.next, KV_KEY_MAX, "kv_list_ok.next")
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_list_ok.revision")
 
 
 @dataclass(slots=True)
@@ -857,10 +857,10 @@ def read_kv_entries_args(r: xdr.Reader) -> KvEntriesArgs:
 
 def write_kv_entries_args(w: xdr.Writer, v: KvEntriesArgs) -> None:
     write_kv_span(w, v.span)
-    w.uint32(v.flags)
-    w.uint32(v.separator)
-    w.uint32(v.limit)
-    w.uint64(v.revision)
+    w.uint32(v.flags, "kv_entries_args.flags")
+    w.uint32(v.separator, "kv_entries_args.separator")
+    w.uint32(v.limit, "kv_entries_args.limit")
+    w.uint64(v.revision, "kv_entries_args.revision")
     write_kv_consistency(w, v.consistency)
     w.opaque(v.from_, KV_KEY_MAX, "kv_entries_args.from")
 
@@ -892,10 +892,10 @@ def read_kv_entry(r: xdr.Reader) -> KvEntry:
 
 def write_kv_entry(w: xdr.Writer, v: KvEntry) -> None:
     write_kv_pair(w, v.pair)
-    w.uint32(v.value_size)
+    w.uint32(v.value_size, "kv_entry.value_size")
     w.fixed_opaque(v.lease, 8, "kv_entry.lease")
-    w.uint32(v.ttl_ms)
-    w.uint32(v.left_ms)
+    w.uint32(v.ttl_ms, "kv_entry.ttl_ms")
+    w.uint32(v.left_ms, "kv_entry.left_ms")
 
 
 @dataclass(slots=True)
@@ -919,7 +919,7 @@ def write_kv_entries_ok(w: xdr.Writer, v: KvEntriesOk) -> None:
     for _item_entries in w.array(v.entries, KV_RANGE_MAX, "kv_entries_ok.entries"):
         write_kv_entry(w, _item_entries)
     w.opaque(v.next, KV_KEY_MAX, "kv_entries_ok.next")
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_entries_ok.revision")
 
 
 @dataclass(slots=True)
@@ -973,7 +973,7 @@ def read_kv_event_kind(r: xdr.Reader) -> KvEventKind:
 
 
 def write_kv_event_kind(w: xdr.Writer, v: KvEventKind) -> None:
-    w.int32(_KvEventKind_members[v])
+    w.member(_KvEventKind_members, v)
 
 
 @dataclass(slots=True)
@@ -1023,8 +1023,8 @@ def read_kv_history_args(r: xdr.Reader) -> KvHistoryArgs:
 
 def write_kv_history_args(w: xdr.Writer, v: KvHistoryArgs) -> None:
     w.opaque(v.key, KV_KEY_MAX, "kv_history_args.key")
-    w.uint32(v.limit)
-    w.uint64(v.revision)
+    w.uint32(v.limit, "kv_history_args.limit")
+    w.uint64(v.revision, "kv_history_args.revision")
     write_kv_consistency(w, v.consistency)
 
 
@@ -1049,7 +1049,7 @@ def read_kv_history_ok(r: xdr.Reader) -> KvHistoryOk:
 def write_kv_history_ok(w: xdr.Writer, v: KvHistoryOk) -> None:
     for _item_events in w.array(v.events, KV_EVENTS_MAX, "kv_history_ok.events"):
         write_kv_event(w, _item_events)
-    w.uint64(v.next)
+    w.uint64(v.next, "kv_history_ok.next")
     w.boolean(v.cut_off)
 
 
@@ -1153,7 +1153,7 @@ def read_kv_field(r: xdr.Reader) -> KvField:
 
 
 def write_kv_field(w: xdr.Writer, v: KvField) -> None:
-    w.int32(_KvField_members[v])
+    w.member(_KvField_members, v)
 
 
 class KvRelation(IntEnum):
@@ -1175,7 +1175,7 @@ def read_kv_relation(r: xdr.Reader) -> KvRelation:
 
 
 def write_kv_relation(w: xdr.Writer, v: KvRelation) -> None:
-    w.int32(_KvRelation_members[v])
+    w.member(_KvRelation_members, v)
 
 
 @dataclass(slots=True)
@@ -1207,7 +1207,7 @@ def write_kv_check(w: xdr.Writer, v: KvCheck) -> None:
     write_kv_relation(w, v.relation)
     w.opaque(v.key, KV_KEY_MAX, "kv_check.key")
     w.opaque(v.end, KV_KEY_MAX, "kv_check.end")
-    w.int64(v.number)
+    w.int64(v.number, "kv_check.number")
     w.opaque(v.value, KV_VALUE_MAX, "kv_check.value")
 
 
@@ -1243,7 +1243,7 @@ def read_kv_op_kind(r: xdr.Reader) -> KvOpKind:
 
 
 def write_kv_op_kind(w: xdr.Writer, v: KvOpKind) -> None:
-    w.int32(_KvOpKind_members[v])
+    w.member(_KvOpKind_members, v)
 
 
 # If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor counts lock
@@ -1290,7 +1290,7 @@ def write_kv_op(w: xdr.Writer, v: KvOp) -> None:
     w.opaque(v.key, KV_KEY_MAX, "kv_op.key")
     w.opaque(v.end, KV_KEY_MAX, "kv_op.end")
     w.opaque(v.value, KV_VALUE_MAX, "kv_op.value")
-    w.int64(v.number)
+    w.int64(v.number, "kv_op.number")
     w.fixed_opaque(v.lease, 8, "kv_op.lease")
 
 
@@ -1331,7 +1331,7 @@ def read_kv_txn_args(r: xdr.Reader) -> KvTxnArgs:
 
 def write_kv_txn_args(w: xdr.Writer, v: KvTxnArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_txn_args.session")
-    w.uint64(v.sequence)
+    w.uint64(v.sequence, "kv_txn_args.sequence")
     for _item_branches in w.array(v.branches, KV_BRANCHES_MAX, "kv_txn_args.branches"):
         write_kv_branch(w, _item_branches)
 
@@ -1359,7 +1359,7 @@ def write_kv_op_result(w: xdr.Writer, v: KvOpResult) -> None:
     for _item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_op_result.pairs"):
         write_kv_pair(w, _item_pairs)
     w.boolean(v.more)
-    w.int64(v.number)
+    w.int64(v.number, "kv_op_result.number")
 
 
 @dataclass(slots=True)
@@ -1386,8 +1386,8 @@ def read_kv_txn_ok(r: xdr.Reader) -> KvTxnOk:
 
 
 def write_kv_txn_ok(w: xdr.Writer, v: KvTxnOk) -> None:
-    w.uint32(v.branch)
-    w.uint64(v.revision)
+    w.uint32(v.branch, "kv_txn_ok.branch")
+    w.uint64(v.revision, "kv_txn_ok.revision")
     for _item_results in w.array(v.results, KV_OPS_MAX, "kv_txn_ok.results"):
         write_kv_op_result(w, _item_results)
 
@@ -1418,7 +1418,7 @@ def write_kv_txn_result(w: xdr.Writer, v: KvTxnResult) -> None:
         return
     if tag == 2:  # KV_CONFLICT
         for _item_failed in w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"):
-            w.uint32(_item_failed)
+            w.uint32(_item_failed, "kv_txn_result.failed")
         return
     w.string(xdr.chosen(v.message, "kv_txn_result.message"), KV_TEXT_MAX, "kv_txn_result.message")
 
@@ -1497,13 +1497,13 @@ def read_kv_watch_args(r: xdr.Reader) -> KvWatchArgs:
 
 
 def write_kv_watch_args(w: xdr.Writer, v: KvWatchArgs) -> None:
-    w.uint64(v.cluster)
-    w.uint64(v.from_)
+    w.uint64(v.cluster, "kv_watch_args.cluster")
+    w.uint64(v.from_, "kv_watch_args.from")
     for _item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_watch_args.spans"):
         write_kv_span(w, _item_spans)
-    w.uint32(v.flags)
-    w.uint32(v.wait_ms)
-    w.uint32(v.gather_ms)
+    w.uint32(v.flags, "kv_watch_args.flags")
+    w.uint32(v.wait_ms, "kv_watch_args.wait_ms")
+    w.uint32(v.gather_ms, "kv_watch_args.gather_ms")
 
 
 @dataclass(slots=True)
@@ -1524,7 +1524,7 @@ def read_kv_watch_ok(r: xdr.Reader) -> KvWatchOk:
 def write_kv_watch_ok(w: xdr.Writer, v: KvWatchOk) -> None:
     for _item_events in w.array(v.events, KV_EVENTS_MAX, "kv_watch_ok.events"):
         write_kv_event(w, _item_events)
-    w.uint64(v.next)
+    w.uint64(v.next, "kv_watch_ok.next")
 
 
 @dataclass(slots=True)
@@ -1592,7 +1592,7 @@ def read_kv_author_kind(r: xdr.Reader) -> KvAuthorKind:
 
 
 def write_kv_author_kind(w: xdr.Writer, v: KvAuthorKind) -> None:
-    w.int32(_KvAuthorKind_members[v])
+    w.member(_KvAuthorKind_members, v)
 
 
 @dataclass(slots=True)
@@ -1631,7 +1631,7 @@ def read_kv_stamp(r: xdr.Reader) -> KvStamp:
 def write_kv_stamp(w: xdr.Writer, v: KvStamp) -> None:
     w.boolean(v.time_ms is not None)
     if v.time_ms is not None:
-        w.uint64(v.time_ms)
+        w.uint64(v.time_ms, "kv_stamp.time_ms")
     write_kv_author(w, v.author)
 
 
@@ -1654,7 +1654,7 @@ def read_kv_key_at(r: xdr.Reader) -> KvKeyAt:
 
 def write_kv_key_at(w: xdr.Writer, v: KvKeyAt) -> None:
     w.opaque(v.key, KV_KEY_MAX, "kv_key_at.key")
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_key_at.revision")
 
 
 @dataclass(slots=True)
@@ -1735,7 +1735,7 @@ def read_kv_revision_at_args(r: xdr.Reader) -> KvRevisionAtArgs:
 
 
 def write_kv_revision_at_args(w: xdr.Writer, v: KvRevisionAtArgs) -> None:
-    w.uint64(v.time_ms)
+    w.uint64(v.time_ms, "kv_revision_at_args.time_ms")
     write_kv_consistency(w, v.consistency)
 
 
@@ -1757,7 +1757,7 @@ def write_kv_revision_at_result(w: xdr.Writer, v: KvRevisionAtResult) -> None:
     tag = v.status
     write_kv_status(w, tag)
     if tag == 0:  # KV_OK
-        w.uint64(xdr.chosen(v.revision, "kv_revision_at_result.revision"))
+        w.uint64(xdr.chosen(v.revision, "kv_revision_at_result.revision"), "kv_revision_at_result.revision")
         return
     w.string(xdr.chosen(v.message, "kv_revision_at_result.message"), KV_TEXT_MAX, "kv_revision_at_result.message")
 
@@ -1838,16 +1838,16 @@ def read_kv_log_args(r: xdr.Reader) -> KvLogArgs:
 def write_kv_log_args(w: xdr.Writer, v: KvLogArgs) -> None:
     for _item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_log_args.spans"):
         write_kv_span(w, _item_spans)
-    w.uint32(v.flags)
-    w.uint32(v.limit)
-    w.uint64(v.revision)
-    w.uint64(v.after)
+    w.uint32(v.flags, "kv_log_args.flags")
+    w.uint32(v.limit, "kv_log_args.limit")
+    w.uint64(v.revision, "kv_log_args.revision")
+    w.uint64(v.after, "kv_log_args.after")
     w.boolean(v.since_ms is not None)
     if v.since_ms is not None:
-        w.uint64(v.since_ms)
+        w.uint64(v.since_ms, "kv_log_args.since_ms")
     w.boolean(v.until_ms is not None)
     if v.until_ms is not None:
-        w.uint64(v.until_ms)
+        w.uint64(v.until_ms, "kv_log_args.until_ms")
     w.string(v.user, KV_USER_MAX, "kv_log_args.user")
     write_kv_consistency(w, v.consistency)
 
@@ -1869,7 +1869,7 @@ def read_kv_log_entry(r: xdr.Reader) -> KvLogEntry:
 
 
 def write_kv_log_entry(w: xdr.Writer, v: KvLogEntry) -> None:
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_log_entry.revision")
     write_kv_stamp(w, v.stamp)
     for _item_events in w.array(v.events, 0xFFFFFFFF, "kv_log_entry.events"):
         write_kv_event(w, _item_events)
@@ -1896,7 +1896,7 @@ def read_kv_log_ok(r: xdr.Reader) -> KvLogOk:
 def write_kv_log_ok(w: xdr.Writer, v: KvLogOk) -> None:
     for _item_entries in w.array(v.entries, KV_EVENTS_MAX, "kv_log_ok.entries"):
         write_kv_log_entry(w, _item_entries)
-    w.uint64(v.next)
+    w.uint64(v.next, "kv_log_ok.next")
     w.boolean(v.cut_off)
 
 
@@ -1971,7 +1971,7 @@ def read_kv_lease_grant_args(r: xdr.Reader) -> KvLeaseGrantArgs:
 
 def write_kv_lease_grant_args(w: xdr.Writer, v: KvLeaseGrantArgs) -> None:
     w.fixed_opaque(v.lease, 8, "kv_lease_grant_args.lease")
-    w.uint32(v.ttl_ms)
+    w.uint32(v.ttl_ms, "kv_lease_grant_args.ttl_ms")
     w.boolean(v.ends_with_keys)
 
 
@@ -2041,7 +2041,7 @@ def read_kv_lease_renew_ok(r: xdr.Reader) -> KvLeaseRenewOk:
 
 def write_kv_lease_renew_ok(w: xdr.Writer, v: KvLeaseRenewOk) -> None:
     for _item_ttl_ms in w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"):
-        w.uint32(_item_ttl_ms)
+        w.uint32(_item_ttl_ms, "kv_lease_renew_ok.ttl_ms")
 
 
 @dataclass(slots=True)
@@ -2116,8 +2116,8 @@ def read_kv_lease_revoke_ok(r: xdr.Reader) -> KvLeaseRevokeOk:
 
 
 def write_kv_lease_revoke_ok(w: xdr.Writer, v: KvLeaseRevokeOk) -> None:
-    w.uint32(v.ended)
-    w.uint32(v.deleted)
+    w.uint32(v.ended, "kv_lease_revoke_ok.ended")
+    w.uint32(v.deleted, "kv_lease_revoke_ok.deleted")
 
 
 @dataclass(slots=True)
@@ -2189,9 +2189,9 @@ def read_kv_lease_state(r: xdr.Reader) -> KvLeaseState:
 
 def write_kv_lease_state(w: xdr.Writer, v: KvLeaseState) -> None:
     w.fixed_opaque(v.lease, 8, "kv_lease_state.lease")
-    w.uint32(v.ttl_ms)
-    w.uint32(v.left_ms)
-    w.uint32(v.keys)
+    w.uint32(v.ttl_ms, "kv_lease_state.ttl_ms")
+    w.uint32(v.left_ms, "kv_lease_state.left_ms")
+    w.uint32(v.keys, "kv_lease_state.keys")
 
 
 @dataclass(slots=True)
@@ -2307,10 +2307,10 @@ def read_kv_lock_args(r: xdr.Reader) -> KvLockArgs:
 
 def write_kv_lock_args(w: xdr.Writer, v: KvLockArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_lock_args.session")
-    w.uint64(v.sequence)
+    w.uint64(v.sequence, "kv_lock_args.sequence")
     w.opaque(v.name, KV_KEY_MAX, "kv_lock_args.name")
     w.opaque(v.value, KV_VALUE_MAX, "kv_lock_args.value")
-    w.uint32(v.ttl_ms)
+    w.uint32(v.ttl_ms, "kv_lock_args.ttl_ms")
     w.boolean(v.only_if_free)
 
 
@@ -2327,7 +2327,7 @@ def read_kv_lock_wait_args(r: xdr.Reader) -> KvLockWaitArgs:
 
 def write_kv_lock_wait_args(w: xdr.Writer, v: KvLockWaitArgs) -> None:
     w.opaque(v.place, KV_KEY_MAX, "kv_lock_wait_args.place")
-    w.uint32(v.wait_ms)
+    w.uint32(v.wait_ms, "kv_lock_wait_args.wait_ms")
 
 
 @dataclass(slots=True)
@@ -2358,11 +2358,11 @@ def read_kv_lock_ok(r: xdr.Reader) -> KvLockOk:
 
 def write_kv_lock_ok(w: xdr.Writer, v: KvLockOk) -> None:
     w.opaque(v.place, KV_KEY_MAX, "kv_lock_ok.place")
-    w.uint64(v.ticket)
+    w.uint64(v.ticket, "kv_lock_ok.ticket")
     w.boolean(v.held)
-    w.uint32(v.valid_ms)
+    w.uint32(v.valid_ms, "kv_lock_ok.valid_ms")
     w.opaque(v.behind, KV_KEY_MAX, "kv_lock_ok.behind")
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_lock_ok.revision")
 
 
 @dataclass(slots=True)
@@ -2418,7 +2418,7 @@ def read_kv_role(r: xdr.Reader) -> KvRole:
 
 
 def write_kv_role(w: xdr.Writer, v: KvRole) -> None:
-    w.int32(_KvRole_members[v])
+    w.member(_KvRole_members, v)
 
 
 @dataclass(slots=True)
@@ -2439,10 +2439,10 @@ def read_kv_member(r: xdr.Reader) -> KvMember:
 
 
 def write_kv_member(w: xdr.Writer, v: KvMember) -> None:
-    w.uint32(v.server)
+    w.uint32(v.server, "kv_member.server")
     w.string(v.address, KV_TEXT_MAX, "kv_member.address")
     w.boolean(v.reachable)
-    w.uint64(v.match_index)
+    w.uint64(v.match_index, "kv_member.match_index")
 
 
 # reported by a gateway if etcd has a leader whose id is unknown
@@ -2544,15 +2544,15 @@ def read_kv_server_status(r: xdr.Reader) -> KvServerStatus:
 def write_kv_server_status(w: xdr.Writer, v: KvServerStatus) -> None:
     w.string(v.software, KV_TEXT_MAX, "kv_server_status.software")
     write_kv_role(w, v.role)
-    w.uint32(v.leader)
-    w.uint64(v.last_index)
-    w.uint64(v.commit_index)
-    w.uint64(v.applied_index)
-    w.uint64(v.keys)
-    w.uint64(v.store_hash)
-    w.uint64(v.sessions)
-    w.uint64(v.memory_bytes)
-    w.uint32(v.alarms)
+    w.uint32(v.leader, "kv_server_status.leader")
+    w.uint64(v.last_index, "kv_server_status.last_index")
+    w.uint64(v.commit_index, "kv_server_status.commit_index")
+    w.uint64(v.applied_index, "kv_server_status.applied_index")
+    w.uint64(v.keys, "kv_server_status.keys")
+    w.uint64(v.store_hash, "kv_server_status.store_hash")
+    w.uint64(v.sessions, "kv_server_status.sessions")
+    w.uint64(v.memory_bytes, "kv_server_status.memory_bytes")
+    w.uint32(v.alarms, "kv_server_status.alarms")
     for _item_members in w.array(v.members, KV_MEMBERS_MAX, "kv_server_status.members"):
         write_kv_member(w, _item_members)
 
@@ -2584,8 +2584,8 @@ def read_kv_replicas_args(r: xdr.Reader) -> KvReplicasArgs:
 
 
 def write_kv_replicas_args(w: xdr.Writer, v: KvReplicasArgs) -> None:
-    w.uint64(v.revision)
-    w.uint32(v.wait_ms)
+    w.uint64(v.revision, "kv_replicas_args.revision")
+    w.uint32(v.wait_ms, "kv_replicas_args.wait_ms")
 
 
 @dataclass(slots=True)
@@ -2601,8 +2601,8 @@ def read_kv_replicas_ok(r: xdr.Reader) -> KvReplicasOk:
 
 
 def write_kv_replicas_ok(w: xdr.Writer, v: KvReplicasOk) -> None:
-    w.uint32(v.replicas)
-    w.uint32(v.members)
+    w.uint32(v.replicas, "kv_replicas_ok.replicas")
+    w.uint32(v.members, "kv_replicas_ok.members")
 
 
 @dataclass(slots=True)
@@ -2668,7 +2668,7 @@ def read_kv_metric(r: xdr.Reader) -> KvMetric:
 def write_kv_metric(w: xdr.Writer, v: KvMetric) -> None:
     w.string(v.name, KV_TEXT_MAX, "kv_metric.name")
     w.string(v.labels, KV_TEXT_MAX, "kv_metric.labels")
-    w.float64(v.value)
+    w.float64(v.value, "kv_metric.value")
 
 
 @dataclass(slots=True)
@@ -2710,7 +2710,7 @@ def read_kv_severity(r: xdr.Reader) -> KvSeverity:
 
 
 def write_kv_severity(w: xdr.Writer, v: KvSeverity) -> None:
-    w.int32(_KvSeverity_members[v])
+    w.member(_KvSeverity_members, v)
 
 
 @dataclass(slots=True)
@@ -2726,7 +2726,7 @@ def read_kv_line(r: xdr.Reader) -> KvLine:
 
 
 def write_kv_line(w: xdr.Writer, v: KvLine) -> None:
-    w.uint64(v.time_ms)
+    w.uint64(v.time_ms, "kv_line.time_ms")
     write_kv_severity(w, v.severity)
     w.string(v.text, KV_TEXT_MAX, "kv_line.text")
 
@@ -2772,9 +2772,9 @@ def read_kv_storage(r: xdr.Reader) -> KvStorage:
 
 
 def write_kv_storage(w: xdr.Writer, v: KvStorage) -> None:
-    w.uint64(v.cluster)
-    w.uint64(v.last_term)
-    w.uint64(v.last_index)
+    w.uint64(v.cluster, "kv_storage.cluster")
+    w.uint64(v.last_term, "kv_storage.last_term")
+    w.uint64(v.last_index, "kv_storage.last_index")
     w.string(v.obstacle, KV_TEXT_MAX, "kv_storage.obstacle")
 
 
@@ -2805,8 +2805,8 @@ def read_kv_round_trip(r: xdr.Reader) -> KvRoundTrip:
 
 
 def write_kv_round_trip(w: xdr.Writer, v: KvRoundTrip) -> None:
-    w.uint32(v.server)
-    w.uint32(v.microseconds)
+    w.uint32(v.server, "kv_round_trip.server")
+    w.uint32(v.microseconds, "kv_round_trip.microseconds")
 
 
 @dataclass(slots=True)
@@ -2861,7 +2861,7 @@ def read_kv_resource_holder(r: xdr.Reader) -> KvResourceHolder:
 
 def write_kv_resource_holder(w: xdr.Writer, v: KvResourceHolder) -> None:
     w.string(v.name, KV_TEXT_MAX, "kv_resource_holder.name")
-    w.uint64(v.used)
+    w.uint64(v.used, "kv_resource_holder.used")
 
 
 @dataclass(slots=True)
@@ -2889,10 +2889,10 @@ def read_kv_resource(r: xdr.Reader) -> KvResource:
 
 def write_kv_resource(w: xdr.Writer, v: KvResource) -> None:
     w.string(v.name, KV_TEXT_MAX, "kv_resource.name")
-    w.uint64(v.used)
+    w.uint64(v.used, "kv_resource.used")
     w.boolean(v.limit is not None)
     if v.limit is not None:
-        w.uint64(v.limit)
+        w.uint64(v.limit, "kv_resource.limit")
     w.boolean(v.refusing)
     w.boolean(v.holder is not None)
     if v.holder is not None:
@@ -2965,17 +2965,17 @@ def read_kv_client_use(r: xdr.Reader) -> KvClientUse:
 def write_kv_client_use(w: xdr.Writer, v: KvClientUse) -> None:
     w.string(v.user, KV_USER_MAX, "kv_client_use.user")
     w.string(v.address, KV_TEXT_MAX, "kv_client_use.address")
-    w.uint32(v.rpc_connections)
-    w.uint32(v.http_connections)
-    w.uint32(v.watches)
-    w.uint32(v.lock_waiters)
-    w.float64(v.calls_per_second)
-    w.float64(v.bytes_per_second)
-    w.uint64(v.refusals)
-    w.uint64(v.absent_ms)
+    w.uint32(v.rpc_connections, "kv_client_use.rpc_connections")
+    w.uint32(v.http_connections, "kv_client_use.http_connections")
+    w.uint32(v.watches, "kv_client_use.watches")
+    w.uint32(v.lock_waiters, "kv_client_use.lock_waiters")
+    w.float64(v.calls_per_second, "kv_client_use.calls_per_second")
+    w.float64(v.bytes_per_second, "kv_client_use.bytes_per_second")
+    w.uint64(v.refusals, "kv_client_use.refusals")
+    w.uint64(v.absent_ms, "kv_client_use.absent_ms")
     w.boolean(v.certificate_end_ms is not None)
     if v.certificate_end_ms is not None:
-        w.uint64(v.certificate_end_ms)
+        w.uint64(v.certificate_end_ms, "kv_client_use.certificate_end_ms")
 
 
 @dataclass(slots=True)
@@ -2996,7 +2996,7 @@ def read_kv_clients_ok(r: xdr.Reader) -> KvClientsOk:
 def write_kv_clients_ok(w: xdr.Writer, v: KvClientsOk) -> None:
     for _item_clients in w.array(v.clients, KV_CLIENTS_MAX, "kv_clients_ok.clients"):
         write_kv_client_use(w, _item_clients)
-    w.uint32(v.omitted)
+    w.uint32(v.omitted, "kv_clients_ok.omitted")
 
 
 @dataclass(slots=True)
@@ -3055,7 +3055,7 @@ def read_kv_standing(r: xdr.Reader) -> KvStanding:
 
 
 def write_kv_standing(w: xdr.Writer, v: KvStanding) -> None:
-    w.int32(_KvStanding_members[v])
+    w.member(_KvStanding_members, v)
 
 
 @dataclass(slots=True)
@@ -3082,11 +3082,11 @@ def read_kv_seat(r: xdr.Reader) -> KvSeat:
 
 
 def write_kv_seat(w: xdr.Writer, v: KvSeat) -> None:
-    w.uint32(v.server)
+    w.uint32(v.server, "kv_seat.server")
     w.string(v.address, KV_TEXT_MAX, "kv_seat.address")
     write_kv_standing(w, v.standing)
     w.boolean(v.reachable)
-    w.uint64(v.match_index)
+    w.uint64(v.match_index, "kv_seat.match_index")
 
 
 @dataclass(slots=True)
@@ -3121,8 +3121,8 @@ def read_kv_members_ok(r: xdr.Reader) -> KvMembersOk:
 
 
 def write_kv_members_ok(w: xdr.Writer, v: KvMembersOk) -> None:
-    w.uint32(v.leader)
-    w.uint64(v.last_index)
+    w.uint32(v.leader, "kv_members_ok.leader")
+    w.uint64(v.last_index, "kv_members_ok.last_index")
     for _item_members in w.array(v.members, KV_MEMBERS_MAX, "kv_members_ok.members"):
         write_kv_seat(w, _item_members)
 
@@ -3181,7 +3181,7 @@ def read_kv_change_kind(r: xdr.Reader) -> KvChangeKind:
 
 
 def write_kv_change_kind(w: xdr.Writer, v: KvChangeKind) -> None:
-    w.int32(_KvChangeKind_members[v])
+    w.member(_KvChangeKind_members, v)
 
 
 @dataclass(slots=True)
@@ -3214,7 +3214,7 @@ def read_kv_update_member(r: xdr.Reader) -> KvUpdateMember:
 
 
 def write_kv_update_member(w: xdr.Writer, v: KvUpdateMember) -> None:
-    w.uint32(v.server)
+    w.uint32(v.server, "kv_update_member.server")
     w.string(v.address, KV_TEXT_MAX, "kv_update_member.address")
 
 
@@ -3249,10 +3249,10 @@ def write_kv_change(w: xdr.Writer, v: KvChange) -> None:
         write_kv_add_member(w, xdr.chosen(v.add, "kv_change.add"))
         return
     if tag == 1:  # KV_PROMOTE_MEMBER
-        w.uint32(xdr.chosen(v.promote, "kv_change.promote"))
+        w.uint32(xdr.chosen(v.promote, "kv_change.promote"), "kv_change.promote")
         return
     if tag == 2:  # KV_REMOVE_MEMBER
-        w.uint32(xdr.chosen(v.remove, "kv_change.remove"))
+        w.uint32(xdr.chosen(v.remove, "kv_change.remove"), "kv_change.remove")
         return
     if tag == 3:  # KV_UPDATE_MEMBER
         write_kv_update_member(w, xdr.chosen(v.update, "kv_change.update"))
@@ -3286,7 +3286,7 @@ def read_kv_change_members_ok(r: xdr.Reader) -> KvChangeMembersOk:
 
 
 def write_kv_change_members_ok(w: xdr.Writer, v: KvChangeMembersOk) -> None:
-    w.uint32(v.server)
+    w.uint32(v.server, "kv_change_members_ok.server")
     write_kv_members_ok(w, v.now)
 
 
@@ -3339,7 +3339,7 @@ def read_kv_move_leader_args(r: xdr.Reader) -> KvMoveLeaderArgs:
 
 
 def write_kv_move_leader_args(w: xdr.Writer, v: KvMoveLeaderArgs) -> None:
-    w.uint32(v.server)
+    w.uint32(v.server, "kv_move_leader_args.server")
 
 
 @dataclass(slots=True)
@@ -3360,7 +3360,7 @@ def write_kv_move_leader_result(w: xdr.Writer, v: KvMoveLeaderResult) -> None:
     tag = v.status
     write_kv_status(w, tag)
     if tag == 0:  # KV_OK
-        w.uint32(xdr.chosen(v.leader, "kv_move_leader_result.leader"))
+        w.uint32(xdr.chosen(v.leader, "kv_move_leader_result.leader"), "kv_move_leader_result.leader")
         return
     w.string(xdr.chosen(v.message, "kv_move_leader_result.message"), KV_TEXT_MAX, "kv_move_leader_result.message")
 
@@ -3396,7 +3396,7 @@ def read_kv_compact_args(r: xdr.Reader) -> KvCompactArgs:
 
 
 def write_kv_compact_args(w: xdr.Writer, v: KvCompactArgs) -> None:
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_compact_args.revision")
 
 
 @dataclass(slots=True)
@@ -3410,7 +3410,7 @@ def read_kv_compact_ok(r: xdr.Reader) -> KvCompactOk:
 
 
 def write_kv_compact_ok(w: xdr.Writer, v: KvCompactOk) -> None:
-    w.uint64(v.oldest)
+    w.uint64(v.oldest, "kv_compact_ok.oldest")
 
 
 @dataclass(slots=True)
@@ -3491,8 +3491,8 @@ def read_kv_setting(r: xdr.Reader) -> KvSetting:
 
 
 def write_kv_setting(w: xdr.Writer, v: KvSetting) -> None:
-    w.uint32(v.name)
-    w.uint64(v.limit)
+    w.uint32(v.name, "kv_setting.name")
+    w.uint64(v.limit, "kv_setting.limit")
 
 
 @dataclass(slots=True)
@@ -3524,7 +3524,7 @@ def read_kv_setting_in_use(r: xdr.Reader) -> KvSettingInUse:
 def write_kv_setting_in_use(w: xdr.Writer, v: KvSettingInUse) -> None:
     write_kv_setting(w, v.setting)
     w.boolean(v.is_default)
-    w.uint64(v.used)
+    w.uint64(v.used, "kv_setting_in_use.used")
 
 
 @dataclass(slots=True)
@@ -3599,7 +3599,7 @@ def read_kv_change_settings_args(r: xdr.Reader) -> KvChangeSettingsArgs:
 
 def write_kv_change_settings_args(w: xdr.Writer, v: KvChangeSettingsArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_change_settings_args.session")
-    w.uint64(v.sequence)
+    w.uint64(v.sequence, "kv_change_settings_args.sequence")
     for _item_changes in w.array(v.changes, KV_SETTINGS_MAX, "kv_change_settings_args.changes"):
         write_kv_setting(w, _item_changes)
 
@@ -3661,7 +3661,7 @@ def read_kv_snapshot_open_args(r: xdr.Reader) -> KvSnapshotOpenArgs:
 
 
 def write_kv_snapshot_open_args(w: xdr.Writer, v: KvSnapshotOpenArgs) -> None:
-    w.uint64(v.revision)
+    w.uint64(v.revision, "kv_snapshot_open_args.revision")
     write_kv_consistency(w, v.consistency)
 
 
@@ -3699,14 +3699,14 @@ def read_kv_snapshot_open_ok(r: xdr.Reader) -> KvSnapshotOpenOk:
 
 
 def write_kv_snapshot_open_ok(w: xdr.Writer, v: KvSnapshotOpenOk) -> None:
-    w.uint64(v.id)
-    w.uint64(v.revision)
-    w.uint64(v.store_hash)
-    w.uint32(v.sessions)
-    w.uint64(v.sessions_sum)
-    w.uint64(v.applied_index)
-    w.uint64(v.applied_term)
-    w.uint64(v.log_time_ms)
+    w.uint64(v.id, "kv_snapshot_open_ok.id")
+    w.uint64(v.revision, "kv_snapshot_open_ok.revision")
+    w.uint64(v.store_hash, "kv_snapshot_open_ok.store_hash")
+    w.uint32(v.sessions, "kv_snapshot_open_ok.sessions")
+    w.uint64(v.sessions_sum, "kv_snapshot_open_ok.sessions_sum")
+    w.uint64(v.applied_index, "kv_snapshot_open_ok.applied_index")
+    w.uint64(v.applied_term, "kv_snapshot_open_ok.applied_term")
+    w.uint64(v.log_time_ms, "kv_snapshot_open_ok.log_time_ms")
 
 
 @dataclass(slots=True)
@@ -3761,9 +3761,9 @@ def read_kv_snapshot_read_args(r: xdr.Reader) -> KvSnapshotReadArgs:
 
 
 def write_kv_snapshot_read_args(w: xdr.Writer, v: KvSnapshotReadArgs) -> None:
-    w.uint64(v.id)
-    w.uint32(v.from_session)
-    w.uint64(v.from_revision)
+    w.uint64(v.id, "kv_snapshot_read_args.id")
+    w.uint32(v.from_session, "kv_snapshot_read_args.from_session")
+    w.uint64(v.from_revision, "kv_snapshot_read_args.from_revision")
 
 
 # The CRC-32 of the rest, and then a store_state_item or a store_record (store.x).
@@ -3851,7 +3851,7 @@ def read_kv_snapshot_history_args(r: xdr.Reader) -> KvSnapshotHistoryArgs:
 
 
 def write_kv_snapshot_history_args(w: xdr.Writer, v: KvSnapshotHistoryArgs) -> None:
-    w.uint64(v.id)
+    w.uint64(v.id, "kv_snapshot_history_args.id")
 
 
 @dataclass(slots=True)
@@ -3868,11 +3868,11 @@ def read_kv_snapshot_history_ok(r: xdr.Reader) -> KvSnapshotHistoryOk:
 
 
 def write_kv_snapshot_history_ok(w: xdr.Writer, v: KvSnapshotHistoryOk) -> None:
-    w.uint64(v.compacted)
-    w.uint64(v.gaps_until)
-    w.uint64(v.purged_until)
-    w.uint32(v.hash_low)
-    w.uint32(v.hash_high)
+    w.uint64(v.compacted, "kv_snapshot_history_ok.compacted")
+    w.uint64(v.gaps_until, "kv_snapshot_history_ok.gaps_until")
+    w.uint64(v.purged_until, "kv_snapshot_history_ok.purged_until")
+    w.uint32(v.hash_low, "kv_snapshot_history_ok.hash_low")
+    w.uint32(v.hash_high, "kv_snapshot_history_ok.hash_high")
 
 
 @dataclass(slots=True)
@@ -3958,7 +3958,7 @@ def read_kv_right(r: xdr.Reader) -> KvRight:
 def write_kv_right(w: xdr.Writer, v: KvRight) -> None:
     w.string(v.who, KV_WHO_MAX, "kv_right.who")
     w.boolean(v.denied)
-    w.uint32(v.may)
+    w.uint32(v.may, "kv_right.may")
     w.opaque(v.start, KV_KEY_MAX, "kv_right.start")
     w.opaque(v.end, KV_KEY_MAX, "kv_right.end")
 
@@ -3979,7 +3979,7 @@ def read_kv_access_ok(r: xdr.Reader) -> KvAccessOk:
 
 
 def write_kv_access_ok(w: xdr.Writer, v: KvAccessOk) -> None:
-    w.uint64(v.rights_version)
+    w.uint64(v.rights_version, "kv_access_ok.rights_version")
     for _item_rights in w.array(v.rights, KV_RIGHTS_MAX, "kv_access_ok.rights"):
         write_kv_right(w, _item_rights)
 
@@ -4081,7 +4081,7 @@ def write_kv_change_access_result(w: xdr.Writer, v: KvChangeAccessResult) -> Non
     tag = v.status
     write_kv_status(w, tag)
     if tag == 0:  # KV_OK
-        w.uint64(xdr.chosen(v.rights_version, "kv_change_access_result.rights_version"))
+        w.uint64(xdr.chosen(v.rights_version, "kv_change_access_result.rights_version"), "kv_change_access_result.rights_version")
         return
     w.string(xdr.chosen(v.message, "kv_change_access_result.message"), KV_TEXT_MAX, "kv_change_access_result.message")
 
@@ -4239,7 +4239,7 @@ KV_V1: Final = 1
 class KvV1Client:
     """Calls KV_V1 of KV_PROGRAM."""
 
-    def __init__(self, rpc: oncrpc.Connection) -> None:
+    def __init__(self, rpc: oncrpc.Caller) -> None:
         self._rpc = rpc
 
     def null(self, timeout: float | None = None) -> None:

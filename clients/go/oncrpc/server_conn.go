@@ -1,0 +1,203 @@
+package oncrpc
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	readBufferBytes = 8 << 10
+	// A connection may hold this much without counting towards ServerLimits.BufferedBytes.
+	uncountedBytes = 64 << 10
+	// Small fragments cost CPU time out of proportion to their size, so their number is limited.
+	smallFragmentBytes, smallFragmentsLimit = 512, 1024
+	// lingerTime is how long input is discarded before a connection is closed.
+	lingerTime = 50 * time.Millisecond
+	notIdle    = math.MaxInt64
+)
+
+// violation is the reason why the server closes a connection.
+type violation struct{ error }
+
+// serverConn answers a client's calls in order. While a reply is unsent, it neither reads nor starts calls.
+type serverConn struct {
+	server *tcpServer
+	socket *net.TCPConn
+	in     *bufio.Reader
+	origin origin
+	// idleSince is a time of tcpServer.activity, or notIdle while a call is executed or answered.
+	idleSince       atomic.Int64
+	countedBytes    int
+	isInsideRecord  bool
+	hasReadDeadline bool
+}
+
+func newServerConn(server *tcpServer, socket *net.TCPConn) *serverConn {
+	c := &serverConn{server: server, socket: socket}
+	c.origin = origin{"tcp", addrPortOf(socket.RemoteAddr()), server.limits.RecordBytes}
+	c.in = bufio.NewReaderSize(c, readBufferBytes)
+	c.markIdle()
+	c.renewWriteDeadline()
+	return c
+}
+
+func (c *serverConn) markIdle() { c.idleSince.Store(c.server.activity.Add(1)) }
+
+func (c *serverConn) serve() {
+	defer context.AfterFunc(c.server.serving, func() { c.socket.SetReadDeadline(time.Now()) })()
+	defer context.AfterFunc(c.server.handling, func() { c.socket.Close() })()
+	err := c.answerCalls()
+	c.hold(0)
+	c.markIdle()
+	if errors.Is(err, os.ErrDeadlineExceeded) && c.server.serving.Err() == nil {
+		err = violation{fmt.Errorf("it made no progress for %v (ServerLimits.StallTimeout)", c.server.limits.StallTimeout)}
+	}
+	if err == errNotACall || errors.As(err, new(violation)) {
+		c.server.log.warnRarely("closed a connection", "peer", c.origin.peer, "reason", err)
+	}
+	// Unread input would reset the connection, and the client could lose replies that are still on their way.
+	c.socket.CloseWrite()
+	c.socket.SetReadDeadline(time.Now().Add(lingerTime))
+	io.Copy(io.Discard, c.socket)
+}
+
+func (c *serverConn) answerCalls() error {
+	var callBuffer, replyBuffer []byte
+	for {
+		call, err := c.readCall(callBuffer[:0])
+		if err != nil {
+			return err
+		}
+		callBuffer = reusable(call)
+		c.idleSince.Store(notIdle)
+		reply, err := c.server.dispatch(call, replyBuffer, c.origin)
+		if err != nil {
+			return err
+		}
+		if reply != nil {
+			replyBuffer = reusable(reply)
+			if err := c.writeReply(reply); err != nil {
+				return err
+			}
+		}
+		c.hold(0)
+		c.markIdle()
+	}
+}
+
+// reusable returns a buffer if it is small enough for an idle connection to keep.
+func reusable(buffer []byte) []byte {
+	if cap(buffer) > uncountedBytes/2 {
+		return nil
+	}
+	return buffer
+}
+
+// readCall appends the next record (RFC 5531 §11). It takes memory as bytes arrive, whatever a record mark announces.
+func (c *serverConn) readCall(record []byte) ([]byte, error) {
+	c.isInsideRecord = false
+	if _, err := c.in.Peek(1); err != nil {
+		return nil, err
+	}
+	c.isInsideRecord = true
+	for smallFragments := 0; ; {
+		header, err := c.in.Peek(markBytes)
+		if err != nil {
+			return nil, err
+		}
+		mark := binary.BigEndian.Uint32(header)
+		c.in.Discard(markBytes)
+		length := int(mark &^ lastFragment)
+		if limit := c.server.limits.RecordBytes; length > limit-len(record) {
+			return nil, violation{fmt.Errorf("the call exceeds the limit of %d bytes (ServerLimits.RecordBytes)", limit)}
+		}
+		if length < smallFragmentBytes {
+			smallFragments++
+		}
+		if mark == 0 || smallFragments > smallFragmentsLimit {
+			return nil, violation{errors.New("the call has an empty fragment, or too many small fragments")}
+		}
+		if record, err = c.readFragment(record, length); err != nil || mark&lastFragment != 0 {
+			return record, err
+		}
+	}
+}
+
+func (c *serverConn) readFragment(record []byte, length int) ([]byte, error) {
+	for end := len(record) + length; len(record) < end; {
+		if len(record) == cap(record) {
+			size := min(max(2*len(record), smallFragmentBytes), c.server.limits.RecordBytes)
+			if err := c.hold(size); err != nil {
+				return nil, err
+			}
+			record = append(make([]byte, 0, size), record...)
+		}
+		count, err := c.in.Read(record[len(record):min(end, cap(record))])
+		if err != nil {
+			return nil, err
+		}
+		record = record[:len(record)+count]
+	}
+	return record, nil
+}
+
+// Read reads from the socket. It has a deadline only inside a record.
+func (c *serverConn) Read(into []byte) (int, error) {
+	if c.isInsideRecord {
+		c.markIdle()
+		c.socket.SetReadDeadline(time.Now().Add(c.server.limits.StallTimeout))
+	} else if c.hasReadDeadline {
+		c.socket.SetReadDeadline(time.Time{})
+	}
+	c.hasReadDeadline = c.isInsideRecord
+	// This check comes last, because the lines above may have replaced the deadline that a stop has set.
+	if c.server.serving.Err() != nil {
+		return 0, errStopping
+	}
+	return c.socket.Read(into)
+}
+
+func (c *serverConn) writeReply(reply []byte) error {
+	if err := c.hold(len(reply)); err != nil {
+		return err
+	}
+	binary.BigEndian.PutUint32(reply, lastFragment|uint32(len(reply)-markBytes))
+	// Setting a deadline for each reply is costly, so the deadline is renewed only when it has passed.
+	for isRenewed := false; ; isRenewed = true {
+		count, err := c.socket.Write(reply)
+		if !errors.Is(err, os.ErrDeadlineExceeded) || (isRenewed && count == 0) {
+			return err
+		}
+		reply = reply[count:]
+		c.renewWriteDeadline()
+	}
+}
+
+func (c *serverConn) renewWriteDeadline() {
+	c.socket.SetWriteDeadline(time.Now().Add(c.server.limits.StallTimeout))
+}
+
+// hold records how much memory the connection holds. It fails if that has grown beyond the server's limit.
+func (c *serverConn) hold(size int) error {
+	if size <= uncountedBytes {
+		size = 0
+	}
+	grown := size - c.countedBytes
+	if grown == 0 {
+		return nil
+	}
+	c.countedBytes = size
+	if total := c.server.bufferedBytes.Add(int64(grown)); grown > 0 && total > c.server.limits.BufferedBytes {
+		return violation{errors.New("the server's buffers are full (ServerLimits.BufferedBytes)")}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package oncrpc
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const acceptRetryDelay = 50 * time.Millisecond
+
+// tcpServer accepts connections, and enforces the limits that they share.
+type tcpServer struct {
+	*server
+	bufferedBytes atomic.Int64
+	// activity is a clock that advances whenever a connection becomes idle.
+	activity atomic.Int64
+
+	mu          sync.Mutex
+	connections map[*serverConn]struct{}
+}
+
+func newTCPServer(s *server) *tcpServer {
+	return &tcpServer{server: s, connections: map[*serverConn]struct{}{}}
+}
+
+func (t *tcpServer) serve(listener *net.TCPListener) {
+	context.AfterFunc(t.serving, func() { listener.Close() })
+	for {
+		socket, err := listener.AcceptTCP()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			t.log.warnRarely("cannot accept a connection", "error", err)
+			if isOutOfFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE); !isOutOfFiles || !t.evict() {
+				time.Sleep(acceptRetryDelay)
+			}
+			continue
+		}
+		if t.isFull() {
+			t.log.warnRarely("no room for another connection, so idle connections are closed", "ServerLimits.Connections", t.limits.Connections)
+			if !t.evict() {
+				socket.Close()
+				continue
+			}
+		}
+		conn := newServerConn(t, socket)
+		t.mu.Lock()
+		t.connections[conn] = struct{}{}
+		t.mu.Unlock()
+		t.start(func() {
+			defer t.remove(conn)
+			conn.serve()
+		})
+	}
+}
+
+func (t *tcpServer) isFull() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.connections) >= t.limits.Connections
+}
+
+func (t *tcpServer) remove(conn *serverConn) {
+	t.mu.Lock()
+	delete(t.connections, conn)
+	t.mu.Unlock()
+	conn.socket.Close()
+}
+
+// evict closes the connection that has been idle longest. It fails if every connection has a call in progress.
+func (t *tcpServer) evict() bool {
+	var idlest *serverConn
+	idlestSince := int64(notIdle)
+	t.mu.Lock()
+	for conn := range t.connections {
+		if since := conn.idleSince.Load(); since < idlestSince {
+			idlest, idlestSince = conn, since
+		}
+	}
+	t.mu.Unlock()
+	if idlest != nil {
+		t.remove(idlest)
+	}
+	return idlest != nil
+}

@@ -1,0 +1,54 @@
+package oncrpc
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+)
+
+const (
+	udpReceiveBufferBytes = 1 << 20
+	// udpCallsLimit is the number of concurrent calls, beyond which datagrams wait in the socket.
+	udpCallsLimit = 1024
+)
+
+// serveUDP answers datagrams until the server stops. The socket stays open for the replies of running calls.
+func (s *server) serveUDP(socket *net.UDPConn) {
+	// Some systems reject a size above their limit.
+	socket.SetReadBuffer(udpReceiveBufferBytes)
+	context.AfterFunc(s.serving, func() { socket.SetReadDeadline(time.Now()) })
+	call, control, reply := make([]byte, 1<<16), make([]byte, 64), make([]byte, 0, stockDatagramBytes)
+	running := make(chan struct{}, udpCallsLimit)
+	for s.serving.Err() == nil {
+		size, controlSize, _, sender, err := socket.ReadMsgUDPAddrPort(call, control)
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			// The client sends its call again.
+		case s.isConcurrent:
+			running <- struct{}{}
+			call, control := bytes.Clone(call[:size]), bytes.Clone(control[:controlSize])
+			s.start(func() {
+				defer func() { <-running }()
+				s.answerDatagram(socket, call, control, nil, sender)
+			})
+		default:
+			s.answerDatagram(socket, call[:size], control[:controlSize], reply, sender)
+		}
+	}
+}
+
+func (s *server) answerDatagram(socket *net.UDPConn, call, control, buffer []byte, sender netip.AddrPort) {
+	reply, _ := s.dispatch(call, buffer, origin{"udp", unmapped(sender), s.limits.UDPReplyBytes})
+	if reply == nil {
+		return
+	}
+	// The reply comes from the address that was called, as firewalls require. A broadcast address cannot be a source.
+	if _, _, err := socket.WriteMsgUDPAddrPort(reply[markBytes:], sourceOfReply(control), sender); err != nil {
+		socket.WriteToUDPAddrPort(reply[markBytes:], sender)
+	}
+}

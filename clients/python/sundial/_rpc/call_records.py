@@ -1,0 +1,77 @@
+"""Record marking (RFC 5531 §11) for the untrusted input of a server."""
+
+from __future__ import annotations
+
+import struct
+
+from .dispatcher import MARK_BYTES, BadStream
+
+MARK = struct.Struct(">I")
+LAST_FRAGMENT = 0x8000_0000
+
+# Small fragments cost CPU time out of proportion to their size, so their number is limited.
+_SMALL_FRAGMENT_BYTES = 512
+_SMALL_FRAGMENTS_LIMIT = 1024
+
+
+class CallRecords:
+    """Splits a byte stream into records. It takes memory as bytes arrive, whatever a record mark announces."""
+
+    __slots__ = ("_at", "_chunk", "_is_last", "_limit", "_missing", "_record", "_small_fragments")
+
+    def __init__(self, limit: int) -> None:
+        self._limit = limit
+        self._chunk = b""
+        self._at = 0
+        self._record = bytearray()
+        # The bytes that the current fragment still lacks. At 0, a record mark comes next.
+        self._missing = 0
+        self._is_last = False
+        self._small_fragments = 0
+
+    def held_bytes(self) -> int:
+        """Returns the size of the input that has not been taken. It is positive inside a record."""
+        return len(self._chunk) - self._at + len(self._record) + (MARK_BYTES if self._missing else 0)
+
+    def is_one_record(self, chunk: bytes) -> bool:
+        """Whether `chunk`, if it begins a record, is exactly one record of one fragment within the limit."""
+        size = len(chunk) - MARK_BYTES
+        return 0 <= size <= self._limit and MARK.unpack_from(chunk)[0] == LAST_FRAGMENT + size
+
+    def feed(self, chunk: bytes) -> None:
+        self._chunk = self._chunk[self._at :] + chunk
+        self._at = 0
+
+    def take(self) -> bytes | None:
+        """Returns the next record, or None if it is not complete yet. Raises BadStream."""
+        chunk = self._chunk
+        while self._missing or len(chunk) - self._at >= MARK_BYTES:
+            if not self._missing:
+                self._read_mark()
+            piece = chunk[self._at : self._at + self._missing]
+            self._at += len(piece)
+            self._missing -= len(piece)
+            if self._is_last and not self._missing:
+                self._small_fragments = 0
+                if self._record:
+                    piece = b"".join((self._record, piece))
+                    self._record = bytearray()
+                return piece
+            self._record += piece
+            if self._missing:
+                break
+        self._chunk = chunk[self._at :]
+        self._at = 0
+        return None
+
+    def _read_mark(self) -> None:
+        (mark,) = MARK.unpack_from(self._chunk, self._at)
+        self._at += MARK_BYTES
+        self._missing = length = mark & ~LAST_FRAGMENT
+        self._is_last = mark >= LAST_FRAGMENT
+        if len(self._record) + length > self._limit:
+            raise BadStream(f"the call exceeds the limit of {self._limit} bytes (ServerLimits.record_bytes)")
+        if length < _SMALL_FRAGMENT_BYTES:
+            self._small_fragments += 1
+            if mark == 0 or self._small_fragments > _SMALL_FRAGMENTS_LIMIT:
+                raise BadStream("the call has an empty fragment, or too many small fragments")

@@ -1,0 +1,264 @@
+"""A client's connection over TCP, TLS or a Unix-domain socket."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import ssl
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Protocol, TypeVar, cast
+
+from .. import _rpc_messages as messages
+from .. import xdr
+from .._rpc_messages import RpcError
+from .._sockets import is_interruption, time_left, without_zone
+
+T = TypeVar("T")
+
+
+class Caller(Protocol):
+    """The object through which a generated client makes its calls: a `Connection`, or the result of its `one_way`."""
+
+    def call(
+        self,
+        prog: int,
+        vers: int,
+        proc: int,
+        args: xdr.Writer,
+        read: Callable[[xdr.Reader], T],
+        timeout: float | None = None,
+    ) -> T: ...
+
+
+class Connection:
+    """A connection created by `connect`. It is thread-safe, and runs one call at a time.
+
+    Except over UDP, a call that gets no reply closes the connection. Later calls then fail with CONNECTION_LOST,
+    as do calls in a child process that inherited the connection through fork().
+    """
+
+    def __init__(
+        self,
+        sock: socket.socket,
+        credential: bytes,
+        timeout: float,
+        record_limit: int,
+        decoding: xdr.DecodeOptions = xdr.STRICT,
+        last_fragment_after: int | None = None,
+    ) -> None:
+        self._socket = sock
+        self._credential = credential
+        self._timeout = timeout
+        self._record_limit = record_limit
+        self._turn = threading.RLock()
+        self._xid = int.from_bytes(os.urandom(4), "big")
+        self._decoding = decoding
+        self._records = messages.RecordReader(record_limit, last_fragment_after)
+        self._pid = os.getpid()
+        # A batch is the one-way calls since the last normal call (RFC 5531 §8.4.1).
+        self._is_in_batch = False
+        self._batch_failure: RpcError | None = None
+
+    def __enter__(self) -> Connection:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the connection. A call in progress on another thread fails."""
+        if self._pid != os.getpid():
+            # A shutdown would also disconnect the parent process.
+            self._socket.close()
+            return
+        with contextlib.suppress(OSError):
+            # Not the method of an SSLSocket, which would let that thread go on in plain text.
+            socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+        with self._turn:
+            self._socket.close()
+
+    def is_open(self) -> bool:
+        """Whether the connection is still open, as far as can be determined without sending data."""
+        if self._pid != os.getpid():
+            return False
+        with self._turn:
+            try:
+                if self._is_in_batch:
+                    self._read_replies_to_batch()
+                    return True
+                self._socket.setblocking(False)
+                self._socket.recv(1)
+            except (BlockingIOError, ssl.SSLWantReadError):
+                return True
+            except (OSError, RpcError, xdr.XdrError):
+                pass
+            self._socket.close()
+            return False
+
+    def call(
+        self,
+        prog: int,
+        vers: int,
+        proc: int,
+        args: xdr.Writer,
+        read: Callable[[xdr.Reader], T],
+        timeout: float | None = None,
+    ) -> T:
+        """Calls a procedure. Only over UDP is the call sent again until its reply arrives. `timeout` is in seconds."""
+
+        def exchange(call: bytes, xid: int, deadline: float) -> T:
+            reply = self._exchange(call, xid, deadline)
+            self._end_batch()
+            return messages.read_result(reply, read)
+
+        return self._run(prog, vers, proc, args, timeout, exchange)
+
+    def one_way(self) -> Caller:
+        """Returns a caller that does not wait for replies. A client that uses it returns None from every method.
+
+        If the server replies to a one-way call with an error, the next normal call raises that error. Over UDP, a
+        one-way call is sent once, and nothing is confirmed.
+        """
+        return _OneWayCaller(self)
+
+    def _run(
+        self,
+        prog: int,
+        vers: int,
+        proc: int,
+        args: xdr.Writer,
+        timeout: float | None,
+        deliver: Callable[[bytes, int, float], T],
+    ) -> T:
+        """Waits for the connection's turn, and passes the encoded call, its xid and its deadline to `deliver`."""
+        timeout = self._timeout if timeout is None else timeout
+        deadline = time.monotonic() + timeout
+        if self._pid != os.getpid():
+            raise RpcError(
+                "CONNECTION_LOST", "the connection belongs to the parent process; connect again after fork()"
+            )
+        length = messages.call_length(args.data, self._credential)
+        if length > self._record_limit:
+            raise RpcError("TOO_LARGE", f"the call has {length} bytes; the limit is {self._record_limit}")
+        if timeout <= 0 or not self._turn.acquire(timeout=timeout):
+            raise RpcError("TIMEOUT", "nothing was sent")
+        try:
+            if self._socket.fileno() < 0:
+                raise RpcError("CONNECTION_LOST", "the connection is closed")
+            self._xid = xid = (self._xid + 1) & 0xFFFF_FFFF
+            call = messages.encode_call(xid, prog, vers, proc, args.data, self._credential)
+            return deliver(call, xid, deadline)
+        except xdr.XdrError as error:
+            raise RpcError("BAD_REPLY", error, True) from error
+        finally:
+            self._turn.release()
+
+    def _server_host(self) -> str:
+        return str(self._socket.getpeername()[0])
+
+    def _exchange(self, call: bytes, xid: int, deadline: float) -> xdr.Reader:
+        with self._closing_on_failure(deadline):
+            self._socket.settimeout(time_left(deadline))
+            self._socket.sendall(call)
+            while True:
+                record = self._record(deadline)
+                r = xdr.Reader(record, self._decoding)
+                if r.uint32() == xid and r.uint32() == messages.REPLY:
+                    return r
+                self._note_reply_to_batch(record)
+
+    def _send(self, call: bytes, xid: int, deadline: float) -> None:
+        with self._closing_on_failure(deadline):
+            self._is_in_batch = True
+            # A server that does reply would stop reading once its replies have filled the socket's buffers.
+            self._read_replies_to_batch()
+            self._socket.settimeout(time_left(deadline))
+            self._socket.sendall(call)
+
+    def _read_replies_to_batch(self) -> None:
+        """Reads the replies that have already arrived."""
+        self._socket.setblocking(False)
+        with contextlib.suppress(BlockingIOError, ssl.SSLWantReadError):
+            while chunk := self._socket.recv(65536):
+                self._records.feed(chunk)
+                while (record := self._records.take()) is not None:
+                    self._note_reply_to_batch(record)
+            raise ConnectionError("the connection was closed")
+
+    def _note_reply_to_batch(self, record: bytes) -> None:
+        if not self._is_in_batch or self._batch_failure is not None:
+            return
+        r = xdr.Reader(record, self._decoding)
+        r.uint32()
+        try:
+            if r.uint32() == messages.REPLY:
+                messages.read_result(r, _skip_result)
+        except RpcError as error:
+            self._batch_failure = error
+
+    def _end_batch(self) -> None:
+        failure = self._batch_failure
+        self._is_in_batch = False
+        self._batch_failure = None
+        if failure is not None:
+            raise RpcError(failure.code, "the server rejected an earlier one-way call", True) from failure
+
+    @contextlib.contextmanager
+    def _closing_on_failure(self, deadline: float) -> Iterator[None]:
+        try:
+            yield
+        except BaseException as error:
+            # Also by KeyboardInterrupt: half a record may be on its way.
+            self._socket.close()
+            if isinstance(error, OSError) and not is_interruption(error, deadline):
+                failure = messages.socket_failure(error, "CONNECTION_LOST", True)
+                detail = "; ".join(filter(None, (str(error), self._records.describe_unfinished())))
+                raise RpcError(failure.code, detail, True) from error
+            raise
+
+    def _record(self, deadline: float) -> bytes:
+        while (record := self._records.take()) is None:
+            self._socket.settimeout(time_left(deadline))
+            chunk = self._socket.recv(65536)
+            if not chunk:
+                raise ConnectionError("the connection was closed")
+            self._records.feed(chunk)
+        return record
+
+    def _start_tls(self, prog: int, vers: int, tls: ssl.SSLContext, host: str, deadline: float) -> None:
+        """RFC 9289 §4.1."""
+        call = messages.encode_call(self._xid, prog, vers, 0, b"", messages.AUTH_TLS)
+        try:
+            reply = self._exchange(call, self._xid, deadline)
+        except (RpcError, xdr.XdrError) as error:
+            code = error.code if error.code in ("TIMEOUT", "CONNECTION_LOST") else "TLS_FAILED"
+            raise RpcError(code, error.args[1]) from error
+        messages.require_tls_offer(reply.data, self._records)
+        tls.set_alpn_protocols(["sunrpc"])
+        self._socket.settimeout(time_left(deadline))
+        self._socket = secured = tls.wrap_socket(self._socket, server_hostname=without_zone(host))
+        messages.require_tls_peer(secured, host)
+
+
+class _OneWayCaller:
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    def call(
+        self,
+        prog: int,
+        vers: int,
+        proc: int,
+        args: xdr.Writer,
+        read: Callable[[xdr.Reader], T],
+        timeout: float | None = None,
+    ) -> T:
+        self._connection._run(prog, vers, proc, args, timeout, self._connection._send)
+        return cast(T, None)
+
+
+def _skip_result(reply: xdr.Reader) -> None:
+    reply.at = len(reply.data)

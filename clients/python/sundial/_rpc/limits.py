@@ -1,0 +1,53 @@
+"""What a server allows its clients, and how it reports the clients that exceed it."""
+
+from __future__ import annotations
+
+import dataclasses
+import logging
+import time
+
+from .udp_connection import DATAGRAM_BYTES_MAX, STOCK_DATAGRAM_BYTES
+
+# In seconds.
+_WARNING_INTERVAL = 60
+
+log = logging.getLogger("sundial.oncrpc")
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class ServerLimits:
+    """A server's limits. Sizes are in bytes, and times in seconds."""
+
+    #: The maximum size of a message over TCP. A larger call closes its connection. A larger reply becomes SYSTEM_ERR.
+    record_bytes: int = 128 << 20
+    #: The maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR.
+    udp_reply_bytes: int = STOCK_DATAGRAM_BYTES
+    #: The total memory for partly received calls and unsent replies. It is raised to twice `record_bytes`. A
+    #: connection that needs more is closed, unless it holds at most 64 KiB.
+    buffered_bytes: int = 256 << 20
+    #: The maximum number of connections. At the limit, a new connection replaces the one that has been idle longest.
+    connections: int = 4096
+    #: A connection is closed if a partly received call or an unsent reply makes no progress for this long.
+    stall_timeout: float = 600
+    #: How long a stopping server waits for the running handler, and for clients to read their replies.
+    stop_timeout: float = 5
+
+    def __post_init__(self) -> None:
+        for name, value in dataclasses.asdict(self).items():
+            if not value > 0:
+                raise ValueError(f"{name} must be positive; got {value!r}")
+        if self.udp_reply_bytes > DATAGRAM_BYTES_MAX:
+            raise ValueError(f"udp_reply_bytes must be at most {DATAGRAM_BYTES_MAX}; got {self.udp_reply_bytes}")
+
+
+class ClientWarnings:
+    """Logs the problems that clients cause, each kind at most once a minute, so that no client can flood the log."""
+
+    def __init__(self) -> None:
+        self._quiet_until: dict[str, float] = {}
+
+    def warn(self, template: str, *values: object) -> None:
+        now = time.monotonic()
+        if now >= self._quiet_until.get(template, now):
+            self._quiet_until[template] = now + _WARNING_INTERVAL
+            log.warning(template, *values)

@@ -1,0 +1,176 @@
+"""A server's TCP connections, and the limits that they share."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import selectors
+import socket
+import time
+
+from .._sockets import format_address, peer_of
+from .call_records import LAST_FRAGMENT, MARK, CallRecords
+from .dispatcher import MARK_BYTES, BadStream, Dispatcher
+from .limits import ClientWarnings, ServerLimits
+
+_CHUNK_BYTES = 65536
+_OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
+# In seconds.
+_ACCEPT_RETRY_DELAY = 0.05
+# The most input that is discarded before a connection is closed.
+_DISCARDED_CHUNKS_MAX = 128
+_NOTHING = memoryview(b"")
+
+
+class TcpListener:
+    """Accepts connections. The selector's data for each socket is the function to call when the socket is ready."""
+
+    def __init__(
+        self,
+        sock: socket.socket,
+        selector: selectors.BaseSelector,
+        dispatcher: Dispatcher,
+        limits: ServerLimits,
+        warnings: ClientWarnings,
+    ) -> None:
+        self._socket = sock
+        self.selector = selector
+        self.dispatcher = dispatcher
+        self.limits = limits
+        self.warnings = warnings
+        self.connections: set[_Connection] = set()
+        self.is_stopping = False
+        self.free_bytes = max(limits.buffered_bytes, 2 * limits.record_bytes)
+        selector.register(sock, selectors.EVENT_READ, self._accept)
+
+    def close_stalled(self, now: float) -> None:
+        """Closes the connections that had made no progress for too long when the selector was last asked, at `now`."""
+        timeout = self.limits.stall_timeout
+        for connection in [one for one in self.connections if one.held_bytes and now - one.active_at > timeout]:
+            connection.abort(f"it made no progress for {timeout} s (ServerLimits.stall_timeout)")
+
+    def close_finished(self) -> None:
+        """Closes the connections that have no reply left to send."""
+        for connection in [one for one in self.connections if not one.unsent]:
+            connection.close()
+
+    def close(self) -> None:
+        for connection in list(self.connections):
+            connection.close()
+
+    def _accept(self) -> None:
+        try:
+            sock, address = self._socket.accept()
+        except OSError as error:
+            if error.errno in _OUT_OF_RESOURCES:
+                self._make_room(str(error))
+            return
+        if len(self.connections) >= self.limits.connections:
+            self._make_room(f"the limit is {self.limits.connections} (ServerLimits.connections)")
+        try:
+            sock.setblocking(False)
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self.connections.add(_Connection(self, sock, peer_of(address)))
+        except OSError:
+            sock.close()
+
+    def _make_room(self, reason: str) -> None:
+        self.warnings.warn("no room for another connection, so idle connections are closed: %s", reason)
+        if self.connections:
+            min(self.connections, key=lambda one: (bool(one.unsent), one.active_at)).close()
+        else:
+            time.sleep(_ACCEPT_RETRY_DELAY)
+
+
+class _Connection:
+    """Answers a client's calls in order. While a reply is unsent, it neither reads nor starts calls."""
+
+    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "held_bytes", "unsent")
+
+    def __init__(self, listener: TcpListener, sock: socket.socket, peer: tuple[str, int]) -> None:
+        self._listener = listener
+        self._socket = sock
+        self._peer = peer
+        self._records = CallRecords(listener.limits.record_bytes)
+        self.unsent = _NOTHING
+        self.held_bytes = 0
+        self.active_at = time.monotonic()
+        listener.selector.register(sock, selectors.EVENT_READ, self._on_ready)
+
+    def abort(self, reason: object) -> None:
+        self._listener.warnings.warn("closed the connection from %s: %s", format_address(*self._peer), reason)
+        self.close()
+
+    def close(self) -> None:
+        listener = self._listener
+        if self not in listener.connections:
+            return
+        listener.connections.remove(self)
+        listener.free_bytes += self.held_bytes
+        listener.selector.unregister(self._socket)
+        # Unread input would reset the connection, and the client could lose replies that are still on their way.
+        with contextlib.suppress(OSError):
+            for _ in range(_DISCARDED_CHUNKS_MAX):
+                if not self._socket.recv(_CHUNK_BYTES):
+                    break
+        self._socket.close()
+
+    def _on_ready(self) -> None:
+        try:
+            if self.unsent:
+                self._send_rest()
+                self._answer_buffered_calls()
+            elif not (chunk := self._socket.recv(_CHUNK_BYTES)):
+                self.close()
+            elif not self.held_bytes and self._records.is_one_record(chunk):
+                # Nearly every read is exactly one call, which needs no buffering.
+                self._answer(chunk[MARK_BYTES:])
+            else:
+                self._records.feed(chunk)
+                self._answer_buffered_calls()
+        except BlockingIOError:
+            return
+        except OSError:
+            self.close()
+        except BadStream as error:
+            self.abort(error)
+        self.active_at = time.monotonic()
+
+    def _answer_buffered_calls(self) -> None:
+        while not self.unsent and not self._listener.is_stopping and (call := self._records.take()) is not None:
+            self._answer(call)
+        self._count_memory()
+
+    def _answer(self, call: bytes) -> None:
+        listener = self._listener
+        reply = listener.dispatcher.dispatch(call, "tcp", self._peer, listener.limits.record_bytes)
+        if reply is None:
+            return
+        size = len(reply)
+        MARK.pack_into(reply, 0, LAST_FRAGMENT + size - MARK_BYTES)
+        try:
+            sent = self._socket.send(reply)
+        except BlockingIOError:
+            sent = 0
+        if sent < size:
+            self.unsent = memoryview(reply)[sent:]
+            listener.selector.modify(self._socket, selectors.EVENT_WRITE, self._on_ready)
+            self._count_memory()
+
+    def _send_rest(self) -> None:
+        self.unsent = self.unsent[self._socket.send(self.unsent) :]
+        if not self.unsent:
+            self.unsent = _NOTHING
+            self._listener.selector.modify(self._socket, selectors.EVENT_READ, self._on_ready)
+
+    def _count_memory(self) -> None:
+        held = self._records.held_bytes()
+        if self.unsent:
+            # The view keeps the whole reply in memory.
+            held += memoryview(self.unsent.obj).nbytes
+        grown = held - self.held_bytes
+        if grown:
+            self.held_bytes = held
+            self._listener.free_bytes -= grown
+            if grown > 0 and held > _CHUNK_BYTES and self._listener.free_bytes < 0:
+                raise BadStream("the server's buffers are full (ServerLimits.buffered_bytes)")
