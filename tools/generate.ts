@@ -15,7 +15,8 @@ import { protoCodecs } from "./proto-codecs.ts";
 function optionsFor(idl: string, output: string): CompileOptions {
   if (output.startsWith("clients/")) return { target: output.endsWith(".go") ? "go" : "python" };
   // Examples are what a user of the package would write.
-  if (output.startsWith("examples/")) return {};
+  if (output.startsWith("examples/"))
+    return output.endsWith(".py") ? { target: "python", client: false, server: true } : {};
   const from = dirname(output);
   return {
     // Our own contracts keep 64-bit numbers below 2^53, because BigInt costs more than all the rest of a decode.
@@ -44,6 +45,7 @@ const CONTRACTS: Contracts = new Map<string, string | string[]>([
   ["bench/peers/libtirpc-echo/echo.x", "bench/gen/echo.ts"],
   ["examples/porting/tally.x", "examples/porting/tally.ts"],
   ["examples/calculator/calc.x", "examples/calculator/calc.ts"],
+  ["examples/instrument/vxi11.x", "examples/instrument/gen/vxi11.py"],
   ["examples/mount/mount.x", "examples/mount/mount.ts"],
   ["test/support/gauntlet/gauntlet.x", "test/support/gauntlet/gen/gauntlet.ts"],
   ["bench/peers/xdrmem/messages.x", "bench/gen/messages.ts"],
