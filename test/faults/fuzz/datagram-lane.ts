@@ -5,7 +5,7 @@ import type { FuzzCase } from "./fuzz-case.ts";
 import { PROG } from "./gauntlet-model.ts";
 import { words } from "./items.ts";
 import type { CaseResult, Lane, Way } from "./lane.ts";
-import { type Answer, answerTo, describeReply, withinBytes } from "./oracle.ts";
+import { type Answer, type AnswerRules, answerTo, describeReply, withinBytes } from "./oracle.ts";
 
 /** The most that a datagram carries over IPv4; messages with more cannot be sent. */
 const DATAGRAM_BYTES_MAX = 65_507;
@@ -15,8 +15,8 @@ const REPLY_BYTES_MAX = 8800;
 const AGAIN_MS = 250;
 
 /** Sends each message as a datagram, whatever records the case would make of it. */
-export function datagramWay(to: HostPort): Way {
-  return { name: "udp", newLane: (patienceMs) => new DatagramLane(to, patienceMs) };
+export function datagramWay(to: HostPort, rules: AnswerRules = {}): Way {
+  return { name: "udp", newLane: (patienceMs) => new DatagramLane(to, rules, patienceMs) };
 }
 
 interface Sent {
@@ -27,6 +27,7 @@ interface Sent {
 
 class DatagramLane implements Lane {
   private readonly to: HostPort;
+  private readonly rules: AnswerRules;
   private readonly patienceMs: number;
   private socket: Socket | undefined;
   private readonly received: Buffer[] = [];
@@ -36,8 +37,9 @@ class DatagramLane implements Lane {
   private repeats: readonly Answer[] = [];
   private probes = 0;
 
-  constructor(to: HostPort, patienceMs: number) {
+  constructor(to: HostPort, rules: AnswerRules, patienceMs: number) {
     this.to = to;
+    this.rules = rules;
     this.patienceMs = patienceMs;
   }
 
@@ -83,7 +85,7 @@ class DatagramLane implements Lane {
     return (
       [...messages, probe]
         .filter((message) => message.length <= DATAGRAM_BYTES_MAX)
-        .map((message) => ({ message, answer: withinBytes(answerTo(message), REPLY_BYTES_MAX) }))
+        .map((message) => ({ message, answer: withinBytes(answerTo(message, this.rules), REPLY_BYTES_MAX) }))
         // A call that comes again is answered again, but not while it is carried out.
         .filter(({ message, answer }, i) => answer?.isLater !== true || !isTwin(message, i))
     );

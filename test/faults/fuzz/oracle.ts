@@ -76,10 +76,15 @@ export class Answer {
 export interface AnswerRules {
   /** There is TLS already: to ask for it once more is an error of its own (RFC 9289 §4.1). */
   readonly isTls?: boolean;
+  /** The server reads any nonzero bool as true, as Python and Go always do. */
+  readonly allowAnyBool?: boolean;
 }
 
 /** The answer to `message`; undefined: it is not a call, and there is none. */
-export function answerTo(message: Buffer, { isTls = false }: AnswerRules = {}): Answer | undefined {
+export function answerTo(
+  message: Buffer,
+  { isTls = false, allowAnyBool = false }: AnswerRules = {},
+): Answer | undefined {
   if (message.length < 12 || message.readUInt32BE(4) !== 0) return undefined;
   const xid = message.readUInt32BE(0);
   if (message.readUInt32BE(8) !== 2) return new Answer("RPC_MISMATCH", words(xid, REPLY, DENIED, 0, 2, 2));
@@ -92,7 +97,7 @@ export function answerTo(message: Buffer, { isTls = false }: AnswerRules = {}): 
   if (cred.flavor === 1 && readWhole(AUTH_SYS_PARMS, cred.body) === undefined)
     return denied(xid, "AUTH_BADCRED");
   if (cred.flavor !== 0 && cred.flavor !== 1) return denied(xid, "AUTH_REJECTEDCRED");
-  return answerToProcedure(message, verf.end);
+  return answerToProcedure(allowAnyBool ? Buffer.from(message) : message, verf.end, allowAnyBool);
 }
 
 /** The same answer where a reply may have no more than so many bytes. */
@@ -101,7 +106,7 @@ export function withinBytes(answer: Answer | undefined, bytesMax: number): Answe
   return accepted(answer.xid, "SYSTEM_ERR");
 }
 
-function answerToProcedure(message: Buffer, argsStart: number): Answer {
+function answerToProcedure(message: Buffer, argsStart: number, correctsBools: boolean): Answer {
   const [xid, prog, vers, proc] = [0, 12, 16, 20].map((at) => message.readUInt32BE(at)) as [
     number,
     number,
@@ -113,7 +118,7 @@ function answerToProcedure(message: Buffer, argsStart: number): Answer {
     return accepted(xid, "PROG_MISMATCH", [Math.min(...VERSIONS), Math.max(...VERSIONS)]);
   const procedure = PROCEDURES.find((one) => one.vers === vers && one.proc === proc);
   if (procedure === undefined) return accepted(xid, "PROC_UNAVAIL");
-  const notNumbers = readWhole(procedure.args, message, argsStart);
+  const notNumbers = readWhole(procedure.args, message, argsStart, correctsBools);
   if (notNumbers === undefined) return accepted(xid, "GARBAGE_ARGS");
   if (procedure.name === "GAUNTLET_FAIL") {
     const isLater = message.readInt32BE(argsStart) !== 0;

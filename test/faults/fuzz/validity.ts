@@ -25,9 +25,11 @@ class Walk {
   at: number;
   readonly notNumbers: NotANumber[] = [];
   private readonly bytes: Buffer;
+  private readonly correctsBools: boolean;
   private readonly pending: Pending[] = [];
 
-  constructor(bytes: Buffer, start: number) {
+  constructor(bytes: Buffer, start: number, correctsBools: boolean) {
+    this.correctsBools = correctsBools;
     this.bytes = bytes;
     this.at = start;
   }
@@ -139,6 +141,10 @@ class Walk {
 
   private flag(): boolean | undefined {
     const value = this.uint();
+    if (this.correctsBools && value !== undefined && value > 1) {
+      this.bytes.writeUInt32BE(1, this.at - 4);
+      return true;
+    }
     return value === 0 || value === 1 ? value === 1 : undefined;
   }
 
@@ -163,9 +169,15 @@ export function isNotANumber(bytes: Buffer, { at, size }: NotANumber): boolean {
 
 /**
  * Whether `bytes` are, from `start` to their end, one value of `type`.
+ * @param correctsBools  accept any nonzero bool, and change it to 1 in `bytes`
  * @returns the places in them where a number is none; undefined: they are no value of the type
  */
-export function readWhole(type: Type, bytes: Buffer, start: number = 0): NotANumber[] | undefined {
-  const walk = new Walk(bytes, start);
+export function readWhole(
+  type: Type,
+  bytes: Buffer,
+  start: number = 0,
+  correctsBools: boolean = false,
+): NotANumber[] | undefined {
+  const walk = new Walk(bytes, start, correctsBools);
   return walk.pass(type) && walk.at === bytes.length ? walk.notNumbers : undefined;
 }

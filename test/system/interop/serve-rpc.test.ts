@@ -9,6 +9,7 @@ import { connectRpcbind, RpcClient, tcpTransport } from "../../../src/oncrpc/ind
 import { Bundles } from "../../support/bundle.ts";
 import { ROOT, type RunningProgram, run, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
+import { succeed } from "../../support/languages.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import {
   enterRpcbindNamespaces,
@@ -19,6 +20,7 @@ import {
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { firstSeed } from "../../support/seeds.ts";
 import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../../support/stock-rpcgen.ts";
+import { GO_PEER, PYTHON_PEER, RPC_PEERS } from "../clients/rpc-peers/rpc-peers.ts";
 import { TWIN, TWIN_NEXT } from "./gen/twin.ts";
 
 const LACK = enterRpcbindNamespaces([...missingCPackages(), ...MISSING_RPCBIND]);
@@ -87,6 +89,28 @@ testThatNeeds(LACK, "the same calls have the same outcomes on the C server and o
       "unknown procedure: RPC: Procedure unavailable",
     ]);
   }),
+);
+
+testThatNeeds(
+  LACK ?? PYTHON_PEER.lack ?? GO_PEER.lack,
+  "the ports to Python and Go have those outcomes too",
+  () =>
+    withRpcbindProgram("debian", [], async () => {
+      const programs = buildCPrograms();
+      const seed = String(firstSeed(1));
+      const outcomes = (): Promise<string> =>
+        succeed([programs.client, "127.0.0.2", seed, scratchDirectory()]);
+      servers.push(start([programs.server]));
+      await eventually(
+        "the C server registers",
+        async () => (await registrations()).length === 2 || undefined,
+      );
+      const expected = await outcomes();
+      for (const peer of RPC_PEERS)
+        await peer.serving(["serve"], async () =>
+          assert.fixture(await outcomes(), expected, `${peer.language}, seed ${seed}`),
+        );
+    }),
 );
 
 for (const kind of KINDS)
