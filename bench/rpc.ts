@@ -1,36 +1,22 @@
-import { join } from "node:path";
-import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../test/support/stock-rpcgen.ts";
-import type { Comparison, Target } from "./harness/comparison.ts";
+import { missingCPackages } from "../test/support/stock-rpcgen.ts";
+import type { Comparison } from "./harness/comparison.ts";
+import {
+  buildCPrograms,
+  CALLS,
+  type Driver,
+  FULL,
+  interleave,
+  type Load,
+  QUICK,
+  type Rates,
+  rpcLoad,
+  type Server,
+  startServer,
+} from "./harness/echo-load.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
-import { poll } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
-import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
-import type { Running, Workspace } from "./harness/workspace.ts";
-
-/** ECHO_PROGRAM and ECHO_V1 of echo.x. */
-const PROGRAM = ["0x20004543", "1"];
-const START_TIMEOUT_MS = 10_000;
-
-interface Call {
-  readonly name: string;
-  readonly procedure: "null" | "echo";
-  /** Its number and the bytes of its argument, for rpc-load; -1: it has none. */
-  readonly loadArgs: readonly [string, string];
-}
-
-const CALLS: readonly Call[] = [
-  { name: "NULL", procedure: "null", loadArgs: ["0", "-1"] },
-  { name: "echo of 256 bytes", procedure: "echo", loadArgs: ["1", "256"] },
-];
-
-interface Load {
-  readonly name: string;
-  readonly transport: "tcp" | "udp";
-  readonly connections: number;
-  /** On each connection. */
-  readonly inFlight: number;
-  readonly target: Target;
-}
+import { buildWorkers, workerArgs } from "./harness/workers.ts";
+import type { Workspace } from "./harness/workspace.ts";
 
 const LOADS: readonly Load[] = [
   {
@@ -77,18 +63,6 @@ const LOADS: readonly Load[] = [
   },
 ];
 
-interface Durations {
-  readonly rounds: number;
-  readonly warmUpMs: number;
-  readonly measureMs: number;
-}
-
-const FULL: Durations = { rounds: 5, warmUpMs: 1000, measureMs: 2000 };
-const QUICK: Durations = { rounds: 1, warmUpMs: 200, measureMs: 300 };
-
-/** Calls a second on the server at a port. */
-type Driver = (port: number, call: Call, load: Load, durations: Durations) => Promise<number>;
-
 /**
  * Our server of echo.x against one from stock rpcgen and libtirpc, each in a process of its own.
  *
@@ -105,7 +79,8 @@ export const rpc: Part = {
     }
     const { workspace, quick } = context;
     const durations = quick ? QUICK : FULL;
-    const programs = await build(workspace);
+    const programs = await buildCPrograms(workspace);
+    await buildWorkers(workspace);
     const startNode = (name: string, worker: string): Promise<Server> =>
       startServer(workspace, name, process.execPath, workerArgs(worker, []));
     const sundial = await startNode("sundial-echo", "echo-server");
@@ -149,72 +124,6 @@ export const rpc: Part = {
     };
   },
 };
-
-/** Where a server listens. */
-interface Ports {
-  readonly tcp: number;
-  readonly udp: number;
-}
-
-interface Server {
-  readonly running: Running;
-  readonly ports: Ports;
-}
-
-interface Rates {
-  readonly sundial: number[];
-  readonly peer: number[];
-}
-
-/** A B A B …, so that what else the machine does meets both alike. */
-async function interleave(
-  durations: Durations,
-  measure: (ports: Ports) => Promise<number>,
-  sundialPorts: Ports,
-  peerPorts: Ports,
-): Promise<Rates> {
-  const rates: Rates = { sundial: [], peer: [] };
-  for (let round = 0; round < durations.rounds; round++) {
-    rates.sundial.push(await measure(sundialPorts));
-    rates.peer.push(await measure(peerPorts));
-  }
-  return rates;
-}
-
-async function build(workspace: Workspace): Promise<{ server: string; load: string }> {
-  const peers = join(ROOT, "bench", "peers");
-  const directory = workspace.subdirectory("rpc");
-  const generated = rpcgen(join(peers, "libtirpc-echo", "echo.x"), directory);
-  const objects = compileGenerated([generated.xdr, generated.dispatch], directory, "-O2");
-  await buildWorkers(workspace);
-  return {
-    server: compileProgram(join(peers, "libtirpc-echo", "echo-server.c"), objects, directory),
-    load: compileProgram(join(peers, "rpc-load", "rpc-load.c"), [], directory),
-  };
-}
-
-/** Starts a server that prints its TCP and its UDP port. */
-async function startServer(
-  workspace: Workspace,
-  name: string,
-  command: string,
-  args: readonly string[],
-): Promise<Server> {
-  const running = workspace.start(name, command, args);
-  const [, tcp, udp] = await poll(`${name}: its ports`, START_TIMEOUT_MS, () => {
-    if (!running.isRunning()) throw new Error(running.output());
-    return /^(\d+) (\d+)$/m.exec(running.output()) ?? undefined;
-  });
-  return { running, ports: { tcp: Number(tcp), udp: Number(udp) } };
-}
-
-function rpcLoad(workspace: Workspace, program: string): Driver {
-  return async (port, call, { transport, connections, inFlight }, { warmUpMs, measureMs }) => {
-    const numbers = [connections, inFlight, warmUpMs, measureMs].map(String);
-    const args = [transport, String(port), ...PROGRAM, ...call.loadArgs, ...numbers];
-    return Number(await runProgram(workspace, program, args));
-  };
-}
 
 function rpcClient(workspace: Workspace): Driver {
   return async (port, call, { transport, inFlight }, { warmUpMs, measureMs }) => {

@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|overload|http|log|moving|clients|asyncio|startup|embedded|failover|scale|leases|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|servers|cluster|work|jobs|overload|http|log|moving|clients|asyncio|startup|embedded|failover|scale|leases|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -30,6 +30,7 @@ import { overload } from "./overload.ts";
 import { pythonAsyncio } from "./python-asyncio.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
+import { servers } from "./servers.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
@@ -37,6 +38,7 @@ const PARTS: readonly Part[] = [
   codec,
   json,
   rpc,
+  servers,
   cluster,
   work,
   jobs,
