@@ -31,6 +31,7 @@ import { pythonAsyncio } from "./python-asyncio.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
 import { runSeparatePart, SEPARATE_PARTS } from "./separate-parts.ts";
+import { servers } from "./servers.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
@@ -38,6 +39,7 @@ const PARTS: readonly Part[] = [
   codec,
   json,
   rpc,
+  servers,
   work,
   jobs,
   overload,

@@ -86,6 +86,6 @@ export function compileOptions(flags: RpcgenFlags): CompileOptions {
     strings: flags.string ?? {},
     methodPrefixes: flags.methodPrefix,
     client: all || flags.client === true,
-    server: all || flags.server === true,
+    server: (all && target === "typescript") || flags.server === true,
   };
 }
