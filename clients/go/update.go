@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
@@ -76,6 +77,8 @@ type updater struct {
 	// contestBegan is when the update began to compete with other clients, after this client's earlier updates and rest.
 	contestBegan time.Time
 	attemptBegan time.Time
+	// hasMoved is true once a conflict has moved the update to another queue.
+	hasMoved bool
 }
 
 // attempt runs work once, and commits its writes. Unless the update is done, it returns when the next attempt should start.
@@ -88,13 +91,11 @@ func (u *updater) attempt(ctx context.Context, work func(*updateAttempt) error) 
 		return true, err
 	}
 	u.known = nil
-	queues := &u.client.updates
 	contended := attempt.contendedKeys()
-	isJoining := u.turn == nil && len(contended) > 0
-	if isJoining {
-		turn, isFree := queues.join(contended...)
+	if u.turn == nil && len(contended) > 0 {
+		turn, isFree := u.client.updates.join(contended...)
 		if !isFree {
-			return false, u.waitForTurn(ctx, turn, attempt)
+			return false, u.waitForFirstTurn(ctx, turn, contended, attempt)
 		}
 		u.turn = turn
 	}
@@ -103,16 +104,42 @@ func (u *updater) attempt(ctx context.Context, work func(*updateAttempt) error) 
 			return true, err
 		}
 	}
-	if len(contended) > 0 {
-		// Only the first conflict shows which of the keys is contended.
-		if key := attempt.changedKey(contended, u.known); isJoining && key != u.turn.key || !queues.holds(u.turn) {
-			u.leaveQueue()
-			turn, _ := queues.join(key)
-			return false, u.waitForTurn(ctx, turn, attempt)
+	return false, u.prepareRetry(ctx, contended, attempt)
+}
+
+// waitForFirstTurn waits again if the client's other updates have meanwhile revealed that another key is the busier one.
+func (u *updater) waitForFirstTurn(ctx context.Context, turn *updateTurn, contended []string, attempt *updateAttempt) error {
+	if err := u.waitForTurn(ctx, turn, attempt); err != nil || u.turn == nil {
+		return err
+	}
+	if key := u.client.updates.busiest(slices.Insert(contended, 0, turn.key)); key != turn.key {
+		return u.moveTo(ctx, key, attempt)
+	}
+	return nil
+}
+
+// prepareRetry moves to the queue of a key that has caused the conflict, or stays (rule 16.7).
+func (u *updater) prepareRetry(ctx context.Context, contended []string, attempt *updateAttempt) error {
+	if u.turn != nil {
+		queues := &u.client.updates
+		candidates := attempt.changedKeys(contended, u.known)
+		// A further move needs a longer queue. Otherwise, an update could alternate between two busy keys for ever.
+		if u.hasMoved || len(candidates) == 0 || slices.Contains(candidates, u.turn.key) {
+			candidates = slices.Insert(candidates, 0, u.turn.key)
+		}
+		if key := queues.busiest(candidates); key != u.turn.key || !queues.holds(u.turn) {
+			u.hasMoved = u.hasMoved || key != u.turn.key
+			return u.moveTo(ctx, key, attempt)
 		}
 	}
 	u.backOff(ctx)
-	return false, nil
+	return nil
+}
+
+func (u *updater) moveTo(ctx context.Context, key string, attempt *updateAttempt) error {
+	u.leaveQueue()
+	turn, _ := u.client.updates.join(key)
+	return u.waitForTurn(ctx, turn, attempt)
 }
 
 func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied bool, err error) {

@@ -48,13 +48,13 @@ type updateTurn struct {
 	expected time.Duration
 }
 
-// join joins the first of the keys' queues that is in use or resting. If there is no such queue, isFree is true, and
-// the update holds the turn of the first key.
+// join joins the longest of the keys' queues. If none is in use or resting, isFree is true, and the update holds the
+// turn of the first key.
 func (q *updateQueues) join(keys ...string) (_ *updateTurn, isFree bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	index := slices.IndexFunc(keys, func(key string) bool { return q.byKey[key] != nil || time.Until(q.restEnds[key]) > 0 })
-	key := keys[max(index, 0)]
+	key := slices.MaxFunc(keys, q.compareLengths)
+	isFree = q.lengthOf(key) == 0
 	turn := &updateTurn{key: key, queue: q.byKey[key], ready: make(chan struct{})}
 	if turn.queue == nil {
 		turn.queue = &updateQueue{}
@@ -64,7 +64,29 @@ func (q *updateQueues) join(keys ...string) (_ *updateTurn, isFree bool) {
 		turn.position = turn.queue.waiters.PushBack(turn)
 		q.limitTurn(turn.queue)
 	}
-	return turn, index < 0
+	return turn, isFree
+}
+
+// busiest returns the first of the keys with the longest queue.
+func (q *updateQueues) busiest(keys []string) string {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.MaxFunc(keys, q.compareLengths)
+}
+
+func (q *updateQueues) compareLengths(first, second string) int {
+	return cmp.Compare(q.lengthOf(first), q.lengthOf(second))
+}
+
+// lengthOf includes the holder. A rest without a queue counts as one update. The caller must hold mu.
+func (q *updateQueues) lengthOf(key string) int {
+	if queue := q.byKey[key]; queue != nil {
+		return queue.waiters.Len() + 1
+	}
+	if time.Until(q.restEnds[key]) > 0 {
+		return 1
+	}
+	return 0
 }
 
 func (q *updateQueues) holds(turn *updateTurn) bool {
@@ -194,14 +216,14 @@ func (a *updateAttempt) contendedKeys() (keys []string) {
 	return keys
 }
 
-// changedKey returns the key that caused the conflict if it is among keys, and otherwise the first of them.
-func (a *updateAttempt) changedKey(keys []string, latest *snapshot) string {
+// changedKeys returns those of keys that have changed since the attempt read them, as far as the failed commit has shown.
+func (a *updateAttempt) changedKeys(keys []string, latest *snapshot) (changed []string) {
 	for _, key := range keys {
 		if latest != nil && modRevisionOf(latest.pairs[key]) != modRevisionOf(a.reads[key]) {
-			return key
+			changed = append(changed, key)
 		}
 	}
-	return keys[0]
+	return changed
 }
 
 // newest chooses the snapshot for the next attempt. A snapshot that is older than this attempt could lack writes that

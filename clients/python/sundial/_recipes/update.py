@@ -59,6 +59,8 @@ class Updater:
         self._attempts = 0
         self._snapshot: Snapshot | None = None
         self._turn: Turn | None = None
+        #: Whether a conflict has moved the update to another queue.
+        self._has_moved = False
 
     def __enter__(self) -> Updater:
         self._engine.updates[self] = self._caller
@@ -82,30 +84,40 @@ class Updater:
         if not attempt.is_void and not attempt.writes:
             return True
         contended = attempt.contended_keys()
-        has_had_turn = self._turn is not None
-        if contended and not has_had_turn:
-            if (busy_key := next(filter(self._queues.must_wait, contended), None)) is not None:
-                await self._wait_for_turn(busy_key, attempt.revision or 0)
+        if contended and self._turn is None:
+            key = self._queues.busiest(contended)
+            if self._queues.must_wait(key):
+                await self._wait_for_first_turn(key, contended, attempt.revision or 0)
                 return False
-            self._join_queue(contended[0])
+            self._join_queue(key)
         if attempt.is_void:
             self._snapshot = None
         elif await self._commit(attempt):
             return True
-        await self._prepare_retry(attempt, contended, has_had_turn)
+        await self._prepare_retry(attempt, contended)
         return False
 
-    async def _prepare_retry(self, attempt: UpdateAttempt, contended: list[bytes], has_had_turn: bool) -> None:
+    async def _wait_for_first_turn(self, key: bytes, contended: list[bytes], seen_revision: int) -> None:
+        """By the end of the wait, the client's other updates may have revealed that another key is the busier one."""
+        await self._wait_for_turn(key, seen_revision)
+        if self._turn is not None and (busiest := self._queues.busiest([key, *contended])) != key:
+            await self._wait_for_turn(busiest, seen_revision)
+
+    async def _prepare_retry(self, attempt: UpdateAttempt, contended: list[bytes]) -> None:
+        """Moves to the queue of a key that has caused the conflict, or stays (rule 16.7)."""
+        if (turn := self._turn) is None:
+            await self._back_off()
+            return
         current = self._snapshot or Snapshot(attempt.revision or 0, attempt.reads)
         changed = [key for key in contended if current.keys.get(key) != attempt.reads.get(key)]
-        turn = self._turn
-        if turn is not None and turn.state == "displaced":
-            await self._wait_for_turn(turn.key, current.revision)
-        elif turn is not None and not has_had_turn and changed and turn.key not in changed:
-            self._leave_queue()
-            await self._wait_for_turn(changed[0], current.revision)
-        else:
+        # A further move needs a longer queue. Otherwise, an update could alternate between two busy keys for ever.
+        may_stay = self._has_moved or not changed or turn.key in changed
+        key = self._queues.busiest([turn.key, *changed] if may_stay else changed)
+        if key == turn.key and turn.state == "holding":
             await self._back_off()
+        else:
+            self._has_moved |= key != turn.key
+            await self._wait_for_turn(key, current.revision)
 
     async def _commit(self, attempt: UpdateAttempt) -> bool:
         began = time.monotonic()
@@ -139,6 +151,7 @@ class Updater:
             )
 
     def _join_queue(self, key: bytes) -> Turn:
+        self._leave_queue()
         turn = self._turn = Turn(key, self._timeout or math.inf, self._deadline)
         self._queues.join(turn)
         return turn

@@ -52,7 +52,17 @@ class UpdateQueues:
         self._rest_ends: OrderedDict[bytes, float] = OrderedDict()
 
     def must_wait(self, key: bytes) -> bool:
-        return key in self._queues or self.rest_left(key) > 0
+        return self._length_of(key) > 0
+
+    def busiest(self, keys: list[bytes]) -> bytes:
+        """Returns the first of the keys with the longest queue."""
+        return max(keys, key=self._length_of)
+
+    def _length_of(self, key: bytes) -> int:
+        """Includes the holder. A rest without a queue counts as one update."""
+        if (queue := self._queues.get(key)) is not None:
+            return len(queue.waiters) + 1
+        return 1 if self.rest_left(key) > 0 else 0
 
     def rest_left(self, key: bytes) -> float:
         return max(self._rest_ends.get(key, -math.inf) - time.monotonic(), 0)

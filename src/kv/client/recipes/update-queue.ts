@@ -46,6 +46,11 @@ export class UpdateQueue {
     return this.waiters.size > 0;
   }
 
+  /** The number of updates, including the holder. */
+  get length(): number {
+    return this.waiters.size + 1;
+  }
+
   isHeldBy(contender: Contender): boolean {
     return this.holder === contender;
   }

@@ -26,7 +26,12 @@ export class UpdateQueues {
 
   /** Whether an update of this key must wait before it commits. */
   has(name: string): boolean {
-    return this.queues.has(name) || this.restLeftMs(name) > 0;
+    return this.lengthOf(name) > 0;
+  }
+
+  /** Returns the first of the keys with the longest queue. There must be at least one key. */
+  busiest(names: readonly string[]): string {
+    return names.reduce((best, name) => (this.lengthOf(name) > this.lengthOf(best) ? name : best));
   }
 
   startRest(name: string, durationMs: number): void {
@@ -60,5 +65,10 @@ export class UpdateQueues {
     });
     this.queues.set(name, queue);
     return queue;
+  }
+
+  /** A rest without a queue counts as one update. */
+  private lengthOf(name: string): number {
+    return this.queues.get(name)?.length ?? (this.restLeftMs(name) > 0 ? 1 : 0);
   }
 }

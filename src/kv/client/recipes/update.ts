@@ -105,6 +105,8 @@ class Updater implements Contender {
    */
   private hasSeenStore = false;
   private turn: Turn | undefined;
+  /** Whether a conflict has moved the update to another queue. */
+  private hasMoved = false;
 
   constructor(store: Store, options: KvCallOptions) {
     this.store = store;
@@ -131,17 +133,19 @@ class Updater implements Contender {
     const { footprint } = attempt;
     this.hasSeenStore ||= attempt.known === undefined;
     if (isComplete && footprint.writes.size === 0 && this.hasSeenStore) return true;
-    const hadTurn = this.turn !== undefined;
     const contended = contendedKeys(footprint);
-    const queued = hadTurn ? undefined : contended.find((name) => this.shared.queues.has(name));
     this.snapshot = undefined;
-    if (isComplete && queued === undefined) {
+    if (this.turn === undefined && contended.length > 0) {
+      const name = this.shared.queues.busiest(contended);
+      if (this.shared.queues.has(name)) {
+        await this.waitForFirstTurn(name, contended, attempt);
+        return false;
+      }
       // Take the turn before the commit, so that the client's other updates send no commits that must fail.
-      if (!hadTurn && contended.length > 0) this.join(contended[0]!);
-      if (await this.commit(attempt)) return true;
+      this.join(name);
     }
-    if (contended.length === 0 || (hadTurn && this.holdsTurn)) await this.backOff();
-    else await this.waitForTurn(queued ?? changedKey(contended, footprint, this.snapshot), attempt);
+    if (isComplete && (await this.commit(attempt))) return true;
+    await this.prepareRetry(contended, attempt);
     return false;
   }
 
@@ -204,11 +208,31 @@ class Updater implements Contender {
     this.shared.commits.add(this.snapshot);
   }
 
+  /** By the end of the wait, the client's other updates may have revealed that another key is the busier one. */
+  private async waitForFirstTurn(name: string, contended: readonly string[], attempt: Attempt): Promise<void> {
+    await this.waitForTurn(name, attempt);
+    const busiest = this.shared.queues.busiest([name, ...contended]);
+    if (this.holdsTurn && busiest !== name) await this.waitForTurn(busiest, attempt);
+  }
+
+  /** Moves to the queue of a key that has caused the conflict, or stays (rule 16.7). */
+  private async prepareRetry(contended: readonly string[], attempt: Attempt): Promise<void> {
+    if (this.turn === undefined) return this.backOff();
+    const own = this.turn.name;
+    const changed = changedKeys(contended, attempt.footprint, this.snapshot);
+    // A further move needs a longer queue. Otherwise, an update could alternate between two busy keys for ever.
+    const mayStay = this.hasMoved || changed.length === 0 || changed.includes(own);
+    const name = this.shared.queues.busiest(mayStay ? [own, ...changed] : changed);
+    if (name === own && this.holdsTurn) return this.backOff();
+    this.hasMoved ||= name !== own;
+    await this.waitForTurn(name, attempt);
+  }
+
   private async waitForTurn(name: string, { revision = 0 }: Attempt): Promise<void> {
     const { core } = this;
     const { queues } = this.shared;
     this.limits();
-    const turn = this.turn?.name === name && this.holdsTurn ? this.turn : this.join(name);
+    const turn = this.join(name);
     if (!this.holdsTurn) await this.waitInQueue(turn, revision);
     const restMs = queues.restLeftMs(name);
     if (restMs === 0) return;
@@ -330,9 +354,8 @@ function contendedKeys({ reads, ranges, writes }: Footprint): string[] {
   return [...writtenRanges.map(({ start }) => start), ...written.filter((name) => reads.has(name))];
 }
 
-/** Returns the key that caused the conflict if it is among `names`, and otherwise the first of them. */
-function changedKey(names: readonly string[], { reads }: Footprint, snapshot: Snapshot | undefined): string {
-  return (
-    names.find((name) => snapshot?.keys.get(name)?.modRevision !== reads.get(name)?.modRevision) ?? names[0]!
-  );
+/** Returns those of `names` that have changed since the attempt read them, as far as the failed commit has shown. */
+function changedKeys(names: readonly string[], { reads }: Footprint, latest: Snapshot | undefined): string[] {
+  if (latest === undefined) return [];
+  return names.filter((name) => latest.keys.get(name)?.modRevision !== reads.get(name)?.modRevision);
 }

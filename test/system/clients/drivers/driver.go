@@ -635,6 +635,24 @@ func backlog(ctx context.Context, key string, count int, delay time.Duration) st
 	return fmt.Sprint(committed.Load(), slices.Max(allRuns))
 }
 
+// burst starts one update for each list of keys, such as "a,b", which adds 1 to each key. It returns the runs of all.
+func burst(ctx context.Context, lists []string) (any, error) {
+	runs.Store(0)
+	var started atomic.Int32
+	failures := concurrently(len(lists), func() error {
+		keys := strings.Split(lists[started.Add(1)-1], ",")
+		return kv.WithCodec(scope(), kv.JSON[int64]()).Update(ctx, func(tx *kv.Tx[int64]) (err error) {
+			runs.Add(1)
+			for _, key := range keys {
+				previous, _ := tx.Get(key)
+				err = tx.Put(key, previous+1)
+			}
+			return err
+		})
+	})
+	return runs.Load(), errors.Join(failures...)
+}
+
 func nested(ctx context.Context, key string) error {
 	_, err := incrementAround(ctx, key, func(run int) (err error) {
 		if run <= 2 {
@@ -749,6 +767,8 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return runSteps(ctx, arguments)
 	case "backlog":
 		return backlog(ctx, key, number(w[0]), ms(w[1])), nil
+	case "burst":
+		return burst(ctx, strings.Fields(key+" "+strings.Join(w, " ")))
 	case "nested":
 		err = nested(ctx, key)
 	case "contend":

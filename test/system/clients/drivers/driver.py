@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from call_recorder import CallRecorder, label
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
 from log_commands import run_on_log
-from recipe_commands import RecipeCommands
+from recipe_commands import RecipeCommands, add_to_each
 
 import sundial
 from sundial import Branch, Span, check, op
@@ -153,6 +153,8 @@ class Driver:
                 return await call(kv.add, key, 1, timeout=timeout)
             case ["race", key, count]:
                 return len(set(await asyncio.gather(*(call(kv.add, key, 1) for _ in range(int(count))))))
+            case ["burst", *lists]:
+                return sum(await asyncio.gather(*(add_to_each(kv, keys.split(","), timeout) for keys in lists)))
             case ["writers", key, count]:
                 ends = await asyncio.gather(*(add_until_error(kv, key) for _ in range(int(count))))
                 return f"{sum(successes for successes, _ in ends)} {','.join(sorted({code for _, code in ends}))}"

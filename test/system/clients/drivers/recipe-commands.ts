@@ -171,6 +171,17 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
     const committed = (await Promise.allSettled(updates)).filter(({ status }) => status === "fulfilled");
     return `${committed.length} ${mostRuns}`;
   },
+  /** Starts one update for each list of keys, such as `a,b`, which adds 1 to each key. Returns the runs of all. */
+  async burst(...lists) {
+    runs = 0;
+    const addToEach = (keys: string[]): Promise<void> =>
+      kv().update(async (tx) => {
+        runs += 1;
+        for (const key of keys) tx.put(key, String(Number((await tx.get(key))?.value ?? 0) + 1));
+      }, limits());
+    await Promise.all(lists.map((list) => addToEach(list.split(","))));
+    return runs;
+  },
   /** Runs an update whose first two runs wait for another update of the same key. */
   async nested(key) {
     await increment(kv(), key, (run) => run <= 2 && increment(kv(), key));

@@ -209,6 +209,24 @@ class RecipeCommands:
         return " ".join(read)
 
 
+async def add_to_each(kv: Dynamic, keys: list[str], timeout: float | None) -> int:
+    """Adds 1 to each key in one update, and returns how often its callback ran."""
+    runs = itertools.count()
+
+    def blocking_work(tx: Dynamic) -> None:
+        next(runs)
+        for key in keys:
+            put_sum(tx, key, tx.get(key))
+
+    async def work(tx: Dynamic) -> None:
+        next(runs)
+        for key in keys:
+            put_sum(tx, key, await tx.get(key))
+
+    await call(kv.update, blocking_work if IS_BLOCKING else work, timeout=timeout)
+    return next(runs)
+
+
 def put_sum(tx: Dynamic, key: str, pair: Dynamic) -> int:
     total = int(value_of(pair) or 0) + 1
     tx.put(key, str(total))

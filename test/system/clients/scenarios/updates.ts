@@ -130,6 +130,29 @@ export const UPDATE_SCENARIOS: Scenarios = {
     assert.is(warnings.length, 1);
   },
 
+  async "16.7: updates of several keys meet in the queue of the key that they share"({ drive }) {
+    const client = drive();
+    const orders = Array.from({ length: 60 }, (_, at) => at);
+    // The shared key comes first or last, both in the callback and in key order.
+    for (const [shared, keysOf] of [
+      ["orders/sold", (at: number) => `orders/customer${at >> 1},orders/sold`],
+      ["sales/all", (at: number) => `sales/all,sales/customer${at >> 1}`],
+      ["visits/total", (at: number) => `visits/page${at % 10},visits/total`],
+    ] as const) {
+      const runs = Number(await client.ask(`burst ${orders.map(keysOf).join(" ")}`));
+      assert.ok(runs <= 3 * orders.length, `${runs} runs for ${shared}`);
+      await client.says(`get ${shared} → ${orders.length}`);
+    }
+  },
+
+  async "16.7: updates that use several busy keys in opposite orders all commit"({ drive }) {
+    const client = drive();
+    const pairs = ["a,b", "b,a", "b,c", "c,b", "c,a", "a,c"].map((pair) => pair.replace(/\w/g, "ring/$&"));
+    await client.says(`burst ${Array(10).fill(pairs.join(" ")).join(" ")} → #`);
+    await client.says("get ring/a → 40", "get ring/b → 40", "get ring/c → 40");
+    assert.not.match(client.log, /kept other updates/);
+  },
+
   async "16.6: the updates of a backlog time out together in an outage"({ drive, proxy, kv }) {
     const client = drive({ timeoutMs: 1_500 });
     await repeatUntil(client, "get stranded", /^-$/);
