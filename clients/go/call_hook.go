@@ -7,10 +7,14 @@ import (
 	"time"
 )
 
+// waitOperation is the operation of a wait outside the call queue.
+const waitOperation = "wait"
+
 // Call describes a procedure call to Config.OnCall. A method can make several calls: a put with a TTL makes
 // "lease_grant" and "txn", and a scan makes one call for each page.
 type Call struct {
-	// Operation is the procedure's name in lower case, such as "put", "txn" or "lease_renew".
+	// Operation is the procedure's name in lower case, such as "put", "txn" or "lease_renew". It is "wait" for a wait
+	// in the client that precedes such a call, such as an update's wait for its turn.
 	Operation string
 	// Background is true for polls, and for calls that the client makes automatically, such as renewals.
 	Background bool
@@ -68,6 +72,38 @@ func (h *callHooks) start(ctx context.Context, name string) (report *callReport)
 		admitted.queuedCall = nil
 		return report
 	}
+	return h.newReport(ctx, name)
+}
+
+// reportWait runs a wait behind the client's other work, and reports it as a call of its own (rule 20.4). h may be nil.
+func (h *callHooks) reportWait(ctx context.Context, wait func() error) error {
+	if h == nil {
+		return wait()
+	}
+	report := h.newReport(ctx, waitOperation)
+	err := wait()
+	report.end(err)
+	return err
+}
+
+// takeSlot adds an element to slots, unless ctx ends first. It reports any wait. h may be nil.
+func (h *callHooks) takeSlot(ctx context.Context, slots chan<- struct{}) error {
+	select {
+	case slots <- struct{}{}:
+		return nil
+	default:
+	}
+	return h.reportWait(ctx, func() error {
+		select {
+		case slots <- struct{}{}:
+			return nil
+		case <-ctx.Done():
+			return contextError(ctx)
+		}
+	})
+}
+
+func (h *callHooks) newReport(ctx context.Context, name string) (report *callReport) {
 	isPoll := name == procWatch.name || name == procLockWait.name
 	report = &callReport{hooks: h, began: time.Now()}
 	report.call = Call{Operation: name, Background: isPoll || ctx.Value(backgroundKey{}) != nil}
@@ -80,6 +116,9 @@ func (h *callHooks) start(ctx context.Context, name string) (report *callReport)
 
 func (r *callReport) end(err error) {
 	r.result.Duration = time.Since(r.began)
+	if r.call.Operation == waitOperation {
+		r.result.Queued = r.result.Duration
+	}
 	r.result.Outcome = outcomeOf(err)
 	if r.hooks.isLogging {
 		logCall(r.call, r.result)

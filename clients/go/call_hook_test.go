@@ -32,6 +32,28 @@ func TestAQueuedCallIsReportedOnceWhetherOrNotItGetsASlot(t *testing.T) {
 	}
 }
 
+func TestALockThatIsCanceledBehindOtherLockRequestsIsReported(t *testing.T) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var reports []string
+	onCall := func(_ context.Context, call Call) func(CallResult) {
+		cancel()
+		return func(result CallResult) { reports = append(reports, call.Operation+" "+result.Outcome) }
+	}
+	client, err := New(Config{Servers: []string{"unix:" + t.TempDir() + "/unused"}, OnCall: onCall})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for range maxJoinsInFlight {
+		client.joins <- struct{}{}
+	}
+	client.Lock(ctx, "l", LockOptions{})
+	if len(reports) != 1 || reports[0] != "wait ABORTED" {
+		t.Fatal(reports)
+	}
+}
+
 func TestDebugPatternsSelectTheCallLog(t *testing.T) {
 	for patterns, want := range map[string]bool{
 		"": false, "1": false, "sundial:kv:*": false, "-sundial:client:*,*": false, "*": true, "other sundial:*": true,

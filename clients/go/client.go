@@ -128,6 +128,8 @@ func New(config Config) (*Client, error) {
 		rejoins:   lockRejoins{byName: map[string]*rejoinLimit{}},
 		owned:     map[*kept]struct{}{},
 	}
+	c.locks.hooks = c.hooks
+	c.rejoins.hooks = c.hooks
 	var servers []*server
 	for _, address := range config.Servers {
 		servers = append(servers, c.newServer(address))

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	wire "sundial.example/kv/gen/kv"
 	"sundial.example/kv/internal/liveness"
+	"sundial.example/kv/oncrpc"
 )
 
 // A server accepts 1024 concurrent calls on a connection, including long polls that the client has canceled.
@@ -128,6 +130,11 @@ func (c *Client) dial(server *server) (*liveness.Conn, error) {
 	if _, err = c.status(conn, max(c.config.Timeout, defaultTimeout)); err != nil {
 		conn.LeaveAddress()
 		conn.Close()
+		// A server rejects a certificate by closing the connection, but so does a server that stops (rule 9.6).
+		if c.certs != nil && errors.Is(err, oncrpc.ErrConnectionLost) {
+			err = fmt.Errorf("%w (right after the TLS handshake; the server may not accept the client's certificate, "+
+				"and its log has the reason)", err)
+		}
 		return nil, err
 	}
 	if c.certs != nil {

@@ -134,11 +134,14 @@ func (k *kept) releaseCause() *lostError {
 // awaitWrites waits for the client's pending writes. The lock or lease is still renewed meanwhile.
 func (k *kept) awaitWrites(ctx context.Context) {
 	if finished := k.client.writes.finished(); finished != nil {
-		select {
-		case <-finished:
-		case <-k.ctx.Done():
-		case <-ctx.Done():
-		}
+		_ = k.client.hooks.reportWait(ctx, func() error {
+			select {
+			case <-finished:
+			case <-k.ctx.Done():
+			case <-ctx.Done():
+			}
+			return contextError(ctx)
+		})
 	}
 }
 

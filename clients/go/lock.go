@@ -74,12 +74,10 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			return c.askTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5})
 		}
 		if !options.NoWait {
-			select {
-			case c.joins <- struct{}{}:
-				defer func() { <-c.joins }()
-			case <-ctx.Done():
-				return wire.KvLockRes{}, contextError(ctx)
+			if err := c.hooks.takeSlot(ctx, c.joins); err != nil {
+				return wire.KvLockRes{}, err
 			}
+			defer func() { <-c.joins }()
 			since = now()
 		}
 		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.

@@ -10,6 +10,7 @@ const maxRejoinedWaiters = 32
 // lockRejoins limits the waiters of each lock that are back in its queue after their entries have expired. Entries
 // expire when a queue needs more renewals than the servers can handle. If all waiters returned, that would never end.
 type lockRejoins struct {
+	hooks  *callHooks
 	mu     sync.Mutex
 	byName map[string]*rejoinLimit
 }
@@ -23,14 +24,12 @@ type rejoinLimit struct {
 // admit returns when a waiter may rejoin, or ctx has ended. The waiter must call leave when its wait ends.
 func (r *lockRejoins) admit(ctx context.Context, name string) (leave func()) {
 	limit := r.addUsers(name, 1)
-	select {
-	case limit.rejoined <- struct{}{}:
-		return func() {
-			<-limit.rejoined
-			r.addUsers(name, -1)
-		}
-	case <-ctx.Done():
+	if r.hooks.takeSlot(ctx, limit.rejoined) != nil {
 		return func() { r.addUsers(name, -1) }
+	}
+	return func() {
+		<-limit.rejoined
+		r.addUsers(name, -1)
 	}
 }
 

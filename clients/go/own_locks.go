@@ -17,6 +17,7 @@ type ownLocks struct {
 	acquiring map[*lockQueue]struct{}
 	// rangeDeletions has the deletions in flight. Each channel is closed when its transaction ends.
 	rangeDeletions map[chan struct{}][]Op
+	hooks          *callHooks
 }
 
 type heldLock struct {
@@ -71,10 +72,13 @@ func (o *ownLocks) beginAcquiring(ctx context.Context, queue *lockQueue) (finish
 	}
 	o.mu.Unlock()
 	for _, done := range earlier {
-		select {
-		case <-done:
-		case <-ctx.Done():
-		}
+		_ = o.hooks.reportWait(ctx, func() error {
+			select {
+			case <-done:
+			case <-ctx.Done():
+			}
+			return contextError(ctx)
+		})
 	}
 	return func() {
 		o.mu.Lock()

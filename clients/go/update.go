@@ -62,7 +62,8 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 			return err
 		}
 	}
-	return contextError(ctx)
+	// No call has shown the hook why the update ends.
+	return c.hooks.reportWait(ctx, func() error { return contextError(ctx) })
 }
 
 // updater runs the attempts of one update, and decides when the next attempt starts (rule 16.2).
@@ -171,6 +172,14 @@ func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied
 
 // waitForTurn returns when the next attempt should start. If the update was dismissed, that attempt has no turn.
 func (u *updater) waitForTurn(ctx context.Context, turn *updateTurn, attempt *updateAttempt) error {
+	wait := func() error { return u.takeTurn(ctx, turn, attempt) }
+	if turn.position == nil && u.client.updates.restLeft(turn.key) == 0 {
+		return wait()
+	}
+	return u.client.hooks.reportWait(ctx, wait)
+}
+
+func (u *updater) takeTurn(ctx context.Context, turn *updateTurn, attempt *updateAttempt) error {
 	joined := time.Now()
 	err := u.await(ctx, turn.ready)
 	if err != nil || u.isTooLate(ctx, turn) {
@@ -187,7 +196,7 @@ func (u *updater) waitForTurn(ctx context.Context, turn *updateTurn, attempt *up
 		u.known = attempt.newest(u.known, turn.inherited)
 		u.rest(ctx)
 	}
-	return nil
+	return contextError(ctx)
 }
 
 // await waits until ready is closed. It fails if ctx ends or the client is closed first.

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import TypeVar
 
+from .._errors import Error
 from .attempt import Attempt
 from .rare_warnings import RareWarnings
 
@@ -20,13 +21,16 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 _DEBUG_NAME = "sundial:client:calls"
+#: The operation of a wait outside the call queue.
+WAIT = "wait"
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
     """One request to the cluster, with all of its attempts. A method such as `update` makes several calls."""
 
-    #: The procedure's name in lower case and without KV_, such as "put" or "lease_renew".
+    #: The procedure's name in lower case and without KV_, such as "put" or "lease_renew". It is "wait" for a wait in
+    #: the client that precedes such a call, such as an update's wait for its turn.
     operation: str
     #: True for long polls, and for the calls that the client makes by itself, such as renewals.
     background: bool
@@ -75,11 +79,19 @@ def _print_call(call: Call) -> Callable[[CallResult], None]:
     return print_result
 
 
+def outcome_of(error: BaseException) -> str:
+    return error.code if isinstance(error, Error) else "ABORTED"
+
+
 class CallReport:
-    """Reports the start of a call when it is created, and collects the fields of the result."""
+    """Reports the start of a call when it is created, and collects the fields of the result.
+
+    As a context manager, it reports the end of its block.
+    """
 
     def __init__(self, call: Call, hooks: Sequence[OnCall], warnings: RareWarnings) -> None:
         self._warnings = warnings
+        self._is_wait = call.operation == WAIT
         self._server: str | None = None
         self._attempts = 0
         self._queued = 0.0
@@ -99,9 +111,17 @@ class CallReport:
 
     def end(self, outcome: str) -> None:
         """Reports the end, unless it has been reported already."""
-        result = CallResult(outcome, self._server, self._attempts, self._queued, time.monotonic() - self._began)
+        duration = time.monotonic() - self._began
+        queued = duration if self._is_wait else self._queued
+        result = CallResult(outcome, self._server, self._attempts, queued, duration)
         while self._end_hooks:
             self._run(self._end_hooks.pop(), result)
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        self.end("OK" if error is None else outcome_of(error))
 
     def _run(self, hook: Callable[[T], R], argument: T) -> R | None:
         try:

@@ -23,7 +23,7 @@ from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
 from ..gen.kv import KvStatus
 from . import direct
 from .attempt import Attempt
-from .call_hooks import Call, CallReport
+from .call_hooks import Call, CallReport, outcome_of
 from .cluster import other_cluster_failure
 from .connection import Connection
 from .endpoint import Endpoint
@@ -85,7 +85,7 @@ async def call(
             report.note_attempt(loan.endpoint.address)
     except BaseException as error:
         if report is not None:
-            report.end(error.code if isinstance(error, Error) else "ABORTED")
+            report.end(outcome_of(error))
         raise
     if report is not None:
         report.end(response.result.status.name.removeprefix("KV_"))

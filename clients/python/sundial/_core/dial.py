@@ -24,6 +24,11 @@ from .tls import Tls
 #: The transaction id of the last request of the handshakes.
 STATUS_XID = 1
 
+# A server rejects a certificate by closing the connection, but so does a server that stops (rule 9.6).
+_REJECTION_HINT = (
+    "right after the TLS handshake; the server may not accept the client's certificate, and its log has the reason"
+)
+
 
 @dataclass
 class Link:
@@ -115,7 +120,10 @@ class Dial:
         try:
             record, _ = await self._endpoint.exchange(sock, request, tls)
         except OSError as error:
-            raise messages.socket_failure(error, "CONNECTION_LOST", False) from error
+            failure = messages.socket_failure(error, "CONNECTION_LOST", False)
+            if tls is not None and failure.code == "CONNECTION_LOST":
+                failure = RpcError(failure.code, f"{error} ({_REJECTION_HINT})")
+            raise failure from error
         # The first eight bytes are the xid and the message type.
         header = messages.read_result(xdr.Reader(record[8:]), kv.read_kv_status_res).header
         if header.cluster == 0:

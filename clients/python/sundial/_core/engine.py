@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from typing import Literal, Protocol
 
 from .._errors import ClosedError, Error
+from .call_hooks import WAIT, Call, CallReport
 from .cluster import Cluster
 from .connection import Connection
 from .discovery import Discovery
@@ -92,6 +93,12 @@ class Engine:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
+
+    def report_wait(self) -> contextlib.AbstractContextManager[None]:
+        """Reports a block that waits behind the client's other work as a call of its own (rule 20.4)."""
+        if not self.cluster.call_hooks:
+            return contextlib.nullcontext()
+        return CallReport(Call(WAIT, background=False), self.cluster.call_hooks, self.cluster.warnings)
 
     def stop(self, *kinds: Kind) -> None:
         """Makes current and future operations of these kinds fail with ClosedError."""

@@ -223,18 +223,23 @@ class Hold(ABC):
     async def _release_after_writes(self, operation: Operation) -> None:
         try:
             # This runs in a new task, so the writes of tasks that were created before the release have begun.
-            for write in list(self.engine.writes):
-                if write in self.engine.writes:
-                    write.releases += (operation,)
-                while write in self.engine.writes and self.is_kept:
-                    self.renew_if_due()
-                    stand_in_for_suspended_borrower(self.engine)
-                    await operation.pause(TICK)
-                    operation.restart_timeout()
+            if self.engine.writes:
+                with self.engine.report_wait():
+                    await self._wait_for_writes(operation)
         finally:
             self._awaits_writes = False
             self.end("it was released")
         await self.send_release(operation)
+
+    async def _wait_for_writes(self, operation: Operation) -> None:
+        for write in list(self.engine.writes):
+            if write in self.engine.writes:
+                write.releases += (operation,)
+            while write in self.engine.writes and self.is_kept:
+                self.renew_if_due()
+                stand_in_for_suspended_borrower(self.engine)
+                await operation.pause(TICK)
+                operation.restart_timeout()
 
     def release_through(self, engine: Engine) -> None:
         """Releases a hold whose own event loop has stopped, unless a block is still using it."""

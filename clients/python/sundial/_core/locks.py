@@ -102,7 +102,9 @@ class LockWaiter:
             Operation(self._engine, "wait", timeout) as operation,
             self._engine.own_locks.acquiring(self) as deletions,
         ):
-            await self._wait_for_deletions(operation, deletions)
+            if deletions:
+                with self._engine.report_wait():
+                    await self._wait_for_deletions(operation, deletions)
             try:
                 return await self._wait_for_turn(operation)
             except (Exception, asyncio.CancelledError):

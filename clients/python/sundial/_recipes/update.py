@@ -167,19 +167,25 @@ class Updater:
 
     async def _wait_for_turn(self, key: bytes, seen_revision: int) -> None:
         turn = self._join_queue(key)
-        if turn.state == "waiting":
-            await self._wait_in_queue(turn)
-            # An older snapshot could lack writes that had completed before this update began.
-            is_usable = turn.inherited is not None and turn.inherited.revision >= seen_revision
-            self._snapshot = turn.inherited if is_usable else None
-        if turn.state == "dismissed":
-            self._turn = None
-        elif (rest := self._queues.rest_left(key)) > 0:
-            self._snapshot = None
-            with self._new_operation(Operation) as operation:
-                # The rest must leave the update time to commit.
-                await operation.pause(min(rest, (self._deadline - time.monotonic()) / 2))
-            self._contest_began = time.monotonic()
+        if turn.state == "holding" and self._queues.rest_left(key) == 0:
+            return
+        with self._engine.report_wait():
+            if turn.state == "waiting":
+                await self._wait_in_queue(turn)
+                # An older snapshot could lack writes that had completed before this update began.
+                is_usable = turn.inherited is not None and turn.inherited.revision >= seen_revision
+                self._snapshot = turn.inherited if is_usable else None
+            if turn.state == "dismissed":
+                self._turn = None
+            elif (rest := self._queues.rest_left(key)) > 0:
+                await self._rest(rest)
+
+    async def _rest(self, duration: float) -> None:
+        self._snapshot = None
+        # The rest must leave the update time to commit.
+        with Operation(self._engine, "call", (self._deadline - time.monotonic()) / 2) as operation:
+            await operation.pause(duration)
+        self._contest_began = time.monotonic()
 
     async def _wait_in_queue(self, turn: Turn) -> None:
         began = time.monotonic()
@@ -210,7 +216,8 @@ class Updater:
     def _new_operation(self, kind: type[Operation]) -> Operation:
         left = self._deadline - time.monotonic()
         if left <= 0:
-            raise self._timed_out()
+            with self._engine.report_wait():
+                raise self._timed_out()
         operation = kind(self._engine, "call", None if self._timeout is None else left)
         operation.outlasts_queue = self._timeout is None
         operation.is_continuation = self._has_begun

@@ -10,7 +10,10 @@ import { RepeatedWarning } from "./repeated-warning.ts";
 
 /** The start of a call, which is one request with all its attempts. A method can make several calls. */
 export interface KvCallStart {
-  /** The procedure's name in lower case and without `KV_`, such as `put`, `txn` or `lease_renew`. */
+  /**
+   * The procedure's name in lower case and without `KV_`, such as `put`, `txn` or `lease_renew`. It is `wait` for a wait
+   * in the client that precedes such a call, such as an update's wait for its turn.
+   */
   readonly operation: string;
   /** True for long polls, renewals, and other calls that the client makes by itself. */
   readonly background: boolean;

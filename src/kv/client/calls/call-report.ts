@@ -8,7 +8,10 @@ type Outcome = KvCallEnd["outcome"];
 
 const log = logFor("client:calls");
 
-const withoutPrefix = (name: string): string => name.slice("KV_".length);
+/** The operation of a wait outside the call queue. */
+const WAIT = "wait";
+
+const withoutPrefix = (name: string): string => name.replace(/^KV_/, "");
 
 const OUTCOMES = new Map<KvStatus, Outcome>(
   Object.entries(KvStatus).map(([name, status]) => [status, withoutPrefix(name) as Outcome]),
@@ -17,6 +20,20 @@ const OUTCOMES = new Map<KvStatus, Outcome>(
 /** Whether a call needs a `CallReport`. */
 export function areCallsObserved(): boolean {
   return CALL_STARTS.hasSubscribers || CALL_ENDS.hasSubscribers || log.enabled;
+}
+
+/** Runs a wait behind the client's other work, and reports it as a call of its own (rule 20.4). */
+export function reportWait<Result>(
+  clock: Pick<Clock, "nowMs">,
+  wait: () => Promise<Result>,
+  background: boolean = false,
+): Promise<Result> {
+  return areCallsObserved() ? new CallReport(clock, WAIT, background).follow(wait()) : wait();
+}
+
+/** Reports that an operation has no time left for its next call (rule 20.4). */
+export function reportTimeout(clock: Pick<Clock, "nowMs">): void {
+  if (areCallsObserved()) new CallReport(clock, WAIT, false).end("UNAVAILABLE");
 }
 
 /** Collects the facts of one call, for the call hook and the debug output. */
@@ -56,9 +73,12 @@ export class CallReport {
     }
   }
 
-  private end(outcome: Outcome): void {
-    const { call, server, attempts, queuedMs } = this;
-    const facts = { server, attempts, queuedMs, durationMs: this.clock.nowMs() - this.startMs, outcome };
+  /** Publishes the end of the call. */
+  end(outcome: Outcome): void {
+    const { call, server, attempts } = this;
+    const durationMs = this.clock.nowMs() - this.startMs;
+    const queuedMs = call.operation === WAIT ? durationMs : this.queuedMs;
+    const facts = { server, attempts, queuedMs, durationMs, outcome };
     if (log.enabled) log("%s", lineOf({ ...call, ...facts }));
     // Both channels get the same object. Unlike an assignment, this cannot throw if a subscriber has frozen it.
     for (const [name, value] of Object.entries(facts)) Reflect.set(call, name, value);

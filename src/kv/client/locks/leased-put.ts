@@ -7,7 +7,8 @@ import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes
 import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { mayBeApplied } from "../calls/call-failures.ts";
-import { queueTimeoutError } from "../calls/call-queue.ts";
+import { type CallQueue, queueTimeoutError } from "../calls/call-queue.ts";
+import { reportWait } from "../calls/call-report.ts";
 import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
@@ -137,10 +138,7 @@ async function expiringWrite<Result>(
   write: (lease: KvLease) => Promise<Result>,
 ): Promise<Result> {
   const queue = core.expiringWrites;
-  if (!queue.tryAdmit(bytes) && !(await queue.wait(bytes, deadline.leftMs * QUEUE_SHARE, deadline.signal))) {
-    throwIfAborted(deadline);
-    throw queueTimeoutError("the write was not sent, because it waited too long behind earlier writes", []);
-  }
+  if (!queue.tryAdmit(bytes)) await reportWait(core.world, () => waitForAdmission(queue, bytes, deadline));
   try {
     for (;;) {
       const lease = await leases
@@ -160,6 +158,12 @@ async function expiringWrite<Result>(
     if (!allowsAnotherCall(deadline)) queue.noteTimeout();
     queue.release(bytes);
   }
+}
+
+async function waitForAdmission(queue: CallQueue, bytes: number, deadline: Deadline): Promise<void> {
+  if (await queue.wait(bytes, deadline.leftMs * QUEUE_SHARE, deadline.signal)) return;
+  throwIfAborted(deadline);
+  throw queueTimeoutError("the write was not sent, because it waited too long behind earlier writes", []);
 }
 
 /** Revokes an unused lease. After the deadline, this continues in the background. */

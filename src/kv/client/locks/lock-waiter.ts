@@ -75,7 +75,7 @@ export class LockWaiter {
       if (waitMs > 0 && limitMs <= TIMER_MAX_MS)
         disposers.push(world.after(limitMs, () => giveUp(this.timeoutError(), 0)));
       void lifecycle.cleanups
-        .track(locks.whileAcquiring(this.claim, () => this.queueUntilHeld()))
+        .track(locks.whileAcquiring(world, this.claim, () => this.queueUntilHeld()))
         .then(resolve, (error: unknown) => reject(stop.signal.reason ?? error))
         .then(() => {
           for (const dispose of disposers) dispose();

@@ -5,6 +5,7 @@
 import type { KvLockOk } from "../../gen/kv.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import { reportWait } from "../calls/call-report.ts";
 import type { Job } from "../calls/job.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvLostError } from "../errors.ts";
@@ -214,9 +215,10 @@ export class KvLock {
     const waitMs = isHeld ? timeoutMs : CLEANUP_WAIT_MS;
     const earlier = writes.earlier();
     if (earlier === undefined) return lifecycle.cleanUp(this.deleteEntry(), waitMs);
-    const leaving = lifecycle.cleanups.track(earlier.then(() => this.deleteEntry()));
+    const waited = reportWait(this.core.world, () => earlier);
+    const leaving = lifecycle.cleanups.track(waited.then(() => this.deleteEntry()));
     // If the lock is already lost, the caller waits only briefly, and the release continues in the background.
-    if (isHeld) await earlier;
+    if (isHeld) await waited;
     await lifecycle.cleanUp(leaving, waitMs);
   }
 

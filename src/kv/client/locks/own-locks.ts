@@ -1,6 +1,8 @@
 import { KV_OPS_MAX, type KvBranch, type KvOp, KvOpKind, KvStatus, type KvTxnOk } from "../../gen/kv.ts";
+import type { Clock } from "../../platform/ports.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { lockOf, placeOf, queueOf } from "../../protocol/lease.ts";
+import { reportWait } from "../calls/call-report.ts";
 import { KvRefusedError } from "../errors.ts";
 import { isInvalid } from "../keys/old-servers.ts";
 import type { SendTransaction } from "../keys/transaction.ts";
@@ -62,11 +64,16 @@ export class OwnLocks {
    * Protects a claim from this client's range deletions while `acquire` runs. It first waits for overlapping
    * deletions that are already in flight.
    */
-  async whileAcquiring<Lock>(claim: LockClaim, acquire: () => Promise<Lock>): Promise<Lock> {
+  async whileAcquiring<Lock>(
+    clock: Pick<Clock, "nowMs">,
+    claim: LockClaim,
+    acquire: () => Promise<Lock>,
+  ): Promise<Lock> {
     this.acquiring.add(claim);
     try {
       for (const [sent, deletions] of [...this.deleting])
-        if (deletions.some((op) => overlaps(op, queueOf(claim.name)))) await sent.catch(() => {});
+        if (deletions.some((op) => overlaps(op, queueOf(claim.name))))
+          await reportWait(clock, () => sent.catch(() => {}));
       return await acquire();
     } finally {
       this.acquiring.delete(claim);

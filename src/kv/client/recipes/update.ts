@@ -7,6 +7,7 @@
 import { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { throwIfAborted } from "../arguments/read-arguments.ts";
+import { reportTimeout, reportWait } from "../calls/call-report.ts";
 import type { InternalCallOptions } from "../calls/delivery-limits.ts";
 import { RepeatedWarning } from "../calls/repeated-warning.ts";
 import { AFTER_UNCERTAIN_ATTEMPT, hasCode, isOutage } from "../calls/try-failure.ts";
@@ -209,7 +210,11 @@ class Updater implements Contender {
   }
 
   /** By the end of the wait, the client's other updates may have revealed that another key is the busier one. */
-  private async waitForFirstTurn(name: string, contended: readonly string[], attempt: Attempt): Promise<void> {
+  private async waitForFirstTurn(
+    name: string,
+    contended: readonly string[],
+    attempt: Attempt,
+  ): Promise<void> {
     await this.waitForTurn(name, attempt);
     const busiest = this.shared.queues.busiest([name, ...contended]);
     if (this.holdsTurn && busiest !== name) await this.waitForTurn(busiest, attempt);
@@ -229,16 +234,22 @@ class Updater implements Contender {
   }
 
   private async waitForTurn(name: string, { revision = 0 }: Attempt): Promise<void> {
-    const { core } = this;
-    const { queues } = this.shared;
     this.limits();
     const turn = this.join(name);
-    if (!this.holdsTurn) await this.waitInQueue(turn, revision);
-    const restMs = queues.restLeftMs(name);
+    if (this.holdsTurn && this.shared.queues.restLeftMs(name) === 0) return;
+    await reportWait(this.core.world, async () => {
+      if (!this.holdsTurn) await this.waitInQueue(turn, revision);
+      await this.rest(name);
+      this.requireNotCancelled();
+    });
+  }
+
+  private async rest(name: string): Promise<void> {
+    const restMs = this.shared.queues.restLeftMs(name);
     if (restMs === 0) return;
     // The rest must leave the update time to commit.
     await this.pause(Math.min(restMs, this.leftMs / 2));
-    this.contestStartMs = core.world.nowMs();
+    this.contestStartMs = this.core.world.nowMs();
     this.snapshot = undefined;
   }
 
@@ -306,13 +317,20 @@ class Updater implements Contender {
     return new KvUnavailableError(`the update was not committed within ${this.options.timeoutMs} ms`, []);
   }
 
+  private requireNotCancelled(): void {
+    throwIfAborted(this.options);
+    this.core.lifecycle.requireOpen();
+  }
+
   /** Returns the limits for the next request, or throws if the update must end. */
   private readonly limits = (): InternalCallOptions => {
     const { signal, timeoutMs } = this.options;
     const { leftMs } = this;
-    throwIfAborted({ signal });
-    this.core.lifecycle.requireOpen();
-    if (leftMs <= 0) throw this.timeoutError();
+    this.requireNotCancelled();
+    if (leftMs <= 0) {
+      reportTimeout(this.core.world);
+      throw this.timeoutError();
+    }
     return {
       signal,
       timeoutMs: timeoutMs && Math.min(leftMs, timeoutMs),

@@ -1,5 +1,6 @@
 import type { KvWatchOk } from "../../gen/kv.ts";
 import { CallQueue } from "../calls/call-queue.ts";
+import { reportWait } from "../calls/call-report.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { SharedCalls } from "../calls/shared-calls.ts";
 import { CANCELLED_POLLS_MAX, WATCHES_MAX } from "../policy.ts";
@@ -67,7 +68,8 @@ export class WatchLines {
     const { catchUps } = this;
     const { shared, world } = this.servers;
     const lastProgressMs = (): number => (shared.hasReachedServer ? world.nowMs() : Number.NEGATIVE_INFINITY);
-    const isAdmitted = catchUps.tryAdmit(0) || (await catchUps.wait(0, timeoutMs, signal, lastProgressMs));
+    const wait = (): Promise<boolean> => catchUps.wait(0, timeoutMs, signal, lastProgressMs);
+    const isAdmitted = catchUps.tryAdmit(0) || (await reportWait(world, wait, true));
     try {
       return await poll();
     } finally {

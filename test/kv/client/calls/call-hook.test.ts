@@ -5,7 +5,8 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { traceCalls } from "../../../../examples/store/tracing.ts";
-import { type KvCallEnd, KvStatus, observeCalls } from "../../../../src/kv/index.ts";
+import { CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
+import { type KvCallEnd, KvStatus, type KvUpdate, observeCalls } from "../../../../src/kv/index.ts";
 import { parseAddress } from "../../../../src/oncrpc/index.ts";
 import { answering } from "../../../support/fake-kv-server.ts";
 import { clusterWithClient } from "../../../support/kv-cluster-client.ts";
@@ -29,6 +30,25 @@ simulated("a call's time in the queue is reported, even if it is never sent", as
   assert.ok(unsent!.queuedMs >= 89);
   assert.is(first!.queuedMs, 0);
   assert.ok(second!.queuedMs >= 200 && second!.durationMs >= second!.queuedMs + 200);
+});
+
+simulated("a put with a TTL reports its wait for other such puts, and how that ends", async ({ kv }) => {
+  throttle(kv, { callsInFlight: 5, delayMs: 200 });
+  Object.assign(kv.core, { expiringWrites: new CallQueue(kv.core.world, 1) });
+  const put = (timeoutMs: number): Promise<unknown> => kv.put("k", "v", { ttlMs: 30_000, timeoutMs });
+  const calls = await callsDuring(() => Promise.allSettled([put(5_000), put(5_000), put(100)]));
+  const [unsent, admitted, ...others] = calls.filter(({ operation }) => operation === "wait");
+  assert.equal([unsent!.outcome, admitted!.outcome, others], ["UNAVAILABLE", "OK", []]);
+  assert.ok(unsent!.queuedMs >= 89 && admitted!.queuedMs >= 400);
+});
+
+simulated("an update whose time runs out in its callback reports a failure", async ({ kv, sleep }) => {
+  const work = (tx: KvUpdate): Promise<void> => sleep(200).then(() => tx.put("k", "v"));
+  const calls = await callsDuring(() => codeOf(kv.update(work, { timeoutMs: 100 })));
+  assert.equal(
+    calls.map(({ operation, outcome }) => `${operation} ${outcome}`),
+    ["wait UNAVAILABLE"],
+  );
 });
 
 simulated("the upkeep of a registration and of a lock is in the background", async ({ kv, other, sleep }) => {

@@ -12,12 +12,14 @@ label = ContextVar("label", default="-")
 class CallRecorder:
     def __init__(self) -> None:
         self._ended: list[str] = []
+        self.waits_begun = 0
 
     def take(self) -> str:
         ended, self._ended = self._ended, []
         return " ".join(ended) or "-"
 
     def record(self, call: sundial.Call) -> Callable[[sundial.CallResult], None]:
+        self.waits_begun += call.operation == "wait"
         origin = f"{'background' if call.background else 'foreground'},{label.get()}"
 
         def end(result: sundial.CallResult) -> None:

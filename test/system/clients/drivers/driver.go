@@ -45,6 +45,7 @@ var (
 
 	// endedCalls has the calls that the hook has reported since the last calls command.
 	endedCalls = make(chan string, 10_000)
+	waitsBegun atomic.Int32
 
 	cancelWatch func()
 	// These belong to the command that runs in the background.
@@ -347,6 +348,8 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		client, err = kv.New(config)
 	case "traced":
 		return answerTo(context.WithValue(ctx, labelKey{}, key), w), nil
+	case "waits-begun":
+		return waitsBegun.Load(), nil
 	case "calls":
 		return takeCalls(), nil
 	case "busy":
@@ -500,6 +503,9 @@ func recordOutage(err error) {
 type labelKey struct{}
 
 func recordCall(ctx context.Context, call kv.Call) func(kv.CallResult) {
+	if call.Operation == "wait" {
+		waitsBegun.Add(1)
+	}
 	label, _ := ctx.Value(labelKey{}).(string)
 	kind := "foreground"
 	if call.Background {

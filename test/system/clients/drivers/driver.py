@@ -94,6 +94,8 @@ class Driver:
                     return await self.run(command)
                 finally:
                     label.reset(token)
+            case ["waits-begun"]:
+                return self.calls.waits_begun
             case ["calls"]:
                 return self.calls.take()
             case ["busy", milliseconds]:

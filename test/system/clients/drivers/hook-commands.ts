@@ -6,6 +6,7 @@ type Commands = Record<string, (...words: string[]) => Promise<unknown>>;
 
 const labels = new AsyncLocalStorage<string>();
 const calls: string[] = [];
+let waitsBegun = 0;
 
 function fail(): never {
   throw new Error("a bug in the hook");
@@ -14,6 +15,7 @@ function fail(): never {
 export const hookCommands = (answerTo: (words: readonly string[]) => Promise<string>): Commands => ({
   async "report-calls"() {
     observeCalls(({ operation, background }) => {
+      if (operation === "wait") waitsBegun += 1;
       const label = labels.getStore() ?? "-";
       const kind = background ? "background" : "foreground";
       return ({ outcome, server = "-", attempts, queuedMs, durationMs }) => {
@@ -28,5 +30,6 @@ export const hookCommands = (answerTo: (words: readonly string[]) => Promise<str
   },
   /** Runs a command with a label in its asynchronous context. */
   traced: (label, ...words) => labels.run(label, answerTo, words),
+  "waits-begun": async () => waitsBegun,
   calls: async () => calls.splice(0).join(" ") || undefined,
 });

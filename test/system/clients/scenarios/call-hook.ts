@@ -1,7 +1,7 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
 import type { Driver } from "../driver.ts";
-import { addressesOf, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
+import { addressesOf, LONG, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
 
 /** Returns the calls that have ended since the last request, without their times. */
 async function callsOf(client: Driver): Promise<string[]> {
@@ -58,6 +58,37 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
       }
       return missing.size === 0 || undefined;
     });
+  },
+
+  async "20.4: the hook reports an update's wait for its turn, and a timeout there"({ drive, proxy }) {
+    const client = drive();
+    await client.says("report-calls → -", "burst turns → 1");
+    assert.not.match(await client.ask("calls"), "wait");
+    proxy.delayMs = 100;
+    const answer = await client.ask(`traced queued within 2000 burst${" turns".repeat(20)}`);
+    // The deadline can also end a commit.
+    assert.match(answer, /^error (UNAVAILABLE|UNCERTAIN)$/);
+    const missing = new Set(["OK", "UNAVAILABLE"]);
+    await eventually("both outcomes are reported", async () => {
+      for (const call of (await client.ask("calls")).split(" ").filter((one) => one.startsWith("wait,"))) {
+        assert.match(call, /^wait,\w+,-,0,foreground,queued,(\d+),\1$/);
+        if (!call.endsWith(",0")) missing.delete(call.split(",")[1]!);
+      }
+      return missing.size === 0 || undefined;
+    });
+  },
+
+  async "20.4: the hook reports a release's wait for earlier writes"({ drive, proxy }) {
+    const client = drive();
+    await client.says("report-calls → -", `lock waiting-release ${LONG} me → #`, "put warm-up v → #");
+    await proxy.holdReplies(async () => {
+      await client.says("start put earlier-write v → -");
+      await eventually("it is sent", () => timesSent(proxy, "earlier-write") || undefined);
+      await client.says("start release → -");
+      await repeatUntil(client, "waits-begun", /^1$/);
+    });
+    await client.says("result → -");
+    assert.match(await client.ask("calls"), "wait,OK,-,0,foreground");
   },
 
   async "20.2: a hook that fails does not affect the call"({ drive }) {

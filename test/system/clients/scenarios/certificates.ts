@@ -167,6 +167,16 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
       );
   },
 
+  async "9.6: the error for a certificate from another CA mentions certificates"({ drive, secureServer }) {
+    const { cluster, authority } = await secureServer();
+    const foreign = new Authority("foreign");
+    const own = foreign.issue({ commonName: "admin", keyUsages: "clientAuth" });
+    const certs = certificateFolder("client", own, authority.cert + foreign.cert);
+    const client = drive({ certs, timeoutMs: 3_000 }, cluster.addresses);
+    await client.says("put k v → error UNAVAILABLE");
+    await eventually("the error is logged", () => /certificate/.test(client.log) || undefined);
+  },
+
   async "2.6: a client with a busy event loop keeps its lock through a failover"({
     drive,
     proxy,
