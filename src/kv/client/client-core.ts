@@ -29,6 +29,7 @@ import { type ClientWorld, realWorld } from "./client-world.ts";
 import { withUpgradeHint } from "./keys/old-servers.ts";
 import { onlyReads } from "./keys/transaction.ts";
 import type { KeepAlive } from "./locks/keep-alive.ts";
+import { LockRejoins } from "./locks/lock-rejoins.ts";
 import { hasDeletions, OwnLocks } from "./locks/own-locks.ts";
 import { DEFAULT_TIMEOUT_MS, DEFAULT_TRY_TIMEOUT_MS } from "./policy.ts";
 
@@ -51,6 +52,7 @@ export class ClientCore {
    * Limits the concurrent writes with a TTL. Otherwise, a burst's leases would expire while its puts are still queued.
    */
   readonly expiringWrites: CallQueue;
+  readonly rejoins: LockRejoins;
   private hasResolvedServers = false;
 
   constructor(options: KvClientOptions) {
@@ -66,6 +68,7 @@ export class ClientCore {
     this.outages = new Outages(this.connections.data, options.onOutage || undefined);
     this.lifecycle = new Lifecycle(world, this.connections);
     this.expiringWrites = new CallQueue(world);
+    this.rejoins = new LockRejoins(world);
     if (options.discoverMembers === true) discoverMembers(this.connections.data, this.lifecycle.signal);
   }
 

@@ -4,7 +4,7 @@ This code runs on an asyncio event loop. `sundial.aio.Client` uses the applicati
 wrapper that runs an asyncio client on a background thread. From top to bottom:
 
     reads, writes, lists, watch                     what the methods of a client do with keys
-    holders, leases, locks                          what they do with leases and locks
+    holders, leases, locks, lock_rejoins            what they do with leases and locks
     transactions, sparing, own_locks                transactions, and how deletions treat the client's locks
     holds, keeper, renewer                          validity and renewal of leases and locks
     delivery, sessions, procedures, outages         failover, retries and exactly-once writes

@@ -306,6 +306,9 @@ class _Delivery(Generic[Args, Res]):
         """Returns when the attempt times out. A wait for the event loop or in a moving queue does not count."""
         if attempt.xid is not None:
             due_at = attempt.sent_at + self._wait
+            # A request leaves at the end of the loop's iteration, and a large burst makes that iteration long.
+            if self._operation.outlasts_queue and not self._failures:
+                self._operation.restart_timeout_at(attempt.sent_at)
         elif connection.waits_for_loop:
             due_at = time.monotonic()
         elif connection.has_calls:

@@ -17,6 +17,7 @@ from .cluster import Cluster
 from .connection import Connection
 from .discovery import Discovery
 from .loan import Loan
+from .lock_rejoins import LockRejoins
 from .loop_delay import LoopDelay
 from .nearest import NearestServer
 from .outages import Outages
@@ -52,6 +53,7 @@ class Engine:
         self.discovery = Discovery(cluster, self.servers) if cluster.discover_members else None
         self.outages = Outages(cluster.on_outage)
         self.sessions = SessionPool()
+        self.rejoins = LockRejoins()
         #: A thread that has borrowed a connection also changes these two sets, so iterate over a copy.
         self.operations: set[Operation] = set()
         self.writes: set[Write] = set()

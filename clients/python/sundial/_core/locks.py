@@ -121,7 +121,17 @@ class LockWaiter:
                 raise UnavailableError("no server is available (an earlier range deletion did not complete in time)")
             await operation.pause(_DELETION_POLL)
 
-    async def _wait_for_turn(self, operation: Operation) -> LockHold:
+    async def _rejoin(self, operation: Operation) -> LockHold:
+        with self._engine.rejoins.queued(self._args.name, operation.wake) as may_rejoin:
+            if not may_rejoin():
+                with self._engine.report_wait():
+                    while not may_rejoin():
+                        if (left := min(self._wait_ends, operation.deadline) - time.monotonic()) <= 0:
+                            raise self._taken()
+                        await operation.pause(left)
+            return await self._wait_for_turn(operation, is_rejoining=True)
+
+    async def _wait_for_turn(self, operation: Operation, *, is_rejoining: bool = False) -> LockHold:
         while True:
             if self._job is None:
                 await self._advance(operation)
@@ -130,7 +140,9 @@ class LockWaiter:
                 self._job.has_succeeded |= self._entry is not None
             operation.require_running()
             if self._entry is None:
-                continue
+                if is_rejoining or self._wait == 0:
+                    continue
+                return await self._rejoin(operation)
             if self._entry.held and is_fresh(self._since, self._entry.valid_ms / 1000):
                 return LockHold(self._engine, self._args.name, self._entry, self._since, self._ttl)
             if not self._entry.held and time.monotonic() >= self._wait_ends:

@@ -93,7 +93,7 @@ export class LockWaiter {
   }
 
   /** Joins the queue and waits for the lock. If the entry expires, as in an outage, the client rejoins at the end. */
-  private async queueUntilHeld(): Promise<KvLock> {
+  private async queueUntilHeld(isRejoining: boolean = false): Promise<KvLock> {
     const { core, request, wait } = this;
     const { timeoutMs, signal: queueSignal } = wait;
     // Once it is sent, KV_LOCK is not cancelled, because only its response names the entry that must then be deleted.
@@ -114,6 +114,8 @@ export class LockWaiter {
       const lock = entry === "lost" ? undefined : await this.holdOrLeave(entry, since);
       if (lock !== undefined) return lock;
       this.claim.place = undefined;
+      if (!isRejoining && !request.onlyIfFree)
+        return core.rejoins.run(request.name, this.stop.signal, () => this.queueUntilHeld(true));
     }
   }
 

@@ -775,6 +775,11 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return backlog(ctx, key, number(w[0]), ms(w[1])), nil
 	case "burst":
 		return burst(ctx, strings.Fields(key+" "+strings.Join(w, " ")))
+	case "crowd":
+		failures := concurrently(number(w[0]), func() error {
+			return client.WithLock(ctx, key, kv.LockOptions{TTL: ms(w[1])}, func(context.Context, *kv.Lock) error { return nil })
+		})
+		return len(failures), errors.Join(failures...)
 	case "nested":
 		err = nested(ctx, key)
 	case "contend":

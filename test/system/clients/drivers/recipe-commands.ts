@@ -182,6 +182,11 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
     await Promise.all(lists.map((list) => addToEach(list.split(","))));
     return runs;
   },
+  /** Starts `count` waiters for a lock, which each release it at once. */
+  async crowd(name, count, ttlMs) {
+    const pass = (): Promise<void> => kv().withLock(name, async () => {}, { ttlMs: Number(ttlMs) });
+    return (await Promise.all(Array.from({ length: Number(count) }, pass))).length;
+  },
   /** Runs an update whose first two runs wait for another update of the same key. */
   async nested(key) {
     await increment(kv(), key, (run) => run <= 2 && increment(kv(), key));

@@ -134,6 +134,8 @@ class RecipeCommands:
                 updates = (self.increment_slowly(kv, key, int(milliseconds) / 1000) for _ in range(int(count)))
                 ends = await asyncio.gather(*updates)
                 return f"{sum(is_committed for is_committed, _ in ends)} {max(runs for _, runs in ends)}"
+            case ["crowd", name, count, ttl_ms]:
+                return len(await asyncio.gather(*(pass_lock(kv, name, int(ttl_ms) / 1000) for _ in range(int(count)))))
             case ["nested", key]:
                 await increment_nested(kv, key)
             case _:
@@ -207,6 +209,11 @@ class RecipeCommands:
                 case ["fail"]:
                     raise sundial.LimitError("the callback has failed")
         return " ".join(read)
+
+
+async def pass_lock(kv: Dynamic, name: str, ttl: float) -> None:
+    lock = await call(kv.lock, name, ttl=ttl)
+    await call(lock.release)
 
 
 async def add_to_each(kv: Dynamic, keys: list[str], timeout: float | None) -> int:

@@ -28,7 +28,7 @@ class Overload(unittest.IsolatedAsyncioTestCase):
 
         await asyncio.gather(*(self.kv.update(increment) for _ in range(100)))
         # An update reads again after a rest, and one that finds no queue any more has a conflict.
-        self.assertLess(len(self.results), 250)
+        self.assertLess(sum(result.attempts > 0 for result in self.results), 250)
         self.assertEqual(await self.kv.add("overload/total", 0), 100)
 
     async def test_after_a_timeout_in_the_queue_old_calls_yield_to_young_calls(self) -> None:
@@ -55,6 +55,21 @@ class Overload(unittest.IsolatedAsyncioTestCase):
         read.deadline = time.monotonic()
         await self.kv.get("missing")
         self.assertIsNone(await update)
+
+    async def test_the_timeout_of_an_update_s_read_starts_when_the_busy_loop_has_sent_it(self) -> None:
+        await self.kv.get("missing")
+        updates = [asyncio.create_task(self.kv.update(lambda tx: tx.get("missing"))) for _ in range(2)]
+        await asyncio.sleep(0)
+        reads = list(self.kv._engine().operations)
+        [open_connection] = self.kv._engine().servers.open_connections()
+        open_connection._transport.pause_reading()  # type: ignore[union-attr]
+        for read in reads:
+            read.deadline = time.monotonic()
+            read.wake()
+        await asyncio.sleep(0)
+        self.assertEqual([read.time_left > 0 for read in reads], [True, True])
+        open_connection._transport.resume_reading()  # type: ignore[union-attr]
+        self.assertEqual(await asyncio.gather(*updates), [None, None])
 
     async def test_the_turn_and_the_snapshot_skip_waiters_that_have_left_or_cannot_finish(self) -> None:
         queues = UpdateQueues(self.kv._cluster)

@@ -91,6 +91,22 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     assert.match(await client.ask("calls"), "wait,OK,-,0,foreground");
   },
 
+  async "6.16, 20.4: only 32 waiters that have lost their entries rejoin at a time"({ drive, kv }) {
+    const client = drive();
+    const holder = await kv.lock("crowded", { ttlMs: LONG });
+    const entries = async (count: number): Promise<Uint8Array[]> =>
+      eventually(`the queue has ${count} waiters`, async () => {
+        const waiters = (await kv.range({ prefix: "crowded/" })).pairs.slice(1);
+        return waiters.length === count ? waiters.map(({ key }) => key) : undefined;
+      });
+    await client.says("report-calls → -", "start crowd crowded 40 10000 → -");
+    await Promise.all((await entries(40)).map((key) => kv.delete(key)));
+    await repeatUntil(client, "waits-begun", /^8$/);
+    await entries(32);
+    await holder.release();
+    await client.says("result → 40");
+  },
+
   async "20.2: a hook that fails does not affect the call"({ drive }) {
     await drive().says(
       "report-calls-and-fail → -",
