@@ -322,7 +322,8 @@ class _Delivery(Generic[Args, Res]):
     def _prepare_to_send(self) -> bytearray | None:
         """Takes a session only now, so that queued writes use none. Returns None if it is too late to send."""
         if self._queued_for is not None:
-            self._operation.restart_timeout_at(self._queued_for.completed_at)
+            # The queue has just advanced, although the calls that have made room may not have noticed that yet.
+            self._operation.restart_timeout()
             self._queued_for = None
         if self._operation.is_ending or self._is_too_old_to_resend():
             return None

@@ -71,6 +71,19 @@ class Overload(unittest.IsolatedAsyncioTestCase):
         open_connection._transport.resume_reading()  # type: ignore[union-attr]
         self.assertEqual(await asyncio.gather(*updates), [None, None])
 
+    async def test_the_read_of_an_update_is_sent_when_its_turn_comes_after_a_stall_of_the_loop(self) -> None:
+        await self.kv.get("missing")
+        [full] = self.kv._engine().servers.open_connections()
+        with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 0):
+            update = asyncio.create_task(self.kv.update(lambda tx: tx.get("missing")))
+            await asyncio.sleep(0)
+        [read] = self.kv._engine().operations
+        read.deadline = time.monotonic()
+        full._endpoint.completed_at -= read.timeout
+        full._send_queued()
+        self.assertTrue(read.has_sent)
+        self.assertIsNone(await update)
+
     async def test_the_turn_and_the_snapshot_skip_waiters_that_have_left_or_cannot_finish(self) -> None:
         queues = UpdateQueues(self.kv._cluster)
         first, cancelled, next_up, last = (Turn(b"k", math.inf, math.inf) for _ in range(4))
