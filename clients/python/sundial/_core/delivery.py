@@ -23,7 +23,7 @@ from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
 from ..gen.kv import KvStatus
 from . import direct
 from .attempt import Attempt
-from .call_hooks import Call, CallReport
+from .call_hooks import Call, CallReport, outcome_of
 from .cluster import other_cluster_failure
 from .connection import Connection
 from .endpoint import Endpoint
@@ -85,7 +85,7 @@ async def call(
             report.note_attempt(loan.endpoint.address)
     except BaseException as error:
         if report is not None:
-            report.end(error.code if isinstance(error, Error) else "ABORTED")
+            report.end(outcome_of(error))
         raise
     if report is not None:
         report.end(response.result.status.name.removeprefix("KV_"))
@@ -306,6 +306,9 @@ class _Delivery(Generic[Args, Res]):
         """Returns when the attempt times out. A wait for the event loop or in a moving queue does not count."""
         if attempt.xid is not None:
             due_at = attempt.sent_at + self._wait
+            # A request leaves at the end of the loop's iteration, and a large burst makes that iteration long.
+            if self._operation.outlasts_queue and not self._failures:
+                self._operation.restart_timeout_at(attempt.sent_at)
         elif connection.waits_for_loop:
             due_at = time.monotonic()
         elif connection.has_calls:
@@ -319,7 +322,8 @@ class _Delivery(Generic[Args, Res]):
     def _prepare_to_send(self) -> bytearray | None:
         """Takes a session only now, so that queued writes use none. Returns None if it is too late to send."""
         if self._queued_for is not None:
-            self._operation.restart_timeout_at(self._queued_for.completed_at)
+            # The queue has just advanced, although the calls that have made room may not have noticed that yet.
+            self._operation.restart_timeout()
             self._queued_for = None
         if self._operation.is_ending or self._is_too_old_to_resend():
             return None

@@ -7,6 +7,7 @@
 import { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { throwIfAborted } from "../arguments/read-arguments.ts";
+import { reportTimeout, reportWait } from "../calls/call-report.ts";
 import type { InternalCallOptions } from "../calls/delivery-limits.ts";
 import { RepeatedWarning } from "../calls/repeated-warning.ts";
 import { AFTER_UNCERTAIN_ATTEMPT, hasCode, isOutage } from "../calls/try-failure.ts";
@@ -105,6 +106,8 @@ class Updater implements Contender {
    */
   private hasSeenStore = false;
   private turn: Turn | undefined;
+  /** Whether a conflict has moved the update to another queue. */
+  private hasMoved = false;
 
   constructor(store: Store, options: KvCallOptions) {
     this.store = store;
@@ -131,17 +134,19 @@ class Updater implements Contender {
     const { footprint } = attempt;
     this.hasSeenStore ||= attempt.known === undefined;
     if (isComplete && footprint.writes.size === 0 && this.hasSeenStore) return true;
-    const hadTurn = this.turn !== undefined;
     const contended = contendedKeys(footprint);
-    const queued = hadTurn ? undefined : contended.find((name) => this.shared.queues.has(name));
     this.snapshot = undefined;
-    if (isComplete && queued === undefined) {
+    if (this.turn === undefined && contended.length > 0) {
+      const name = this.shared.queues.busiest(contended);
+      if (this.shared.queues.has(name)) {
+        await this.waitForFirstTurn(name, contended, attempt);
+        return false;
+      }
       // Take the turn before the commit, so that the client's other updates send no commits that must fail.
-      if (!hadTurn && contended.length > 0) this.join(contended[0]!);
-      if (await this.commit(attempt)) return true;
+      this.join(name);
     }
-    if (contended.length === 0 || (hadTurn && this.holdsTurn)) await this.backOff();
-    else await this.waitForTurn(queued ?? changedKey(contended, footprint, this.snapshot), attempt);
+    if (isComplete && (await this.commit(attempt))) return true;
+    await this.prepareRetry(contended, attempt);
     return false;
   }
 
@@ -204,17 +209,47 @@ class Updater implements Contender {
     this.shared.commits.add(this.snapshot);
   }
 
+  /** By the end of the wait, the client's other updates may have revealed that another key is the busier one. */
+  private async waitForFirstTurn(
+    name: string,
+    contended: readonly string[],
+    attempt: Attempt,
+  ): Promise<void> {
+    await this.waitForTurn(name, attempt);
+    const busiest = this.shared.queues.busiest([name, ...contended]);
+    if (this.holdsTurn && busiest !== name) await this.waitForTurn(busiest, attempt);
+  }
+
+  /** Moves to the queue of a key that has caused the conflict, or stays (rule 16.7). */
+  private async prepareRetry(contended: readonly string[], attempt: Attempt): Promise<void> {
+    if (this.turn === undefined) return this.backOff();
+    const own = this.turn.name;
+    const changed = changedKeys(contended, attempt.footprint, this.snapshot);
+    // A further move needs a longer queue. Otherwise, an update could alternate between two busy keys for ever.
+    const mayStay = this.hasMoved || changed.length === 0 || changed.includes(own);
+    const name = this.shared.queues.busiest(mayStay ? [own, ...changed] : changed);
+    if (name === own && this.holdsTurn) return this.backOff();
+    this.hasMoved ||= name !== own;
+    await this.waitForTurn(name, attempt);
+  }
+
   private async waitForTurn(name: string, { revision = 0 }: Attempt): Promise<void> {
-    const { core } = this;
-    const { queues } = this.shared;
     this.limits();
-    const turn = this.turn?.name === name && this.holdsTurn ? this.turn : this.join(name);
-    if (!this.holdsTurn) await this.waitInQueue(turn, revision);
-    const restMs = queues.restLeftMs(name);
+    const turn = this.join(name);
+    if (this.holdsTurn && this.shared.queues.restLeftMs(name) === 0) return;
+    await reportWait(this.core.world, async () => {
+      if (!this.holdsTurn) await this.waitInQueue(turn, revision);
+      await this.rest(name);
+      this.requireNotCancelled();
+    });
+  }
+
+  private async rest(name: string): Promise<void> {
+    const restMs = this.shared.queues.restLeftMs(name);
     if (restMs === 0) return;
     // The rest must leave the update time to commit.
     await this.pause(Math.min(restMs, this.leftMs / 2));
-    this.contestStartMs = core.world.nowMs();
+    this.contestStartMs = this.core.world.nowMs();
     this.snapshot = undefined;
   }
 
@@ -282,13 +317,20 @@ class Updater implements Contender {
     return new KvUnavailableError(`the update was not committed within ${this.options.timeoutMs} ms`, []);
   }
 
+  private requireNotCancelled(): void {
+    throwIfAborted(this.options);
+    this.core.lifecycle.requireOpen();
+  }
+
   /** Returns the limits for the next request, or throws if the update must end. */
   private readonly limits = (): InternalCallOptions => {
     const { signal, timeoutMs } = this.options;
     const { leftMs } = this;
-    throwIfAborted({ signal });
-    this.core.lifecycle.requireOpen();
-    if (leftMs <= 0) throw this.timeoutError();
+    this.requireNotCancelled();
+    if (leftMs <= 0) {
+      reportTimeout(this.core.world);
+      throw this.timeoutError();
+    }
     return {
       signal,
       timeoutMs: timeoutMs && Math.min(leftMs, timeoutMs),
@@ -330,9 +372,8 @@ function contendedKeys({ reads, ranges, writes }: Footprint): string[] {
   return [...writtenRanges.map(({ start }) => start), ...written.filter((name) => reads.has(name))];
 }
 
-/** Returns the key that caused the conflict if it is among `names`, and otherwise the first of them. */
-function changedKey(names: readonly string[], { reads }: Footprint, snapshot: Snapshot | undefined): string {
-  return (
-    names.find((name) => snapshot?.keys.get(name)?.modRevision !== reads.get(name)?.modRevision) ?? names[0]!
-  );
+/** Returns those of `names` that have changed since the attempt read them, as far as the failed commit has shown. */
+function changedKeys(names: readonly string[], { reads }: Footprint, latest: Snapshot | undefined): string[] {
+  if (latest === undefined) return [];
+  return names.filter((name) => latest.keys.get(name)?.modRevision !== reads.get(name)?.modRevision);
 }

@@ -45,6 +45,7 @@ var (
 
 	// endedCalls has the calls that the hook has reported since the last calls command.
 	endedCalls = make(chan string, 10_000)
+	waitsBegun atomic.Int32
 
 	cancelWatch func()
 	// These belong to the command that runs in the background.
@@ -347,6 +348,8 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		client, err = kv.New(config)
 	case "traced":
 		return answerTo(context.WithValue(ctx, labelKey{}, key), w), nil
+	case "waits-begun":
+		return waitsBegun.Load(), nil
 	case "calls":
 		return takeCalls(), nil
 	case "busy":
@@ -500,6 +503,9 @@ func recordOutage(err error) {
 type labelKey struct{}
 
 func recordCall(ctx context.Context, call kv.Call) func(kv.CallResult) {
+	if call.Operation == "wait" {
+		waitsBegun.Add(1)
+	}
 	label, _ := ctx.Value(labelKey{}).(string)
 	kind := "foreground"
 	if call.Background {
@@ -635,6 +641,24 @@ func backlog(ctx context.Context, key string, count int, delay time.Duration) st
 	return fmt.Sprint(committed.Load(), slices.Max(allRuns))
 }
 
+// burst starts one update for each list of keys, such as "a,b", which adds 1 to each key. It returns the runs of all.
+func burst(ctx context.Context, lists []string) (any, error) {
+	runs.Store(0)
+	var started atomic.Int32
+	failures := concurrently(len(lists), func() error {
+		keys := strings.Split(lists[started.Add(1)-1], ",")
+		return kv.WithCodec(scope(), kv.JSON[int64]()).Update(ctx, func(tx *kv.Tx[int64]) (err error) {
+			runs.Add(1)
+			for _, key := range keys {
+				previous, _ := tx.Get(key)
+				err = tx.Put(key, previous+1)
+			}
+			return err
+		})
+	})
+	return runs.Load(), errors.Join(failures...)
+}
+
 func nested(ctx context.Context, key string) error {
 	_, err := incrementAround(ctx, key, func(run int) (err error) {
 		if run <= 2 {
@@ -749,6 +773,13 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return runSteps(ctx, arguments)
 	case "backlog":
 		return backlog(ctx, key, number(w[0]), ms(w[1])), nil
+	case "burst":
+		return burst(ctx, strings.Fields(key+" "+strings.Join(w, " ")))
+	case "crowd":
+		failures := concurrently(number(w[0]), func() error {
+			return client.WithLock(ctx, key, kv.LockOptions{TTL: ms(w[1])}, func(context.Context, *kv.Lock) error { return nil })
+		})
+		return len(failures), errors.Join(failures...)
 	case "nested":
 		err = nested(ctx, key)
 	case "contend":

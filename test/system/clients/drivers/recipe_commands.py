@@ -134,6 +134,8 @@ class RecipeCommands:
                 updates = (self.increment_slowly(kv, key, int(milliseconds) / 1000) for _ in range(int(count)))
                 ends = await asyncio.gather(*updates)
                 return f"{sum(is_committed for is_committed, _ in ends)} {max(runs for _, runs in ends)}"
+            case ["crowd", name, count, ttl_ms]:
+                return len(await asyncio.gather(*(pass_lock(kv, name, int(ttl_ms) / 1000) for _ in range(int(count)))))
             case ["nested", key]:
                 await increment_nested(kv, key)
             case _:
@@ -207,6 +209,29 @@ class RecipeCommands:
                 case ["fail"]:
                     raise sundial.LimitError("the callback has failed")
         return " ".join(read)
+
+
+async def pass_lock(kv: Dynamic, name: str, ttl: float) -> None:
+    lock = await call(kv.lock, name, ttl=ttl)
+    await call(lock.release)
+
+
+async def add_to_each(kv: Dynamic, keys: list[str], timeout: float | None) -> int:
+    """Adds 1 to each key in one update, and returns how often its callback ran."""
+    runs = itertools.count()
+
+    def blocking_work(tx: Dynamic) -> None:
+        next(runs)
+        for key in keys:
+            put_sum(tx, key, tx.get(key))
+
+    async def work(tx: Dynamic) -> None:
+        next(runs)
+        for key in keys:
+            put_sum(tx, key, await tx.get(key))
+
+    await call(kv.update, blocking_work if IS_BLOCKING else work, timeout=timeout)
+    return next(runs)
 
 
 def put_sum(tx: Dynamic, key: str, pair: Dynamic) -> int:

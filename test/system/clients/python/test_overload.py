@@ -28,7 +28,7 @@ class Overload(unittest.IsolatedAsyncioTestCase):
 
         await asyncio.gather(*(self.kv.update(increment) for _ in range(100)))
         # An update reads again after a rest, and one that finds no queue any more has a conflict.
-        self.assertLess(len(self.results), 250)
+        self.assertLess(sum(result.attempts > 0 for result in self.results), 250)
         self.assertEqual(await self.kv.add("overload/total", 0), 100)
 
     async def test_after_a_timeout_in_the_queue_old_calls_yield_to_young_calls(self) -> None:
@@ -54,6 +54,34 @@ class Overload(unittest.IsolatedAsyncioTestCase):
         [read] = self.kv._engine().operations
         read.deadline = time.monotonic()
         await self.kv.get("missing")
+        self.assertIsNone(await update)
+
+    async def test_the_timeout_of_an_update_s_read_starts_when_the_busy_loop_has_sent_it(self) -> None:
+        await self.kv.get("missing")
+        updates = [asyncio.create_task(self.kv.update(lambda tx: tx.get("missing"))) for _ in range(2)]
+        await asyncio.sleep(0)
+        reads = list(self.kv._engine().operations)
+        [open_connection] = self.kv._engine().servers.open_connections()
+        open_connection._transport.pause_reading()  # type: ignore[union-attr]
+        for read in reads:
+            read.deadline = time.monotonic()
+            read.wake()
+        await asyncio.sleep(0)
+        self.assertEqual([read.time_left > 0 for read in reads], [True, True])
+        open_connection._transport.resume_reading()  # type: ignore[union-attr]
+        self.assertEqual(await asyncio.gather(*updates), [None, None])
+
+    async def test_the_read_of_an_update_is_sent_when_its_turn_comes_after_a_stall_of_the_loop(self) -> None:
+        await self.kv.get("missing")
+        [full] = self.kv._engine().servers.open_connections()
+        with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 0):
+            update = asyncio.create_task(self.kv.update(lambda tx: tx.get("missing")))
+            await asyncio.sleep(0)
+        [read] = self.kv._engine().operations
+        read.deadline = time.monotonic()
+        full._endpoint.completed_at -= read.timeout
+        full._send_queued()
+        self.assertTrue(read.has_sent)
         self.assertIsNone(await update)
 
     async def test_the_turn_and_the_snapshot_skip_waiters_that_have_left_or_cannot_finish(self) -> None:
