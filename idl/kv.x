@@ -23,7 +23,7 @@
  *     Watches            KV_WATCH
  *     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
- *     Locks              KV_LOCK, KV_LOCK_WAIT
+ *     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Clients            KV_CLIENTS (who uses a server)
@@ -907,7 +907,7 @@ struct kv_lock_args {
 
 struct kv_lock_wait_args {
     kv_key place;
-    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
+    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; returns sooner when the lock is held, or after ttl_ms / 2 */
 };
 
 struct kv_lock_ok {
@@ -916,7 +916,8 @@ struct kv_lock_ok {
                                        token of every earlier holder */
     bool held;
     unsigned int valid_ms;          /* the place lasts at least this long, counted from before the call was sent */
-    kv_key behind;                  /* the place just ahead in the queue; empty if this one is first */
+    kv_key behind;                  /* the place just ahead in the queue; empty if this one is first, or if the lock's
+                                       limit is above 1 */
     kv_revision revision;           /* the store's revision; watch from revision + 1 to see the place ahead released */
 };
 
@@ -931,6 +932,53 @@ default:
 struct kv_lock_res {
     kv_header header;
     kv_lock_result result;
+};
+
+/*
+ * KV_LOCK_WITH_LIMIT joins the queue of a lock that the first `limit` places hold together. KV_LOCK is the same call
+ * with a limit of 1. Wait, renew and release as described above. Tickets do not order simultaneous holders, so a
+ * resource that rejects lower tickets would reject valid holders. The check for the key of the place still works.
+ *
+ * All places of a queue have the same limit. Both calls return KV_INVALID while the queue has another one.
+ * KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
+ * KV_TIME_AND_AUTHOR is on.
+ *
+ * An older gateway adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
+ * a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+ */
+const KV_LOCK_LIMIT_MAX = 256;
+
+struct kv_lock_with_limit_args {
+    kv_session session;
+    unsigned hyper sequence;
+    kv_key name;
+    kv_value value;
+    unsigned int ttl_ms;
+    bool only_if_free;              /* return KV_CONFLICT if the new place would have to wait */
+    unsigned int limit;             /* the maximum number of holders, from 1 to KV_LOCK_LIMIT_MAX */
+};
+
+/* KV_LOCK_HOLDERS reports which places hold a lock. It needs permission to read the lock's queue. */
+struct kv_lock_holders_args {
+    kv_key name;
+    kv_consistency consistency;
+};
+
+struct kv_lock_holders_ok {
+    unsigned int limit;                         /* 0 if the queue does not begin with a place */
+    kv_revision tickets<KV_LOCK_LIMIT_MAX>;     /* of the holders, in the order of the queue */
+};
+
+union kv_lock_holders_result switch (kv_status status) {
+case KV_OK:
+    kv_lock_holders_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_lock_holders_res {
+    kv_header header;
+    kv_lock_holders_result result;
 };
 
 /* --- Servers ------------------------------------------------------------------------------------------------------ */
@@ -1633,5 +1681,7 @@ program KV_PROGRAM {
         kv_log_res KV_LOG(kv_log_args) = 43;
         kv_resources_res KV_RESOURCES(kv_resources_args) = 44;
         kv_clients_res KV_CLIENTS(void) = 45;
+        kv_lock_res KV_LOCK_WITH_LIMIT(kv_lock_with_limit_args) = 47;
+        kv_lock_holders_res KV_LOCK_HOLDERS(kv_lock_holders_args) = 48;
     } = 1;
 } = 0x20004B56;

@@ -472,7 +472,7 @@ paths:
       - { name: name, in: path, required: true, schema: { type: string } }
     get:
       operationId: getLock
-      summary: Show the holder of a lock and its waiters
+      summary: Show the holders of a lock and its waiters
       responses:
         "200":
           description: The lock's queue, which is empty if the lock is free.
@@ -494,6 +494,14 @@ paths:
               properties:
                 ttlMs: { $ref: "#/components/schemas/Ttl", default: 10000 }
                 waitMs: { type: integer, minimum: 0, maximum: 60000, default: 0 }
+                limit:
+                  type: integer
+                  minimum: 1
+                  maximum: 256
+                  default: 1
+                  description: >-
+                    How many clients can hold the lock at once. The status is 400 while the lock is in use
+                    with another limit.
                 value: { type: string, description: A description of the holder that other clients can read. }
                 valueHex: { $ref: "#/components/schemas/Hex" }
       responses:
@@ -819,16 +827,18 @@ components:
       properties:
         name: { type: string }
         nameHex: { $ref: "#/components/schemas/Hex" }
+        limit: { type: integer, description: The maximum number of holders. A free lock has none. }
         more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array
-          description: The first entry holds the lock, and the others are waiting.
+          description: The holders, followed by the waiters.
           items:
             type: object
             required: [ticket, leftMs]
             properties:
               {
                 ticket: { type: integer },
+                held: { type: boolean },
                 leftMs: { type: integer },
                 value: { type: string },
                 valueHex: { $ref: "#/components/schemas/Hex" },

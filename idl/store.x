@@ -112,7 +112,8 @@ const STORE_LEASE_KEYS_MAX = 1000;
 enum store_lease_kind {
     STORE_LEASE = 0,
     STORE_LEASE_OF_KEYS = 1,            /* it ends with the last of its keys */
-    STORE_PLACE = 2                     /* in the queue of a lock: the id is the revision that created its key */
+    STORE_PLACE = 2                     /* in the queue of a lock: the id is the revision that created its key,
+                                           with the lock's limit minus 1 in the first byte */
 };
 
 struct store_lease {

@@ -144,6 +144,9 @@ export class FakeKvServer
   readonly leaseRevoke: KvV1Handlers["leaseRevoke"] = (args) => callHandler(UNFORMED, "leaseRevoke", args);
   readonly leases: KvV1Handlers["leases"] = (args) => callHandler(UNFORMED, "leases", args);
   readonly lock: KvV1Handlers["lock"] = (args) => callHandler(UNFORMED, "lock", args);
+  readonly lockWithLimit: KvV1Handlers["lockWithLimit"] = (args) =>
+    callHandler(UNFORMED, "lockWithLimit", args);
+  readonly lockHolders: KvV1Handlers["lockHolders"] = (args) => callHandler(UNFORMED, "lockHolders", args);
   readonly lockWait: KvV1Handlers["lockWait"] = (args) => callHandler(UNFORMED, "lockWait", args);
   connections = 0;
   /** The oldest revision that can be read. */

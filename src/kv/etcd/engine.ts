@@ -28,6 +28,7 @@ import { type EtcdEvent, EtcdHealth } from "./health.ts";
 import { KeyLeases } from "./key-leases.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
+import { lockHolderAnswers } from "./lock-limits.ts";
 import { LockValidity } from "./lock-validity.ts";
 import { LockWaiters } from "./lock-waiters.ts";
 import { lockAnswers, lockWaitAnswers } from "./locks.ts";
@@ -104,6 +105,7 @@ export class EtcdEngine implements KnownRights {
       ...etcdLeaseAnswers(forRenewals),
       ...lockAnswers(parts, parts.lockWaiters),
       ...lockWaitAnswers({ ...forRenewals, leases, restores, validity }, parts.lockWaiters, waits),
+      ...lockHolderAnswers(parts),
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
       ...logAnswers(parts, limits),

@@ -58,6 +58,11 @@ export function endingKey(leaseId: string): Buffer {
   return keyOfLease("ending", leaseId);
 }
 
+/** Returns the key that records the limit of a lock entry. These keys have the same order as their entries. */
+export function limitKey(place: Uint8Array): Buffer {
+  return Buffer.concat([Buffer.from(`${PREFIX}limit/`), place]);
+}
+
 /** Returns the key that records a raised cap on a lock's `valid_ms`. See `LockValidity`. */
 export function validityKey(validMs: number): Buffer {
   return Buffer.from(`${PREFIX}validity/${validMs}`);

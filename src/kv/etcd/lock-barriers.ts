@@ -4,12 +4,13 @@
  */
 
 import type { RequestOp } from "../gen/etcd.ts";
-import { type KvLockResult, KvStatus } from "../gen/kv.ts";
+import { type KvLockResult, type KvPair, KvStatus } from "../gen/kv.ts";
 import { refusal } from "../protocol/refusal.ts";
 import type { EtcdClient } from "./client.ts";
 import { isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { isReserved } from "./keys.ts";
 import { mapInBatches } from "./leases.ts";
 import type { LockValidity } from "./lock-validity.ts";
 import { isOwnLease, type OwnLeases, ttlSeconds } from "./own-leases.ts";
@@ -31,6 +32,10 @@ const LOST_IN_RESTORE: KvLockResult = refusal(
   KvStatus.KV_GONE,
   "the place in the queue is lost, because etcd was restored",
 );
+
+export function isBarrier({ value }: KvPair): boolean {
+  return BARRIER_VALUE.equals(value);
+}
 
 /** Returns the response to a request for a lock that does not want to wait for the end of the grace period. */
 export function locksPaused({ etcd }: BarrierParts, { endsMs }: GracePeriod): KvLockResult {
@@ -62,7 +67,7 @@ export async function shortenVoidEntries(parts: BarrierParts, grace: GracePeriod
   await mapInBatches(listed?.leases.filter(({ id }) => isOwnLease(id, "place")) ?? [], async ({ id }) => {
     const call = etcd.newCall();
     const { ttl, keys } = await etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id, keys: true });
-    const [key] = keys;
+    const key = keys.find((one) => !isReserved(one));
     if (key === undefined || Number(ttl) * 1_000 <= grace.lengthMs) return;
     const isOld = { key, target: "CREATE", result: "LESS", createRevision: grace.revision } as const;
     const success = [await barrierAt(parts, call, key, grace)];

@@ -4,6 +4,7 @@ import { sleep } from "../platform/sleep.ts";
 import { lockOf, queueOf } from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
+import { HolderReads } from "./holder-reads.ts";
 import { keepAlive } from "./leases.ts";
 import { pairOf } from "./pair.ts";
 import { ALIGNMENT_MS, FRESH_LEASE_MS, FRESH_LEASE_SHARE, MANY_WAITERS, RENEWAL_BATCH_MS } from "./policy.ts";
@@ -14,7 +15,9 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 export interface LockWaiter {
   readonly standing: KvLockOk;
   readonly lease: string;
-  /** Aborted when the waiter's key in the lock's queue, or the key ahead of it, may have been deleted. */
+  /** Set if the lock's limit is above 1. The waiter then depends on all holders, and not on its predecessor. */
+  readonly holders: HolderReads | undefined;
+  /** Aborted when the waiter's key in the lock's queue, or a key that it waits for, may have been deleted. */
   readonly outdated: AbortController;
   expiresMs: number;
   /** When the lease of a new queue entry was requested. It is undefined after the first wait. */
@@ -25,6 +28,8 @@ export interface LockWaiter {
 interface WatchedQueue {
   readonly byPlace: Map<string, LockWaiter>;
   readonly byPredecessor: Map<string, LockWaiter>;
+  /** The reads for the waiters with a limit above 1, by limit. Limits differ only around a restore or an upgrade. */
+  readonly holders: Map<number, HolderReads>;
   readonly end: AbortController;
   /** Resolves when etcd has created the watch. */
   readonly created: Promise<true>;
@@ -56,27 +61,28 @@ export class LockWaiters {
     return this.queues.get(toLatin1(lockOf(place)))?.byPlace.get(toLatin1(place));
   }
 
-  add({ place, behind, ...rest }: KvLockOk, lease: string): LockWaiter {
+  add({ place, behind, ...rest }: KvLockOk, lease: string, limit: number = 1): LockWaiter {
     const { etcd } = this.parts;
     // Copy the keys, because they are views that would keep larger messages in memory.
     const standing = { ...rest, place: Buffer.from(place), behind: Buffer.from(behind) };
     const name = lockOf(standing.place);
     const queue = this.queues.get(toLatin1(name)) ?? this.watch(name);
     const expiresMs = etcd.clock.nowMs() + standing.validMs;
-    const waiter = { standing, lease, outdated: new AbortController(), expiresMs };
     this.remove(queue, queue.byPlace.get(toLatin1(place)));
     this.remove(queue, queue.byPredecessor.get(toLatin1(behind)));
+    const holders = limit === 1 ? undefined : this.useHolderReads(queue, name, limit);
+    const waiter = { standing, lease, holders, outdated: new AbortController(), expiresMs };
     queue.byPlace.set(toLatin1(place), waiter);
-    queue.byPredecessor.set(toLatin1(behind), waiter);
+    if (holders === undefined) queue.byPredecessor.set(toLatin1(behind), waiter);
     this.count += 1;
     if (queue.revision > standing.revision) void this.pollUntilWatched(queue, waiter);
     return waiter;
   }
 
   /** Registers a new waiter if its lock is already watched, so that its first wait can start without a request. */
-  expect(standing: KvLockOk, lease: string, grantedMs: number): void {
+  expect(standing: KvLockOk, lease: string, grantedMs: number, limit: number = 1): void {
     if (standing.held || !this.queues.has(toLatin1(lockOf(standing.place)))) return;
-    this.add(standing, lease).grantedMs = grantedMs;
+    this.add(standing, lease, limit).grantedMs = grantedMs;
   }
 
   /**
@@ -126,8 +132,28 @@ export class LockWaiters {
     for (const { end } of this.queues.values()) end.abort();
   }
 
+  private useHolderReads(queue: WatchedQueue, name: Uint8Array, limit: number): HolderReads {
+    const holders = queue.holders.get(limit) ?? new HolderReads(this.parts, name, limit);
+    queue.holders.set(limit, holders);
+    holders.users += 1;
+    return holders;
+  }
+
+  /** Wakes the waiters that hold the lock now. After a failure it wakes all, whose next read reports what is wrong. */
+  private async wakeHolders(queue: WatchedQueue, holders: HolderReads): Promise<void> {
+    const places = await holders.read().catch(() => queue.end.abort());
+    for (const place of places ?? []) this.remove(queue, queue.byPlace.get(place));
+  }
+
+  /** Whether a read shows that the waiter must still wait for the same reason. Rejects with `Refused`. */
+  private async isBlocked({ standing, holders }: LockWaiter): Promise<boolean> {
+    if (holders !== undefined) return !(await holders.read()).has(toLatin1(standing.place));
+    const reader = new EtcdReader(this.parts, this.parts.etcd.newCall());
+    return (await reader.head(standing.behind)) !== undefined;
+  }
+
   /**
-   * Polls the waiter's predecessor until the queue's watch exists, because the watch misses earlier deletions. Starting
+   * Polls the keys ahead of the waiter until the queue's watch exists, because the watch misses earlier deletions. Starting
    * the watch at a past revision would take up to 100 ms, unlike a read.
    */
   private async pollUntilWatched(queue: WatchedQueue, waiter: LockWaiter): Promise<void> {
@@ -138,9 +164,7 @@ export class LockWaiters {
     });
     while (!waiter.outdated.signal.aborted) {
       const isLastRead = isWatched;
-      const reader = new EtcdReader(this.parts, etcd.newCall());
-      const predecessor = await reader.head(waiter.standing.behind).catch(() => undefined);
-      if (predecessor === undefined) return this.remove(queue, waiter);
+      if (!(await this.isBlocked(waiter).catch(() => false))) return this.remove(queue, waiter);
       if (isLastRead) return;
       await sleep(etcd.clock, UNWATCHED_POLL_MS);
     }
@@ -167,6 +191,7 @@ export class LockWaiters {
     const queue: WatchedQueue = {
       byPlace: new Map(),
       byPredecessor: new Map(),
+      holders: new Map(),
       end,
       created,
       revision: Number.POSITIVE_INFINITY,
@@ -192,6 +217,8 @@ export class LockWaiters {
               this.remove(queue, queue.byPlace.get(key));
               this.remove(queue, queue.byPredecessor.get(key));
             }
+            if (response.events.length > 0)
+              for (const holders of queue.holders.values()) void this.wakeHolders(queue, holders);
           }
         } finally {
           end.abort();
@@ -206,6 +233,8 @@ export class LockWaiters {
     if (waiter === undefined || waiter.outdated.signal.aborted) return;
     queue.byPlace.delete(toLatin1(waiter.standing.place));
     queue.byPredecessor.delete(toLatin1(waiter.standing.behind));
+    const { holders } = waiter;
+    if (holders !== undefined && --holders.users === 0) queue.holders.delete(holders.limit);
     this.count -= 1;
     // Pass an abort reason, because Node.js would otherwise spend time creating an exception with a stack trace.
     waiter.outdated.abort("outdated");

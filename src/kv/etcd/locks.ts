@@ -1,7 +1,14 @@
+/**
+ * The gateway's handlers for joining a lock's queue, and for waiting in it.
+ *
+ * Tested in `test/system/behaviour/engines.test.ts` and `test/system/behaviour/lock-limits.test.ts`.
+ */
+
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import {
   KV_LOCK,
-  type KvLockArgs,
+  KV_LOCK_WITH_LIMIT,
+  type KvLockOk,
   type KvLockResult,
   type KvPair,
   type KvRight,
@@ -9,8 +16,10 @@ import {
   kvLockResultCodec,
 } from "../gen/kv.ts";
 import { Deadline } from "../platform/deadline.ts";
+import type { KvContext } from "../protocol/handlers.ts";
 import {
   insideQueue,
+  type LockArgs,
   lockOf,
   looksLikePlace,
   placeOf,
@@ -30,9 +39,10 @@ import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
 import { type BarrierParts, barrierAt, locksPaused, promised } from "./lock-barriers.ts";
 import { holderOfAny } from "./lock-entries.ts";
+import { frontOfQueue, limitOf, limitOfQueue, limitRecordOps, readAtOnce } from "./lock-limits.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
-import { pairsIn } from "./pair.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
@@ -40,17 +50,19 @@ import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 /** In a busy lock queue, the number in an entry's key exceeds that of the previous entry by at most this much. */
 const NEARBY = 32;
 
-/** Returns the handler for KV_LOCK. As in the native engine, a lock is a queue of keys, each with its own lease. */
-export function lockAnswers(parts: WriterParts & BarrierParts, waiters: LockWaiters): EtcdAnswers<"lock"> {
-  return {
-    async lock(args, call, context) {
-      const write = new WriteOnce(parts, args, call, context, placeFor(parts, waiters, call, args));
-      await parts.restores.requireRecord(call);
-      // Refuse a lock that could not be renewed.
-      parts.etcd.endpointForRenewals();
-      return promised(parts, call, await write.run());
-    },
+/** Returns the handlers that join a queue. As in the native engine, a lock is a queue of keys, each with its own lease. */
+export function lockAnswers(
+  parts: WriterParts & BarrierParts,
+  waiters: LockWaiters,
+): EtcdAnswers<"lock" | "lockWithLimit"> {
+  const join = async (args: LockArgs, call: EtcdCall, context: KvContext): Promise<KvLockResult> => {
+    const write = new WriteOnce(parts, args, call, context, placeFor(parts, waiters, call, args));
+    await parts.restores.requireRecord(call);
+    // Refuse a lock that could not be renewed.
+    parts.etcd.endpointForRenewals();
+    return promised(parts, call, await write.run());
   };
+  return { lock: join, lockWithLimit: join };
 }
 
 export function lockWaitAnswers(
@@ -67,7 +79,7 @@ export function lockWaitAnswers(
         const renewed = await renewPlace(parts, call, args.place, checked);
         const result = await promised(parts, call, renewed.result);
         if (!("ok" in result) || result.ok.held || args.waitMs === 0) return result;
-        waiter = waiters.add(result.ok, renewed.lease);
+        waiter = waiters.add(result.ok, renewed.lease, renewed.limit);
         validMs = result.ok.validMs;
       } else {
         validMs = Math.min(await waiters.renew(waiter), parts.validity.capMs);
@@ -84,7 +96,7 @@ export function lockWaitAnswers(
         ? undefined
         : await unchangedStanding(new EtcdReader(parts, call), waiter, validMs);
       if (result === undefined) {
-        ({ result } = await standing(new EtcdReader(parts, call), args.place, validMs));
+        ({ result } = await readAtOnce(parts, call, (reader) => standing(reader, args.place, validMs)));
         // If the queue has changed but its watch did not report that, restart the watch: its member or connection
         // hangs.
         if (!outdated.aborted) waiters.reset(lockOf(args.place));
@@ -99,8 +111,9 @@ function placeFor(
   parts: WriterParts & BarrierParts,
   waiters: LockWaiters,
   call: EtcdCall,
-  { name, value, ttlMs, onlyIfFree }: KvLockArgs,
+  args: LockArgs,
 ): EtcdWrite<KvLockResult> {
+  const { name, value, ttlMs, onlyIfFree, limit = 1 } = args;
   const queue = queueOf(name);
   requireOrdinary(queue.start);
   const checked = parts.rights.access.all;
@@ -108,7 +121,7 @@ function placeFor(
   let lease: string | undefined;
   let grantedMs: number | undefined;
   return {
-    proc: KV_LOCK.proc,
+    proc: ("limit" in args ? KV_LOCK_WITH_LIMIT : KV_LOCK).proc,
     codec: kvLockResultCodec,
     contended: counterKeys,
     async plan(reader) {
@@ -118,11 +131,9 @@ function placeFor(
       ]);
       const [first, ...stored] = found.map((response) => pairsIn(response)[0]);
       const counters = new Counters(counterKeys, stored, reader);
-      const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
-      const refused = refusalOfPlace({ name, onlyIfFree }, head);
+      const hasRoom = first === undefined || (limit > 1 && (await frontOfQueue(reader, name, limit)).hasRoom);
+      const refused = await refusalToJoin(reader, args, first, hasRoom);
       if (refused !== undefined) return refused;
-      const outerHolder = await holderOfAny(reader, queuesAround(name));
-      if (outerHolder !== undefined) return insideQueue(outerHolder);
       const grace = await parts.restores.knownGrace(call);
       if (grace !== undefined && onlyIfFree) return locksPaused(parts, grace);
       // An entry that has joined during the grace period is a barrier, or stood behind one.
@@ -132,7 +143,7 @@ function placeFor(
         : [];
       const number = counters.last + barriers.length;
       grantedMs ??= parts.etcd.clock.nowMs();
-      lease ??= await parts.leases.grant(call, "place", ttlMs);
+      lease ??= await parts.leases.grant(call, "place", ttlMs, limit > 1);
       const place = placeOf(name, number + 1);
       return {
         // Require that the lock's counter is unchanged. Each new queue entry advances it, so entries are created in key
@@ -140,22 +151,47 @@ function placeFor(
         compares: counters.compares,
         ops: [
           ...barriers,
-          ...predecessorReads(place).map((range) => ({ range })),
+          ...(limit === 1 ? predecessorReads(place) : []).map((range) => ({ range })),
           { put: { key: place, value, lease } },
+          ...limitRecordOps(place, limit, lease),
           ...counters.advance(barriers.length + 1),
         ],
         notes: { number },
         async result(revision, responses) {
-          const before = await predecessorIn(responses.slice(barriers.length), reader.at(revision), place);
-          const result = placed(place, revision, before, ttlMs, revision);
-          if ("ok" in result) waiters.expect(result.ok, lease!, grantedMs!);
-          return result;
+          // With a limit, the position is that of the plan's revision. No entry has joined since, so the room remains.
+          const position =
+            limit === 1
+              ? positionBehind(
+                  await predecessorIn(responses.slice(barriers.length), reader.at(revision), place),
+                )
+              : { held: hasRoom && !needsBarrier, behind: NO_KEY };
+          const ok = { place, ticket: revision, ...position, validMs: ttlMs, revision };
+          waiters.expect(limit === 1 ? ok : { ...ok, revision: reader.revision }, lease!, grantedMs!, limit);
+          return okWith(ok);
         },
       };
     },
     again: async (_reader, _revision, { number }) =>
       (await renewPlace(parts, call, placeOf(name, number + 1), checked)).result,
   };
+}
+
+/** @param first  the first key in the range of the lock's queue */
+async function refusalToJoin(
+  reader: EtcdReader,
+  args: LockArgs,
+  first: EtcdPair | undefined,
+  hasRoom: boolean,
+): Promise<KvLockResult | undefined> {
+  const head = first && {
+    key: first.key,
+    isPlace: isOwnLease(first.lease, "place"),
+    limit: await limitOfQueue(reader, args.name, first),
+  };
+  const refused = refusalOfPlace(args, head, hasRoom);
+  if (refused !== undefined) return refused;
+  const outerHolder = await holderOfAny(reader, queuesAround(args.name));
+  return outerHolder && insideQueue(outerHolder);
 }
 
 /**
@@ -207,21 +243,9 @@ async function predecessorIn(
   return pairsIn(responses?.[0])[0] ?? first;
 }
 
-function placed(
-  place: Uint8Array,
-  ticket: number,
-  before: KvPair | undefined,
-  validMs: number,
-  revision: number,
-): KvLockResult {
-  return okWith({
-    place,
-    ticket,
-    held: before === undefined,
-    validMs,
-    behind: before?.key ?? NO_KEY,
-    revision,
-  });
+/** Returns the position of an entry with a limit of 1, which holds the lock if it has no predecessor. */
+function positionBehind(before: KvPair | undefined): Pick<KvLockOk, "held" | "behind"> {
+  return { held: before === undefined, behind: before?.key ?? NO_KEY };
 }
 
 const LOST: KvLockResult = refusal(KvStatus.KV_GONE, PLACE_LOST);
@@ -229,15 +253,28 @@ const LOST: KvLockResult = refusal(KvStatus.KV_GONE, PLACE_LOST);
 interface Standing {
   readonly result: KvLockResult;
   readonly lease: string;
+  readonly limit: number;
 }
 
+const NO_STANDING: Standing = { result: LOST, lease: "0", limit: 1 };
+
 async function standing(reader: EtcdReader, place: Uint8Array, validMs: number): Promise<Standing> {
-  if (!looksLikePlace(place)) return { result: LOST, lease: "0" };
+  if (!looksLikePlace(place)) return NO_STANDING;
   const responses = await reader.read([{ key: place, keysOnly: true }, ...predecessorReads(place)]);
   const [own] = pairsIn(responses.shift());
-  if (own === undefined || !isOwnLease(own.lease, "place")) return { result: LOST, lease: "0" };
-  const before = await predecessorIn(responses, reader, place);
-  return { result: placed(place, own.createRevision, before, validMs, reader.revision), lease: own.lease };
+  if (own === undefined || !isOwnLease(own.lease, "place")) return NO_STANDING;
+  const limit = await limitOf(reader, own);
+  const position =
+    limit === 1
+      ? positionBehind(await predecessorIn(responses, reader, place))
+      : { held: await isAmongHolders(reader, place, limit), behind: NO_KEY };
+  const ok = { place, ticket: own.createRevision, ...position, validMs, revision: reader.revision };
+  return { result: okWith(ok), lease: own.lease, limit };
+}
+
+async function isAmongHolders(reader: EtcdReader, place: Uint8Array, limit: number): Promise<boolean> {
+  const { holders } = await frontOfQueue(reader, lockOf(place), limit, place);
+  return holders.some(({ key }) => Buffer.compare(key, place) === 0);
 }
 
 /** Renews the lease of a lock's holder or waiter, and returns its position in the queue. */
@@ -247,16 +284,18 @@ async function renewPlace(
   place: Uint8Array,
   checked: readonly KvRight[],
 ): Promise<Standing> {
-  const { result, lease } = await standing(new EtcdReader(parts, call), place, 0);
+  const found = await readAtOnce(parts, call, (reader) => standing(reader, place, 0));
+  const { result, lease } = found;
   requireRights(parts, checked);
-  if (!("ok" in result)) return { result, lease };
+  if (!("ok" in result)) return found;
   const [validMs = 0] = await keepAlive(parts.etcd, call, [lease]);
-  return { result: validMs === 0 ? LOST : okWith({ ...result.ok, validMs }), lease };
+  return { ...found, result: validMs === 0 ? LOST : okWith({ ...result.ok, validMs }) };
 }
 
 /**
  * Returns a waiter's cached queue position, or undefined if it is outdated. New waiters join at the end, so the
- * position is valid while the waiter's key and its predecessor exist.
+ * position is valid while the waiter's key and its predecessor exist. With a limit above 1, it is valid until the
+ * waiter is among the holders.
  */
 async function unchangedStanding(
   reader: EtcdReader,
@@ -264,9 +303,12 @@ async function unchangedStanding(
   validMs: number,
 ): Promise<KvLockResult | undefined> {
   const { place, behind } = waiter.standing;
-  const responses = await reader.read([place, behind].map((key) => ({ key, keysOnly: true })));
+  const holders = await waiter.holders?.read();
+  const keys = holders === undefined ? [place, behind] : [place];
+  const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
   const [own, predecessor] = responses.map((response) => pairsIn(response)[0]);
-  if (own?.lease !== waiter.lease || predecessor === undefined) return undefined;
+  const isBlocked = holders === undefined ? predecessor !== undefined : !holders.has(toLatin1(place));
+  if (own?.lease !== waiter.lease || !isBlocked) return undefined;
   return okWith({ ...waiter.standing, validMs, revision: reader.revision });
 }
 

@@ -22,6 +22,14 @@ export function isOwnLease(id: string, kind?: OwnLeaseKind): boolean {
   return kind === undefined ? Object.values(MARKS).includes(mark) : mark === MARKS[kind];
 }
 
+/**
+ * Whether a lock entry with this lease can have a limit above 1. Only its record proves that, because older gateways
+ * grant odd ids too. An even id saves the request for the record.
+ */
+export function mayHaveLimit(id: string): boolean {
+  return BigInt(id) % 2n === 1n;
+}
+
 /** Converts a TTL to etcd's whole seconds. It rounds up, because a lease must not expire early. */
 export function ttlSeconds(ttlMs: number): number {
   return Math.ceil(ttlMs / 1_000);
@@ -51,9 +59,11 @@ export class OwnLeases {
     this.random = random;
   }
 
-  async grant(call: EtcdCall, kind: OwnLeaseKind, ttlMs: number): Promise<string> {
+  /** @param hasLimit  whether the lease is for a lock entry with a limit above 1. See `mayHaveLimit`. */
+  async grant(call: EtcdCall, kind: OwnLeaseKind, ttlMs: number, hasLimit: boolean = false): Promise<string> {
     for (;;) {
-      const id = String((MARKS[kind] << 32n) + BigInt(this.random.identifier() % 2 ** 32));
+      const number = 2 * (this.random.identifier() % 2 ** 31) + Number(hasLimit);
+      const id = String((MARKS[kind] << 32n) + BigInt(number));
       const granting = this.etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
       if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) return id;
     }

@@ -11,6 +11,9 @@
  *     ends/HEX        empty, bound to the lease with this id, which was granted with ends_with_keys
  *     ending/HEX      empty, bound to the lease with this id, which has lost its last key and accepts no new
  *     keys
+ *     limit/PLACE     in decimal, the limit of the lock entry with the key PLACE, if that is above 1. It is
+ *     created
+ *                     in the entry's revision, and bound to the entry's lease, whose id is then odd
  *     epoch           a gateway_epoch; written before the first lock, and replaced after each snapshot
  *     restore
  *     grace           a gateway_grace, bound to a lease that ends the grace period after a restore

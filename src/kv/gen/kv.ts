@@ -29,7 +29,7 @@
  *     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent
  *     revisions)
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
- *     Locks              KV_LOCK, KV_LOCK_WAIT
+ *     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
  *                        KV_MOVE_LEADER
@@ -2722,7 +2722,7 @@ export const kvLockArgsCodec: Codec<KvLockArgs> = {
 /** struct kv_lock_wait_args */
 export interface KvLockWaitArgs {
   readonly place: KvKey;
-  /** at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
+  /** at most KV_WAIT_MAX_MS; returns sooner when the lock is held, or after ttl_ms / 2 */
   readonly waitMs: number;
 }
 export const kvLockWaitArgsCodec: Codec<KvLockWaitArgs> = {
@@ -2749,7 +2749,10 @@ export interface KvLockOk {
   readonly held: boolean;
   /** the place lasts at least this long, counted from before the call was sent */
   readonly validMs: number;
-  /** the place just ahead in the queue; empty if this one is first */
+  /**
+   * the place just ahead in the queue; empty if this one is first, or if the lock's
+   * limit is above 1
+   */
   readonly behind: KvKey;
   /** the store's revision; watch from revision + 1 to see the place ahead released */
   readonly revision: KvRevision;
@@ -2813,6 +2816,142 @@ export const kvLockResCodec: Codec<KvLockRes> = {
   },
   decode(reader) {
     return { header: kvHeaderCodec.decode(reader), result: kvLockResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_LOCK_WITH_LIMIT joins the queue of a lock that the first `limit` places hold together. KV_LOCK is the
+ * same call
+ * with a limit of 1. Wait, renew and release as described above. Tickets do not order simultaneous holders,
+ * so a
+ * resource that rejects lower tickets would reject valid holders. The check for the key of the place still
+ * works.
+ *
+ * All places of a queue have the same limit. Both calls return KV_INVALID while the queue has another one.
+ * KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
+ * KV_TIME_AND_AUTHOR is on.
+ *
+ * An older gateway adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is
+ * first. Such
+ * a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+ */
+export const KV_LOCK_LIMIT_MAX = 256;
+
+/** struct kv_lock_with_limit_args */
+export interface KvLockWithLimitArgs {
+  readonly session: KvSession;
+  readonly sequence: number;
+  readonly name: KvKey;
+  readonly value: KvValue;
+  readonly ttlMs: number;
+  /** return KV_CONFLICT if the new place would have to wait */
+  readonly onlyIfFree: boolean;
+  /** the maximum number of holders, from 1 to KV_LOCK_LIMIT_MAX */
+  readonly limit: number;
+}
+export const kvLockWithLimitArgsCodec: Codec<KvLockWithLimitArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_lock_with_limit_args.session");
+    writer.uhyperNumber(value.sequence, "kv_lock_with_limit_args.sequence");
+    writer.varOpaque(value.name, KV_KEY_MAX, "kv_lock_with_limit_args.name");
+    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_lock_with_limit_args.value");
+    writer.uint32(value.ttlMs, "kv_lock_with_limit_args.ttl_ms");
+    writer.bool(value.onlyIfFree, "kv_lock_with_limit_args.only_if_free");
+    writer.uint32(value.limit, "kv_lock_with_limit_args.limit");
+  },
+  decode(reader) {
+    return {
+      session: reader.fixedOpaque(KV_SESSION_SIZE, "kv_lock_with_limit_args.session"),
+      sequence: reader.uhyperNumber("kv_lock_with_limit_args.sequence"),
+      name: reader.varOpaque(KV_KEY_MAX, "kv_lock_with_limit_args.name"),
+      value: reader.varOpaque(KV_VALUE_MAX, "kv_lock_with_limit_args.value"),
+      ttlMs: reader.uint32("kv_lock_with_limit_args.ttl_ms"),
+      onlyIfFree: reader.bool("kv_lock_with_limit_args.only_if_free"),
+      limit: reader.uint32("kv_lock_with_limit_args.limit"),
+    };
+  },
+};
+
+/** KV_LOCK_HOLDERS reports which places hold a lock. It needs permission to read the lock's queue. */
+export interface KvLockHoldersArgs {
+  readonly name: KvKey;
+  readonly consistency: KvConsistency;
+}
+export const kvLockHoldersArgsCodec: Codec<KvLockHoldersArgs> = {
+  encode(writer, value) {
+    writer.varOpaque(value.name, KV_KEY_MAX, "kv_lock_holders_args.name");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    return {
+      name: reader.varOpaque(KV_KEY_MAX, "kv_lock_holders_args.name"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_lock_holders_ok */
+export interface KvLockHoldersOk {
+  /** 0 if the queue does not begin with a place */
+  readonly limit: number;
+  /** of the holders, in the order of the queue */
+  readonly tickets: readonly KvRevision[];
+}
+export const kvLockHoldersOkCodec: Codec<KvLockHoldersOk> = {
+  encode(writer, value) {
+    writer.uint32(value.limit, "kv_lock_holders_ok.limit");
+    writer.arrayLength(value.tickets, KV_LOCK_LIMIT_MAX, "kv_lock_holders_ok.tickets");
+    writer.uhyperNumberArray(value.tickets, "kv_lock_holders_ok.tickets");
+  },
+  decode(reader) {
+    return {
+      limit: reader.uint32("kv_lock_holders_ok.limit"),
+      tickets: reader.uhyperNumberArray(
+        reader.arrayLength(KV_LOCK_LIMIT_MAX, 8, "kv_lock_holders_ok.tickets"),
+        "kv_lock_holders_ok.tickets",
+      ),
+    };
+  },
+};
+
+/** union kv_lock_holders_result */
+export type KvLockHoldersResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLockHoldersOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLockHoldersResultCodec: Codec<KvLockHoldersResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLockHoldersOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_lock_holders_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLockHoldersOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_lock_holders_result.message") };
+    }
+  },
+};
+
+/** struct kv_lock_holders_res */
+export interface KvLockHoldersRes {
+  readonly header: KvHeader;
+  readonly result: KvLockHoldersResult;
+}
+export const kvLockHoldersResCodec: Codec<KvLockHoldersRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLockHoldersResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLockHoldersResultCodec.decode(reader) };
   },
 };
 
@@ -5244,6 +5383,24 @@ export const KV_CLIENTS: Procedure<void, KvClientsRes> = {
   result: kvClientsResCodec,
 };
 
+export const KV_LOCK_WITH_LIMIT: Procedure<KvLockWithLimitArgs, KvLockRes> = {
+  name: "KV_LOCK_WITH_LIMIT",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 47,
+  args: kvLockWithLimitArgsCodec,
+  result: kvLockResCodec,
+};
+
+export const KV_LOCK_HOLDERS: Procedure<KvLockHoldersArgs, KvLockHoldersRes> = {
+  name: "KV_LOCK_HOLDERS",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 48,
+  args: kvLockHoldersArgsCodec,
+  result: kvLockHoldersResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5415,6 +5572,14 @@ export class KvV1Client {
   clients(options?: CallOptions): Promise<KvClientsRes> {
     return this.#caller.call(KV_CLIENTS, undefined, options);
   }
+
+  lockWithLimit(args: KvLockWithLimitArgs, options?: CallOptions): Promise<KvLockRes> {
+    return this.#caller.call(KV_LOCK_WITH_LIMIT, args, options);
+  }
+
+  lockHolders(args: KvLockHoldersArgs, options?: CallOptions): Promise<KvLockHoldersRes> {
+    return this.#caller.call(KV_LOCK_HOLDERS, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5481,6 +5646,8 @@ export interface KvV1Handlers {
   log(args: KvLogArgs, context: CallContext): KvLogRes | Promise<KvLogRes>;
   resources(args: KvResourcesArgs, context: CallContext): KvResourcesRes | Promise<KvResourcesRes>;
   clients(context: CallContext): KvClientsRes | Promise<KvClientsRes>;
+  lockWithLimit(args: KvLockWithLimitArgs, context: CallContext): KvLockRes | Promise<KvLockRes>;
+  lockHolders(args: KvLockHoldersArgs, context: CallContext): KvLockHoldersRes | Promise<KvLockHoldersRes>;
 }
 
 /**
@@ -5539,6 +5706,10 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_LOG, "log", (args, context) => handlers.log!(args, context)),
       dispatch(KV_RESOURCES, "resources", (args, context) => handlers.resources!(args, context)),
       dispatch(KV_CLIENTS, "clients", (_args, context) => handlers.clients!(context)),
+      dispatch(KV_LOCK_WITH_LIMIT, "lockWithLimit", (args, context) =>
+        handlers.lockWithLimit!(args, context),
+      ),
+      dispatch(KV_LOCK_HOLDERS, "lockHolders", (args, context) => handlers.lockHolders!(args, context)),
     ]),
   };
 }

@@ -273,7 +273,10 @@ export const StoreLeaseKind = {
   STORE_LEASE: 0,
   /** it ends with the last of its keys */
   STORE_LEASE_OF_KEYS: 1,
-  /** in the queue of a lock: the id is the revision that created its key */
+  /**
+   * in the queue of a lock: the id is the revision that created its key,
+   * with the lock's limit minus 1 in the first byte
+   */
   STORE_PLACE: 2,
 } as const;
 export type StoreLeaseKind = (typeof StoreLeaseKind)[keyof typeof StoreLeaseKind];

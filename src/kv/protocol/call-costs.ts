@@ -1,4 +1,5 @@
 import {
+  KV_LOCK_LIMIT_MAX,
   KV_VALUE_MAX,
   KvField,
   type KvLeaseRenewArgs,
@@ -44,6 +45,7 @@ export const none = (): number => 0;
 export const largeResult = (): number => KV_VALUE_MAX;
 export const poll = (): number => POLL_BYTES;
 export const lock = (): number => LOCK_BYTES;
+export const lockHolders = (): number => KV_LOCK_LIMIT_MAX * POSITION_BYTES;
 export const lockWait = (): number => POLL_BYTES + WATCHED_RANGE_BYTES;
 export const renewal = ({ leases }: KvLeaseRenewArgs): number => leases.length * POSITION_BYTES;
 export const stamps = ({ keys }: KvStampsArgs): number => keys.length * POSITION_BYTES;

@@ -18,12 +18,13 @@ import { KvStatus } from "../gen/kv.ts";
  *    11   a range deletion spares lock entries (KV_SPARE_LOCKS); the cluster has a secret (KV_CREATE_SECRET)
  *    12   every write carries a time and an author, which are recorded (KV_TIME_AND_AUTHOR, `native/state/stamps/`)
  *    13   lock entries have a reserve beyond the limit on leases (`native/state/limits.ts`)
+ *    15   a lock can have several holders (KV_LOCK_WITH_LIMIT)
  *
  * To add a feature, raise `FEATURE_LEVEL`, add a line here, and set `since` on the procedures that need it. A cluster
  * moves to a level when one of its features is first requested, provided that every member supports the level
  * (`native/node/feature-levels.ts`).
  */
-export const FEATURE_LEVEL = 13;
+export const FEATURE_LEVEL = 15;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -39,12 +40,15 @@ export const SPARE_LOCKS_LEVEL = 11;
 export const SECRET_LEVEL = 11;
 export const STAMP_LEVEL = 12;
 export const LOCK_RESERVE_LEVEL = 13;
+export const LOCK_LIMIT_LEVEL = 15;
 
 /**
  * Returns the status of a write that needs a level which some member does not support. Clients have a fallback for
  * KV_SPARE_LOCKS, so they get the same status as from an older server, instead of a status that makes them retry.
- * Servers rely on that status for KV_CREATE_SECRET, which has the same level.
+ * Servers rely on that status for KV_CREATE_SECRET, which has the same level. A request for a lock would retry
+ * KV_UNAVAILABLE forever, and never show the reason.
  */
 export function statusBelowLevel(level: number): typeof KvStatus.KV_INVALID | typeof KvStatus.KV_UNAVAILABLE {
-  return level === SPARE_LOCKS_LEVEL ? KvStatus.KV_INVALID : KvStatus.KV_UNAVAILABLE;
+  const isFinal = level === SPARE_LOCKS_LEVEL || level === LOCK_LIMIT_LEVEL;
+  return isFinal ? KvStatus.KV_INVALID : KvStatus.KV_UNAVAILABLE;
 }

@@ -2,6 +2,7 @@ import {
   KV_KEY_MAX,
   KV_LEASE_MAX_MS,
   KV_LEASE_MIN_MS,
+  KV_LOCK_LIMIT_MAX,
   type KvLeaseGrantArgs,
   type KvLeaseRenewArgs,
   type KvLeaseRevokeArgs,
@@ -46,13 +47,27 @@ export function unfitLeases({ leases }: KvLeaseRenewArgs | KvLeaseRevokeArgs): P
   return undefined;
 }
 
-export function unfitLock({ name, value, ttlMs }: KvLockArgs, { valueBytes }: KvLimits): Problem | undefined {
+/** The arguments of KV_LOCK_WITH_LIMIT, or those of KV_LOCK, whose limit is 1. */
+export type LockArgs = KvLockArgs & { readonly limit?: number };
+
+export function unfitLock(args: LockArgs, { valueBytes }: KvLimits): Problem | undefined {
+  const { name, value, ttlMs, limit = 1 } = args;
   if (name.length === 0) return refusal(KvStatus.KV_INVALID, "a lock name must not be empty");
   if (name.length > LOCK_NAME_MAX)
     return refusal(KvStatus.KV_INVALID, `a lock name can have at most ${LOCK_NAME_MAX} bytes`);
+  if (!isLockLimit(limit)) return refusal(KvStatus.KV_INVALID, badLimitMessage(limit));
   if (value.length > valueBytes)
     return refusal(KvStatus.KV_TOO_LARGE, `the value has ${value.length} bytes; the limit is ${valueBytes}`);
   return unfitTtl(ttlMs);
+}
+
+/** Whether a lock can have this maximum number of holders. */
+export function isLockLimit(limit: number): boolean {
+  return Number.isInteger(limit) && limit >= 1 && limit <= KV_LOCK_LIMIT_MAX;
+}
+
+export function badLimitMessage(limit: number): string {
+  return `the limit of a lock must be an integer from 1 to ${KV_LOCK_LIMIT_MAX}; got ${limit}`;
 }
 
 /** Returns the key range that contains a lock's queue. */
@@ -64,6 +79,11 @@ export function queueOf(name: Uint8Array): KeySpan {
 /** A key just below the lowest possible place of a lock. The places of locks such as `NAME/00` sort before it. */
 export function startOfPlaces(name: Uint8Array): Buffer {
   return placeOf(name, 0).subarray(0, -1);
+}
+
+/** Returns the part of `queueOf` in which the lock's own places lie. */
+export function placesOf(name: Uint8Array): KeySpan {
+  return { start: startOfPlaces(name), end: queueOf(name).end };
 }
 
 /** Returns the key of an entry (a place) in a lock's queue: `NAME/TICKET`. */

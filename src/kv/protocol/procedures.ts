@@ -30,7 +30,9 @@ import {
   KV_LIST,
   KV_LIST_DATA,
   KV_LOCK,
+  KV_LOCK_HOLDERS,
   KV_LOCK_WAIT,
+  KV_LOCK_WITH_LIMIT,
   KV_LOG,
   KV_LOG_COMPLETE,
   KV_MEMBERS,
@@ -76,6 +78,7 @@ import {
   ACCESS_LEVEL,
   COMPACTION_LEVEL,
   LEASE_LEVEL,
+  LOCK_LIMIT_LEVEL,
   REVOCATION_LEVEL,
   SECRET_LEVEL,
   SITES_LEVEL,
@@ -83,7 +86,7 @@ import {
   TRANSACTION_LEVEL,
 } from "./feature-level.ts";
 import { keyAfter, keyOrSpan } from "./key-prefix.ts";
-import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
+import { placesOf, queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
 import type { KvProcedure, Reading, Touched } from "./procedure-row.ts";
 import { refusal } from "./refusal.ts";
 import { addsToStore, levelOfTransaction, touchedByTransaction, unfitTransaction } from "./transaction.ts";
@@ -117,6 +120,7 @@ export type WriteName =
   | "leaseRenew"
   | "leaseRevoke"
   | "lock"
+  | "lockWithLimit"
   | "lockWait";
 
 interface Keyed {
@@ -355,6 +359,23 @@ export const PROCEDURES: {
     since: LEASE_LEVEL,
     adds: () => true,
     problem: unfitLock,
+  },
+  lockWithLimit: {
+    call: KV_LOCK_WITH_LIMIT,
+    route: "log",
+    touches: ({ name }) => ({ writes: [queueOf(name)] }),
+    again: "inSession",
+    cost: costs.lock,
+    since: LOCK_LIMIT_LEVEL,
+    adds: () => true,
+    problem: unfitLock,
+  },
+  lockHolders: {
+    call: KV_LOCK_HOLDERS,
+    route: "read",
+    touches: ({ name }) => ({ reads: [placesOf(name)] }),
+    again: "nothing",
+    cost: costs.lockHolders,
   },
   lockWait: {
     call: KV_LOCK_WAIT,

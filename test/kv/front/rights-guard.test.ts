@@ -66,6 +66,8 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   leaseRevoke: { leases: [LEASE], onlyLate: false },
   leases: { from: LEASE, consistency },
   lock: { ...SESSION, name: KEY, value: NO_KEY, ttlMs: 2_000, onlyIfFree: false },
+  lockWithLimit: { ...SESSION, name: KEY, value: NO_KEY, ttlMs: 2_000, onlyIfFree: false, limit: 2 },
+  lockHolders: { name: KEY, consistency },
   lockWait: { place: KEY, waitMs: 0 },
   access: { consistency },
   changeAccess: { granted: [], revoked: [] },

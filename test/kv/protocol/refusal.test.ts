@@ -45,6 +45,7 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   "protocol/model/locks.ts": [
     "the place in the queue is lost: it was not renewed in time, or its key was deleted",
+    "the lock is in use with a limit of …, but this request has a limit of …; use the same limit",
   ],
   "protocol/model/operations.ts": [
     "an operation has no kind",

@@ -24,7 +24,7 @@
 //     Watches            KV_WATCH
 //     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
-//     Locks              KV_LOCK, KV_LOCK_WAIT
+//     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
 //                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
 //     Clients            KV_CLIENTS (who uses a server)
@@ -2618,7 +2618,7 @@ func WriteKvLockArgs(w *xdr.Writer, v KvLockArgs) {
 
 type KvLockWaitArgs struct {
 	Place KvKey
-	// at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2
+	// at most KV_WAIT_MAX_MS; returns sooner when the lock is held, or after ttl_ms / 2
 	WaitMs uint32
 }
 
@@ -2641,7 +2641,8 @@ type KvLockOk struct {
 	Held   bool
 	// the place lasts at least this long, counted from before the call was sent
 	ValidMs uint32
-	// the place just ahead in the queue; empty if this one is first
+	// the place just ahead in the queue; empty if this one is first, or if the lock's
+	// limit is above 1
 	Behind KvKey
 	// the store's revision; watch from revision + 1 to see the place ahead released
 	Revision KvRevision
@@ -2713,6 +2714,134 @@ func ReadKvLockRes(r *xdr.Reader) (v KvLockRes) {
 func WriteKvLockRes(w *xdr.Writer, v KvLockRes) {
 	WriteKvHeader(w, v.Header)
 	WriteKvLockResult(w, v.Result)
+}
+
+// KV_LOCK_WITH_LIMIT joins the queue of a lock that the first `limit` places hold together. KV_LOCK is the same call
+// with a limit of 1. Wait, renew and release as described above. Tickets do not order simultaneous holders, so a
+// resource that rejects lower tickets would reject valid holders. The check for the key of the place still works.
+//
+// All places of a queue have the same limit. Both calls return KV_INVALID while the queue has another one.
+// KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
+// KV_TIME_AND_AUTHOR is on.
+//
+// An older gateway adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
+// a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+const KV_LOCK_LIMIT_MAX = 256
+
+type KvLockWithLimitArgs struct {
+	Session  KvSession
+	Sequence uint64
+	Name     KvKey
+	Value    KvValue
+	TtlMs    uint32
+	// return KV_CONFLICT if the new place would have to wait
+	OnlyIfFree bool
+	// the maximum number of holders, from 1 to KV_LOCK_LIMIT_MAX
+	Limit uint32
+}
+
+func ReadKvLockWithLimitArgs(r *xdr.Reader) (v KvLockWithLimitArgs) {
+	v.Session = ReadKvSession(r)
+	v.Sequence = r.Uint64()
+	v.Name = ReadKvKey(r)
+	v.Value = ReadKvValue(r)
+	v.TtlMs = r.Uint32()
+	v.OnlyIfFree = r.Bool()
+	v.Limit = r.Uint32()
+	return v
+}
+
+func WriteKvLockWithLimitArgs(w *xdr.Writer, v KvLockWithLimitArgs) {
+	WriteKvSession(w, v.Session)
+	w.Uint64(v.Sequence)
+	WriteKvKey(w, v.Name)
+	WriteKvValue(w, v.Value)
+	w.Uint32(v.TtlMs)
+	w.Bool(v.OnlyIfFree)
+	w.Uint32(v.Limit)
+}
+
+// KV_LOCK_HOLDERS reports which places hold a lock. It needs permission to read the lock's queue.
+type KvLockHoldersArgs struct {
+	Name        KvKey
+	Consistency KvConsistency
+}
+
+func ReadKvLockHoldersArgs(r *xdr.Reader) (v KvLockHoldersArgs) {
+	v.Name = ReadKvKey(r)
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvLockHoldersArgs(w *xdr.Writer, v KvLockHoldersArgs) {
+	WriteKvKey(w, v.Name)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvLockHoldersOk struct {
+	// 0 if the queue does not begin with a place
+	Limit uint32
+	// of the holders, in the order of the queue
+	Tickets []KvRevision
+}
+
+func ReadKvLockHoldersOk(r *xdr.Reader) (v KvLockHoldersOk) {
+	v.Limit = r.Uint32()
+	v.Tickets = xdr.ReadArray(r, KV_LOCK_LIMIT_MAX, 8, ReadKvRevision, "kv_lock_holders_ok.tickets")
+	return v
+}
+
+func WriteKvLockHoldersOk(w *xdr.Writer, v KvLockHoldersOk) {
+	w.Uint32(v.Limit)
+	xdr.WriteArray(w, v.Tickets, KV_LOCK_LIMIT_MAX, WriteKvRevision, "kv_lock_holders_ok.tickets")
+}
+
+type KvLockHoldersResult struct {
+	Status  KvStatus
+	Ok      *KvLockHoldersOk
+	Message string
+}
+
+func ReadKvLockHoldersResult(r *xdr.Reader) (v KvLockHoldersResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(8, "kv_lock_holders_result.ok") {
+			v.Ok = new(KvLockHoldersOk)
+			*v.Ok = ReadKvLockHoldersOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_lock_holders_result.message")
+	}
+	return v
+}
+
+func WriteKvLockHoldersResult(w *xdr.Writer, v KvLockHoldersResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_lock_holders_result.ok") {
+			WriteKvLockHoldersOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_lock_holders_result.message")
+	}
+}
+
+type KvLockHoldersRes struct {
+	Header KvHeader
+	Result KvLockHoldersResult
+}
+
+func ReadKvLockHoldersRes(r *xdr.Reader) (v KvLockHoldersRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLockHoldersResult(r)
+	return v
+}
+
+func WriteKvLockHoldersRes(w *xdr.Writer, v KvLockHoldersRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLockHoldersResult(w, v.Result)
 }
 
 type KvRole int32
@@ -4995,4 +5124,16 @@ func (c KvV1Client) Resources(ctx context.Context, args KvResourcesArgs) (KvReso
 func (c KvV1Client) Clients(ctx context.Context) (KvClientsRes, error) {
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 45, func(w *xdr.Writer) {
 	}, ReadKvClientsRes)
+}
+
+func (c KvV1Client) LockWithLimit(ctx context.Context, args KvLockWithLimitArgs) (KvLockRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 47, func(w *xdr.Writer) {
+		WriteKvLockWithLimitArgs(w, args)
+	}, ReadKvLockRes)
+}
+
+func (c KvV1Client) LockHolders(ctx context.Context, args KvLockHoldersArgs) (KvLockHoldersRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 48, func(w *xdr.Writer) {
+		WriteKvLockHoldersArgs(w, args)
+	}, ReadKvLockHoldersRes)
 }

@@ -23,7 +23,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Watches            KV_WATCH
     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
-    Locks              KV_LOCK, KV_LOCK_WAIT
+    Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
     Clients            KV_CLIENTS (who uses a server)
@@ -2317,7 +2317,7 @@ def write_kv_lock_args(w: xdr.Writer, v: KvLockArgs) -> None:
 @dataclass(slots=True)
 class KvLockWaitArgs:
     place: KvKey
-    # at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2
+    # at most KV_WAIT_MAX_MS; returns sooner when the lock is held, or after ttl_ms / 2
     wait_ms: int
 
 
@@ -2339,7 +2339,8 @@ class KvLockOk:
     held: bool
     # the place lasts at least this long, counted from before the call was sent
     valid_ms: int
-    # the place just ahead in the queue; empty if this one is first
+    # the place just ahead in the queue; empty if this one is first, or if the lock's
+    # limit is above 1
     behind: KvKey
     # the store's revision; watch from revision + 1 to see the place ahead released
     revision: KvRevision
@@ -2402,6 +2403,129 @@ def read_kv_lock_res(r: xdr.Reader) -> KvLockRes:
 def write_kv_lock_res(w: xdr.Writer, v: KvLockRes) -> None:
     write_kv_header(w, v.header)
     write_kv_lock_result(w, v.result)
+
+
+# KV_LOCK_WITH_LIMIT joins the queue of a lock that the first `limit` places hold together. KV_LOCK is the same call
+# with a limit of 1. Wait, renew and release as described above. Tickets do not order simultaneous holders, so a
+# resource that rejects lower tickets would reject valid holders. The check for the key of the place still works.
+#
+# All places of a queue have the same limit. Both calls return KV_INVALID while the queue has another one.
+# KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
+# KV_TIME_AND_AUTHOR is on.
+#
+# An older gateway adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
+# a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+KV_LOCK_LIMIT_MAX: Final = 256
+
+
+@dataclass(slots=True)
+class KvLockWithLimitArgs:
+    session: KvSession
+    sequence: int
+    name: KvKey
+    value: KvValue
+    ttl_ms: int
+    # return KV_CONFLICT if the new place would have to wait
+    only_if_free: bool
+    # the maximum number of holders, from 1 to KV_LOCK_LIMIT_MAX
+    limit: int
+
+
+def read_kv_lock_with_limit_args(r: xdr.Reader) -> KvLockWithLimitArgs:
+    return KvLockWithLimitArgs(
+        r.fixed_opaque(KV_SESSION_SIZE, "kv_lock_with_limit_args.session"),
+        r.uint64(),
+        r.opaque(KV_KEY_MAX, "kv_lock_with_limit_args.name"),
+        r.opaque(KV_VALUE_MAX, "kv_lock_with_limit_args.value"),
+        r.uint32(),
+        r.boolean(),
+        r.uint32(),
+    )
+
+
+def write_kv_lock_with_limit_args(w: xdr.Writer, v: KvLockWithLimitArgs) -> None:
+    w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_lock_with_limit_args.session")
+    w.uint64(v.sequence)
+    w.opaque(v.name, KV_KEY_MAX, "kv_lock_with_limit_args.name")
+    w.opaque(v.value, KV_VALUE_MAX, "kv_lock_with_limit_args.value")
+    w.uint32(v.ttl_ms)
+    w.boolean(v.only_if_free)
+    w.uint32(v.limit)
+
+
+@dataclass(slots=True)
+class KvLockHoldersArgs:
+    """KV_LOCK_HOLDERS reports which places hold a lock. It needs permission to read the lock's queue."""
+    name: KvKey
+    consistency: KvConsistency
+
+
+def read_kv_lock_holders_args(r: xdr.Reader) -> KvLockHoldersArgs:
+    return KvLockHoldersArgs(r.opaque(KV_KEY_MAX, "kv_lock_holders_args.name"), read_kv_consistency(r))
+
+
+def write_kv_lock_holders_args(w: xdr.Writer, v: KvLockHoldersArgs) -> None:
+    w.opaque(v.name, KV_KEY_MAX, "kv_lock_holders_args.name")
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvLockHoldersOk:
+    # 0 if the queue does not begin with a place
+    limit: int
+    # of the holders, in the order of the queue
+    tickets: list[KvRevision]
+
+
+def read_kv_lock_holders_ok(r: xdr.Reader) -> KvLockHoldersOk:
+    return KvLockHoldersOk(
+        r.uint32(),
+        [r.uint64() for _ in range(r.count(KV_LOCK_LIMIT_MAX, 8, "kv_lock_holders_ok.tickets"))],
+    )
+
+
+def write_kv_lock_holders_ok(w: xdr.Writer, v: KvLockHoldersOk) -> None:
+    w.uint32(v.limit)
+    for _item_tickets in w.array(v.tickets, KV_LOCK_LIMIT_MAX, "kv_lock_holders_ok.tickets"):
+        w.uint64(_item_tickets)
+
+
+@dataclass(slots=True)
+class KvLockHoldersResult:
+    status: KvStatus
+    ok: KvLockHoldersOk | None = None
+    message: str | None = None
+
+
+def read_kv_lock_holders_result(r: xdr.Reader) -> KvLockHoldersResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLockHoldersResult(tag, ok=read_kv_lock_holders_ok(r))
+    return KvLockHoldersResult(tag, message=r.string(KV_TEXT_MAX, "kv_lock_holders_result.message"))
+
+
+def write_kv_lock_holders_result(w: xdr.Writer, v: KvLockHoldersResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_lock_holders_ok(w, xdr.chosen(v.ok, "kv_lock_holders_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_lock_holders_result.message"), KV_TEXT_MAX, "kv_lock_holders_result.message")
+
+
+@dataclass(slots=True)
+class KvLockHoldersRes:
+    header: KvHeader
+    result: KvLockHoldersResult
+
+
+def read_kv_lock_holders_res(r: xdr.Reader) -> KvLockHoldersRes:
+    return KvLockHoldersRes(read_kv_header(r), read_kv_lock_holders_result(r))
+
+
+def write_kv_lock_holders_res(w: xdr.Writer, v: KvLockHoldersRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_lock_holders_result(w, v.result)
 
 
 class KvRole(IntEnum):
@@ -4439,3 +4563,13 @@ class KvV1Client:
     def clients(self, timeout: float | None = None) -> KvClientsRes:
         w = xdr.Writer()
         return self._rpc.call(KV_PROGRAM, KV_V1, 45, w, read_kv_clients_res, timeout)
+
+    def lock_with_limit(self, args: KvLockWithLimitArgs, timeout: float | None = None) -> KvLockRes:
+        w = xdr.Writer()
+        write_kv_lock_with_limit_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 47, w, read_kv_lock_res, timeout)
+
+    def lock_holders(self, args: KvLockHoldersArgs, timeout: float | None = None) -> KvLockHoldersRes:
+        w = xdr.Writer()
+        write_kv_lock_holders_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 48, w, read_kv_lock_holders_res, timeout)

@@ -11,7 +11,9 @@ import { type AccessAnswerParts, accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
 import { historyAnswers } from "./history.ts";
 import { type LeaseAnswerParts, leaseAnswers } from "./leases.ts";
+import { LimitedQueues } from "./limited-queues.ts";
 import { listAnswers } from "./lists.ts";
+import { lockHolderAnswers } from "./lock-holders.ts";
 import { waitForTurn } from "./lock-turns.ts";
 import { type MemberAnswerParts, memberAnswers } from "./members.ts";
 import { type PairAnswerParts, pairAnswers } from "./pairs.ts";
@@ -59,6 +61,7 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
       ...accessAnswers(parts),
       watch,
       ...leaseAnswers(parts),
+      ...lockHolderAnswers(parts),
       clients: () => ({
         header: answerHeader(parts),
         result: { status: KvStatus.KV_OK, ok: reports.clients() },
@@ -71,5 +74,7 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
     },
     parts,
   );
-  return { ...handlers, lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, parts) };
+  const { clock, machine, health } = parts;
+  const turnParts = { clock, machine, health, limitedQueues: new LimitedQueues(parts) };
+  return { ...handlers, lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, turnParts) };
 }

@@ -10,23 +10,26 @@ import { callHandler, type KvContext, type KvHandlers } from "../../protocol/han
 import { patienceOf } from "../../protocol/model/locks.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { TIMED_OUT_FRACTION } from "../policy.ts";
-import { isFirst } from "../state/locks.ts";
+import { holdsLock } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import type { LimitedQueues } from "./limited-queues.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
 
 interface LockTurnParts extends Pick<RouteParts, "health"> {
   readonly clock: Clock;
   readonly machine: Pick<StateMachine, "access" | "leases" | "store">;
+  readonly limitedQueues: Pick<LimitedQueues, "wait">;
 }
 
 /**
  * The waiting part of KV_LOCK_WAIT. A write to the log decides whether it is the caller's turn. If not, the
- * called server waits until the place ahead is freed, so each release wakes one caller. The server's own
- * store then shows whether the caller has the lock; every other case goes through the log again.
+ * called server waits until the place ahead is freed, so each release wakes one caller. With a limit above 1,
+ * `LimitedQueues` ends the wait instead. The server's own store then shows whether the caller has the lock;
+ * every other case goes through the log again.
  */
 export function waitForTurn(
   handlers: Pick<KvHandlers, "lockWait" | "watch">,
-  { clock, machine, health }: LockTurnParts,
+  { clock, machine, health, limitedQueues }: LockTurnParts,
 ): KvHandlers["lockWait"] {
   return async (args, context) => {
     if (args.waitMs === 0) return handlers.lockWait(args, context);
@@ -43,18 +46,26 @@ export function waitForTurn(
     context.reservation?.executed();
     const { behind, validMs, revision } = before.result.ok;
     const patienceMs = patienceOf(args, validMs);
-    const spans = [{ start: behind, end: behind }];
-    const flags = KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES;
-    // The watch serves only to wait. Its result is ignored, because the lock is checked again below.
-    await handlers.watch(
-      { cluster: 0, from: revision + 1, spans, flags, waitMs: patienceMs, gatherMs: 0 },
-      context,
-    );
+    if (behind.length === 0) {
+      await limitedQueues.wait({ place, revision }, patienceMs, context);
+    } else {
+      const spans = [{ start: behind, end: behind }];
+      const flags = KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES;
+      // The watch serves only to wait. Its result is ignored, because the lock is checked again below.
+      await handlers.watch(
+        { cluster: 0, from: revision + 1, spans, flags, waitMs: patienceMs, gatherMs: 0 },
+        context,
+      );
+    }
     const waitedMs = Math.floor(clock.nowMs() - beganMs);
     // After a timeout, return the lock's state from before the wait. It has not changed, and
     // rechecking would cost a write.
     if (waitedMs >= patienceMs * TIMED_OUT_FRACTION) return before;
-    if (machine.access.version === version && isFirst(machine, place)) {
+    if (
+      machine.access.version === version &&
+      !machine.store.isBetweenHistories &&
+      holdsLock(machine, place)
+    ) {
       // The caller now holds the lock. Reuse `validMs` from the result before the wait, because the client counts it
       // from the start of its call.
       const { revision } = machine.store;

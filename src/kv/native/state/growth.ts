@@ -18,7 +18,7 @@ const PLACE_BYTES_MAX = 512;
  */
 export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<WriteName>): boolean {
   const { store } = state;
-  if (name === "lock") {
+  if (name === "lock" || name === "lockWithLimit") {
     const { name: lock, value } = args as KvLockArgs;
     return lock.length + value.length <= PLACE_BYTES_MAX;
   }

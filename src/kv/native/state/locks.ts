@@ -2,6 +2,7 @@ import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import type { KvTxnArgs } from "../../gen/kv.ts";
 import {
   type KvLockArgs,
+  type KvLockHoldersOk,
   type KvLockOk,
   type KvLockRes,
   type KvLockWaitArgs,
@@ -14,8 +15,10 @@ import {
   amongPlaces,
   belongsToQueue,
   insideQueue,
+  type LockArgs,
   lockOf,
   placeOf,
+  placesOf,
   queueOf,
   queuesAround,
   queuesMetBy,
@@ -33,35 +36,67 @@ import { checksumOf, isSameCall } from "./transactions.ts";
 
 type Result = KvLockRes["result"];
 
+type Queues = Pick<LeasedState, "store" | "leases">;
+
 const FIRST = new Uint8Array(0);
 
-/** Adds an entry at the end of a lock's queue. If the queue was empty, that entry holds the lock. */
+/** Adds an entry at the end of a lock's queue. It holds the lock if the queue was shorter than the limit. */
 export function takePlace(
   state: LeasedState & { readonly featureLevel: number },
-  args: KvLockArgs,
+  args: LockArgs,
 ): Decision<Result> {
   const { store, leases, logTimeMs } = state;
+  const { limit = 1 } = args;
   const { start, end } = queueOf(args.name);
   const key = nearest(store, start, end, false);
-  const refused = refusalOfPlace(args, key && { key, isPlace: placeAt(state, key) !== undefined });
+  const firstLimit = key && limitAt(state, key);
+  const hasRoom = limit > 1 && store.count({ start, end }) < limit;
+  const refused = refusalOfPlace(
+    args,
+    key && { key, isPlace: firstLimit !== undefined, limit: firstLimit },
+    hasRoom,
+  );
   if (refused !== undefined) return refused;
   if (leases.lockEntryCount >= lockEntriesLimit(state)) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
   const ticket = store.revision + 1;
   const place = placeOf(args.name, ticket);
-  const ok = { ...standing(store, place), ticket, validMs: args.ttlMs, revision: ticket };
+  const ok = { ...standing(store, place, limit), ticket, validMs: args.ttlMs, revision: ticket };
   return new Effect({ status: KvStatus.KV_OK, ok }, () => {
     const { revision } = store.put(place, args.value);
     if (revision !== ticket)
       violated("a fencing token is the revision of its lock entry", { ticket, revision });
-    leases.bind(leases.begin(idOfPlace(ticket), StoreLeaseKind.STORE_PLACE, args.ttlMs, logTimeMs), ticket);
+    const id = idOfPlace(ticket, limit);
+    leases.bind(leases.begin(id, StoreLeaseKind.STORE_PLACE, args.ttlMs, logTimeMs), ticket);
   });
 }
 
 /**
  * Whether this queue entry holds its lock. If so, it does for as long as it exists, since new entries join at the end.
  */
-export function isFirst(state: Pick<LeasedState, "store" | "leases">, place: Uint8Array): boolean {
-  return placeAt(state, place) !== undefined && placeBefore(state.store, place) === undefined;
+export function holdsLock(state: Queues, place: Uint8Array): boolean {
+  const limit = limitAt(state, place);
+  return limit !== undefined && standing(state.store, place, limit).held;
+}
+
+/** Returns the limit of the lock that `key` is an entry of, or undefined if it is no lock entry. */
+export function limitAt(state: Queues, key: Uint8Array): number | undefined {
+  const lease = placeAt(state, key);
+  return lease && limitOf(lease);
+}
+
+/** Returns the first keys of a lock's queue, as views that are valid until the store changes. */
+export function frontOfQueue({ store }: Queues, name: Uint8Array, limit: number): Uint8Array[] {
+  const search = store.search({ ...placesOf(name), limit, revision: store.revision });
+  search.advance(Number.POSITIVE_INFINITY);
+  return search.keys().items;
+}
+
+export function holdersOf(state: Queues, name: Uint8Array): KvLockHoldersOk {
+  const [first] = frontOfQueue(state, name, 1);
+  const limit = first && limitAt(state, first);
+  if (limit === undefined) return { limit: 0, tickets: [] };
+  const leases = frontOfQueue(state, name, limit).map((key) => placeAt(state, key));
+  return { limit, tickets: leases.filter((lease) => lease !== undefined).map(ticketOf) };
 }
 
 /** Renews the caller's entry in a lock's queue, and reports whether it holds the lock. */
@@ -70,7 +105,7 @@ export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decisi
   if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
   const { store, leases, logTimeMs } = state;
   const times = { ticket: ticketOf(lease), validMs: lease.ttlMs, revision: store.revision };
-  const ok = { ...standing(store, Uint8Array.from(place)), ...times };
+  const ok = { ...standing(store, Uint8Array.from(place), limitOf(lease)), ...times };
   return new Effect({ status: KvStatus.KV_OK, ok }, () => leases.renew(lease, logTimeMs));
 }
 
@@ -129,15 +164,20 @@ function holderOfAny(state: LeasedState, queues: readonly KeySpan[]): Uint8Array
   return undefined;
 }
 
-function placeAt(
-  { store, leases }: Pick<LeasedState, "store" | "leases">,
-  key: Uint8Array,
-): Lease | undefined {
+function placeAt({ store, leases }: Queues, key: Uint8Array): Lease | undefined {
   const lease = leases.ownerOf(store.recordAt(store.locate(key)));
   return lease?.kind === StoreLeaseKind.STORE_PLACE ? lease : undefined;
 }
 
-function standing(store: MvccStore, place: Uint8Array): Pick<KvLockOk, "place" | "held" | "behind"> {
+function standing(
+  store: MvccStore,
+  place: Uint8Array,
+  limit: number,
+): Pick<KvLockOk, "place" | "held" | "behind"> {
+  if (limit > 1) {
+    const ahead = store.count({ start: startOfPlaces(lockOf(place)), end: place });
+    return { place, held: ahead < limit, behind: FIRST };
+  }
   const behind = placeBefore(store, place);
   return { place, held: behind === undefined, behind: behind ?? FIRST };
 }
@@ -159,13 +199,21 @@ function nearest(
   return key === undefined ? undefined : Uint8Array.from(key);
 }
 
-/** Returns the lease id for a lock holder or waiter: the revision that created its key. Clients use random ids. */
-function idOfPlace(ticket: number): string {
+/**
+ * Returns the lease id for a lock holder or waiter: the revision that created its key. Clients use random ids. A
+ * revision never needs the first byte, which holds the lock's limit minus 1 (ADR 58).
+ */
+function idOfPlace(ticket: number, limit: number): string {
   const bytes = Buffer.alloc(8);
   bytes.writeBigUInt64BE(BigInt(ticket));
+  bytes.writeUInt8(limit - 1);
   return bytes.toString("latin1");
 }
 
-function ticketOf({ id }: Lease): number {
-  return Number(Buffer.from(id, "latin1").readBigUInt64BE());
+function ticketOf({ idHigh, idLow }: Lease): number {
+  return (idHigh & 0xff_ffff) * 2 ** 32 + idLow;
+}
+
+function limitOf({ idHigh }: Lease): number {
+  return (idHigh >>> 24) + 1;
 }

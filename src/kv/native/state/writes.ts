@@ -140,6 +140,11 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
     remembered: kvLockResultCodec,
     again: { remember: rememberedPlace, answer: retriedLockResult },
   },
+  lockWithLimit: {
+    decide: takePlace,
+    remembered: kvLockResultCodec,
+    again: { remember: rememberedPlace, answer: retriedLockResult },
+  },
   lockWait: { decide: keepPlace, remembered: kvLockResultCodec },
   compact: {
     decide: ({ store, settings }, { revision }) => {

@@ -1,5 +1,5 @@
-import { type KvLockArgs, type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
-import { LOCK_HELD, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
+import { type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
+import { LOCK_HELD, type LockArgs, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 
@@ -10,20 +10,38 @@ export const PLACE_LOST =
 /** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
+/** The first key in the range of a lock's queue. */
+export interface QueueHead {
+  readonly key: Uint8Array;
+  /** Whether the key has the lease of a lock entry. */
+  readonly isPlace: boolean;
+  /** The limit of the queue's entries. If it is undefined, a request with any limit may join. */
+  readonly limit?: number | undefined;
+}
+
 /**
  * Returns the error for a request to join a lock's queue, or undefined if the caller may join.
- * @param first  the first key in the queue's range, if any, and whether it has the lease of a lock entry
+ * @param first  undefined if the queue is empty
+ * @param hasRoom  whether a new entry would hold the lock beside the existing ones
  */
 export function refusalOfPlace(
-  { name, onlyIfFree }: Pick<KvLockArgs, "name" | "onlyIfFree">,
-  first: { readonly key: Uint8Array; readonly isPlace: boolean } | undefined,
+  { name, onlyIfFree, limit = 1 }: Pick<LockArgs, "name" | "onlyIfFree" | "limit">,
+  first: QueueHead | undefined,
+  hasRoom: boolean = false,
 ):
   | { readonly status: typeof KvStatus.KV_INVALID | typeof KvStatus.KV_CONFLICT; readonly message: string }
   | undefined {
   if (first === undefined) return undefined;
   if (!first.isPlace || Buffer.compare(lockOf(first.key), name) !== 0)
     return refusal(KvStatus.KV_INVALID, notAPlaceMessage(queueOf(name).start, first.key));
-  return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
+  if (first.limit !== undefined && first.limit !== limit)
+    return refusal(KvStatus.KV_INVALID, otherLimitMessage(first.limit, limit));
+  return onlyIfFree && !hasRoom ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
+}
+
+function otherLimitMessage(current: number, requested: number): string {
+  // Sessions store this message, so it must never be reworded (see `refusal.ts`).
+  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; use the same limit`;
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */

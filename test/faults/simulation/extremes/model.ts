@@ -95,7 +95,7 @@ export class Model {
     if (sequence === last?.sequence) {
       const first = call.equals(last.call) ? last.result : undefined;
       const known = (first ?? observed.result) as KvLockResult;
-      const isOfPlace = name === "lock" && known.status === KV_OK;
+      const isOfPlace = (name === "lock" || name === "lockWithLimit") && known.status === KV_OK;
       return isOfPlace ? this.write("lockWait", { place: known.ok.place, waitMs: 0 }) : first;
     }
     const result = this.write(name, args);
@@ -151,22 +151,21 @@ export class Model {
       ok: { ttlMs: leases.map((id) => this.renew(leaseName(id))) },
     }),
     leaseRevoke: ({ leases, onlyLate }) => this.revoke(leases, onlyLate),
-    lock: ({ name, value, ttlMs, onlyIfFree }) => {
+    lock: (args) => this.writes.lockWithLimit({ ...args, limit: 1 }),
+    lockWithLimit: ({ name, value, ttlMs, onlyIfFree, limit }) => {
       const { state } = this;
-      const [[key, first] = []] = within(
-        state.pairs,
-        bytes(`${text(name)}/00`),
-        bytes(`${text(name)}/01`),
-        1,
-      );
+      const queue = within(state.pairs, bytes(`${text(name)}/00`), bytes(`${text(name)}/01`), limit);
+      const [[key, first] = []] = queue;
       if (
         first !== undefined &&
         !(first.lease?.startsWith("p") && key!.length === name.length + 1 + TICKET_DIGITS)
       )
         return refused(KV_INVALID);
-      if (first !== undefined && onlyIfFree) return refused(KV_CONFLICT);
+      if (first !== undefined && limitOf(first.lease!) !== limit) return refused(KV_INVALID);
+      if (queue.length >= limit && onlyIfFree) return refused(KV_CONFLICT);
       const ticket = (state.revision + 1).toString(16).padStart(TICKET_DIGITS, "0");
-      const [place, lease] = [`${text(name)}/${ticket}`, leaseName(Buffer.from(ticket, "hex"), true)];
+      const place = `${text(name)}/${ticket}`;
+      const lease = leaseName(Buffer.from(ticket, "hex").fill(limit - 1, 0, 1), true);
       state.leases.set(lease, { kind: StoreLeaseKind.STORE_PLACE, ttlMs, deadlineMs: 0 });
       this.change(new Map([[place, { value, lease }]]));
       return this.writes.lockWait({ place: bytes(place), waitMs: 0 });
@@ -176,14 +175,16 @@ export class Model {
       const lease = pairs.get(text(place))?.lease;
       if (!lease?.startsWith("p")) return refused(KvStatus.KV_GONE);
       const lowest = bytes(text(place).slice(0, -TICKET_DIGITS) + "0".repeat(TICKET_DIGITS - 1));
-      const [behind = ""] = within(pairs, lowest, place).at(-1) ?? [];
-      const ticket = Number(bytes(lease).readBigUInt64BE(1));
+      const ahead = within(pairs, lowest, place);
+      const limit = limitOf(lease);
+      const behind = limit === 1 ? (ahead.at(-1)?.[0] ?? "") : "";
+      const ticket = Number(BigInt.asUintN(56, bytes(lease).readBigUInt64BE(1)));
       return {
         status: KV_OK,
         ok: {
           place,
           ticket,
-          held: behind === "",
+          held: ahead.length < limit,
           validMs: this.renew(lease),
           behind: bytes(behind),
           revision,
@@ -260,4 +261,9 @@ export class Model {
     this.state.rights = rights;
     return { status: KV_OK, rightsVersion: ++this.state.rightsVersion };
   }
+}
+
+/** Returns the limit of a lock from the name of an entry's lease, whose id begins with the limit minus 1. */
+function limitOf(lease: string): number {
+  return lease.charCodeAt(1) + 1;
 }

@@ -10,6 +10,8 @@ import { callContext } from "../../../support/call-context.ts";
 import { LogOfWrites } from "../../../support/log-of-writes.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 
+const NO_LIMITS = { wait: () => Promise.reject(new Error("these locks have no limit")) };
+
 test("a place is kept by the rights of before the wait, so that the log refuses it when they were taken back", async () => {
   const access = new Access();
   const noKey = new Uint8Array(0);
@@ -44,6 +46,7 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
     health: { current: FIT, isBehind: false },
     clock,
     machine: { access, store, leases },
+    limitedQueues: NO_LIMITS,
   })({ place: ok.place, waitMs: 5_000 }, callContext());
   assert.equal([asked, access.version], [[1, 1], 2]);
 });
@@ -77,6 +80,7 @@ async function afterWait(meanwhile: (log: LogOfWrites, places: Buffer[]) => void
     health: { current: FIT, isBehind: false },
     clock,
     machine: log.machine,
+    limitedQueues: NO_LIMITS,
   });
   const { result } = await callHandler({ lockWait: wait }, "lockWait", { place: places[1]!, waitMs: 5_000 });
   return ["ok" in result ? result.ok.held : result.status, asked];

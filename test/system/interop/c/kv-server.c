@@ -567,11 +567,18 @@ WITHOUT_LEASES(lease_renew)
 WITHOUT_LEASES(lease_revoke)
 WITHOUT_LEASES(leases)
 WITHOUT_LEASES(lock)
+WITHOUT_LEASES(lock_holders)
 WITHOUT_LEASES(entries)
 WITHOUT_LEASES(history)
 
 typedef kv_access_args kv_whoami_args;
 WITHOUT_LEASES(whoami)
+
+kv_lock_res *kv_lock_with_limit_1_svc(kv_lock_with_limit_args *args, struct svc_req *request)
+{
+    (void)args;
+    return kv_lock_1_svc(NULL, request);
+}
 
 kv_lock_res *kv_lock_wait_1_svc(kv_lock_wait_args *args, struct svc_req *request)
 {

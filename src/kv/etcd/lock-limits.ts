@@ -1,0 +1,114 @@
+/*
+ * Locks with several holders (ADR 58). An entry with a limit above 1 is an ordinary lock entry with a record beside it.
+ * It holds the lock only if every entry ahead has the same limit. An entry without a record therefore never shares the
+ * lock, even if an older gateway has added it.
+ */
+
+import type { RequestOp } from "../gen/etcd.ts";
+import type { KvLockHoldersOk } from "../gen/kv.ts";
+import { keyAfter } from "../protocol/key-prefix.ts";
+import { isLockLimit, placesOf, queueOf } from "../protocol/lease.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
+import { requireRights } from "./access.ts";
+import { type EtcdAnswers, okWith } from "./answer.ts";
+import { unless } from "./errors.ts";
+import type { EtcdCall } from "./etcd-call.ts";
+import { limitKey } from "./keys.ts";
+import { isBarrier } from "./lock-barriers.ts";
+import { isOwnLease, mayHaveLimit } from "./own-leases.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/** The front of a lock's queue, as an entry with a given limit sees it. */
+export interface QueueFront {
+  /** The entries that hold the lock, without their values and leases. */
+  readonly holders: readonly EtcdPair[];
+  /** Whether a new entry would hold the lock too. */
+  readonly hasRoom: boolean;
+}
+
+/** Returns the operations that record the limit of a new entry. They must be in the transaction that creates it. */
+export function limitRecordOps(place: Uint8Array, limit: number, lease: string): RequestOp[] {
+  return limit === 1 ? [] : [{ put: { key: limitKey(place), value: Buffer.from(String(limit)), lease } }];
+}
+
+/** Returns the limit of a lock entry, which must have been read with its lease. */
+export async function limitOf(reader: EtcdReader, entry: EtcdPair): Promise<number> {
+  return mayHaveLimit(entry.lease) ? recordedLimit(entry, await reader.get(limitKey(entry.key))) : 1;
+}
+
+/** Returns the limit that a new entry must have. It is undefined if no entry of a client shows one. */
+export async function limitOfQueue(
+  reader: EtcdReader,
+  name: Uint8Array,
+  first: EtcdPair,
+): Promise<number | undefined> {
+  // A barrier has no limit. The entries that joined after the restore are behind it.
+  const [entry] = isBarrier(first)
+    ? (await reader.page(queueOf(name), { limit: 1, isBackwards: true })).pairs
+    : [first];
+  if (entry === undefined || isBarrier(entry) || !isOwnLease(entry.lease, "place")) return undefined;
+  return limitOf(reader, entry);
+}
+
+/** @param upTo  the last entry of interest. etcd visits every key of a range, even if it returns only a few. */
+export async function frontOfQueue(
+  reader: EtcdReader,
+  name: Uint8Array,
+  limit: number,
+  upTo?: Uint8Array,
+): Promise<QueueFront> {
+  const { start, end } = placesOf(name);
+  const rangeEnd = upTo === undefined ? end : keyAfter(upTo);
+  const entries = pairsIn((await reader.read([{ key: start, rangeEnd, limit, keysOnly: true }]))[0]);
+  if (entries.length === 0) return { holders: [], hasRoom: true };
+  // The range has no limit, because a record can outlast its entry until the lease ends.
+  const range = { key: limitKey(entries[0]!.key), rangeEnd: keyAfter(limitKey(entries.at(-1)!.key)) };
+  const [response] = await reader.read([range]);
+  const records = new Map(pairsIn(response).map((record) => [toLatin1(record.key), record]));
+  const other = entries.findIndex(
+    (entry) => recordedLimit(entry, records.get(toLatin1(limitKey(entry.key)))) !== limit,
+  );
+  if (other === -1) return { holders: entries, hasRoom: entries.length < limit };
+  // The first entry holds the lock whatever its limit is.
+  return { holders: entries.slice(0, Math.max(1, other)), hasRoom: false };
+}
+
+/** Runs several reads at the current revision, and starts again if etcd compacts that revision meanwhile. */
+export async function readAtOnce<Result extends object>(
+  parts: EtcdParts,
+  call: EtcdCall,
+  read: (reader: EtcdReader) => Promise<Result>,
+): Promise<Result> {
+  for (;;) {
+    const result = await read(new EtcdReader(parts, call)).catch(unless("COMPACTED"));
+    if (result !== undefined) return result;
+  }
+}
+
+/** Returns the handler for KV_LOCK_HOLDERS. */
+export function lockHolderAnswers(parts: EtcdParts): EtcdAnswers<"lockHolders"> {
+  return {
+    async lockHolders({ name }, call) {
+      const checked = parts.rights.access.all;
+      const ok = await readAtOnce(parts, call, (reader) => holdersOf(reader, name));
+      requireRights(parts, checked);
+      return okWith(ok);
+    },
+  };
+}
+
+async function holdersOf(reader: EtcdReader, name: Uint8Array): Promise<KvLockHoldersOk> {
+  const [first] = (await reader.page(placesOf(name), { limit: 1 })).pairs;
+  if (first === undefined || !isOwnLease(first.lease, "place")) return { limit: 0, tickets: [] };
+  const limit = await limitOf(reader, first);
+  const holders = limit === 1 ? [first] : (await frontOfQueue(reader, name, limit)).holders;
+  return { limit, tickets: holders.map(({ createRevision }) => createRevision) };
+}
+
+/** Returns the limit that a record gives its entry. A record that was not created with the entry counts as missing. */
+function recordedLimit(entry: EtcdPair, record: EtcdPair | undefined): number {
+  if (record?.modRevision !== entry.createRevision) return 1;
+  const limit = Number(toLatin1(record.value));
+  return isLockLimit(limit) ? limit : 1;
+}
