@@ -53,9 +53,7 @@ export async function drawLocks(signal) {
   const rows = locks.flatMap((lock) =>
     lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => [
       at === 0 ? shown(field(lock, "name")) : "",
-      at === 0
-        ? "holder"
-        : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more are waiting)" : ""}`,
+      positionIn(lock, at),
       "value" in place || "valueHex" in place ? shown(field(place, "value")) : "(too long to show)",
       String(place.ticket),
       span(place.leftMs),
@@ -67,6 +65,15 @@ export async function drawLocks(signal) {
       : ""
     : "There may be more locks, because not all keys were searched.";
   draw("Locks", ["Lock", "Position", "Value", "Fencing token", "Expires in"], rows, note);
+}
+
+/** Describes the entry at an index of a lock's queue. @param {any} lock @param {number} at */
+function positionIn({ queue, limit, more }, at) {
+  const isCutOff = more && at === queue.length - 1;
+  if (queue[at].held)
+    return limit > 1 ? `holder ${at + 1} of ${limit}${isCutOff ? " (more follow)" : ""}` : "holder";
+  const holders = queue.findIndex((/** @type {any} */ place) => !place.held);
+  return `waiter ${at - holders + 1}${isCutOff ? " (more are waiting)" : ""}`;
 }
 
 /** Finds the locks in the ranges that the user may read. @param {AbortSignal} signal */

@@ -29,6 +29,9 @@ type LockOptions struct {
 	Value []byte
 	// NoWait makes Lock fail immediately with ErrConflict if another client holds the lock.
 	NoWait bool
+	// Limit is how many clients can hold the lock at once, up to 256. The default is 1. Lock fails with ErrInvalid while
+	// the lock is in use with another limit. Fencing tokens do not order simultaneous holders.
+	Limit int
 }
 
 // Lock is a held lock, which is renewed automatically until it is released.
@@ -52,12 +55,15 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 	if err := checkPair(name, options.Value); err != nil {
 		return nil, err
 	}
+	if options.Limit < 0 || options.Limit > wire.KV_LOCK_LIMIT_MAX {
+		return nil, fmt.Errorf("%w: Limit must be between 1 and %d; got %d", ErrInvalid, wire.KV_LOCK_LIMIT_MAX, options.Limit)
+	}
 	ctx, end, err := c.beginWait(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
-	queue := &lockQueue{name: name}
+	queue := &lockQueue{name: name, hasLimit: options.Limit > 1}
 	finish := c.locks.beginAcquiring(ctx, queue)
 	defer finish()
 	ttl := cmp.Or(options.TTL, defaultTTL)
@@ -84,7 +90,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		}
 		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
 		join := func(ctx context.Context) (wire.KvLockRes, error) {
-			return write(ctx, c, procLock, &args, &args.Session, &args.Sequence, joining)
+			return c.joinQueue(ctx, &args, options.Limit, joining)
 		}
 		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) {
 			c.abandon(inBackground(ctx), res.Result.Ok.Place, ttl)
@@ -114,7 +120,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			place = ok.Place
 		// An answer that took long would give a lock that is about to be lost.
 		case ok.Held && now()-since < duration(ok.ValidMs)/2:
-			return c.hold(name, ok, since, ttl, section), nil
+			return c.hold(lockQueue{name, string(ok.Place), queue.hasLimit}, ok, since, ttl, section), nil
 		case place == nil:
 			place = ok.Place
 		// A server with too many waiters answers at once.
@@ -176,6 +182,17 @@ func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
 	_, _ = finishInBackground(ended, ttl, leave, func(any) {})
 }
 
+// joinQueue adds an entry to a lock's queue. It sends a limit of 1 as KV_LOCK, which older servers know.
+func (c *Client) joinQueue(ctx context.Context, args *wire.KvLockArgs, limit int, l callOptions) (wire.KvLockRes, error) {
+	if limit <= 1 {
+		return write(ctx, c, procLock, args, &args.Session, &args.Sequence, l)
+	}
+	limited := wire.KvLockWithLimitArgs{
+		Name: args.Name, Value: args.Value, TtlMs: args.TtlMs, OnlyIfFree: args.OnlyIfFree, Limit: uint32(limit),
+	}
+	return write(ctx, c, procLockLimit, &limited, &limited.Session, &limited.Sequence, l)
+}
+
 // leaveQueue deletes the queue entry of a holder or waiter.
 func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
 	args := wire.KvDeleteArgs{Key: place}
@@ -183,12 +200,12 @@ func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
 	return err
 }
 
-// askTurn renews a place, and says whether it is first.
+// askTurn renews a place, and says whether it holds the lock.
 func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire.KvLockRes, error) {
 	return call(ctx, c, procLockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
-func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {
+func (c *Client) hold(queue lockQueue, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {
 	renew := func(ctx context.Context, l callOptions) (time.Duration, error) {
 		res, err := c.askTurn(ctx, ok.Place, l)
 		if err != nil {
@@ -227,12 +244,13 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 		held.stopping = stopping
 	}
 	c.releaseOnShutdown(held)
-	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, string(ok.Place)}})
+	c.locks.add(string(ok.Place), heldLock{held, queue})
 	return &Lock{held, string(ok.Place), ok.Ticket}
 }
 
 // Holders yields the current holder of a lock and then each new holder, or nil when the lock is free. Use it to
 // observe an election. The pair's Value is LockOptions.Value, and its CreateRevision is the fencing token (Ticket).
+// If there are several holders, it yields the earliest.
 func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, error] {
 	queue := Prefix(name + "/00")
 	return func(yield func(*Pair, error) bool) {

@@ -27,6 +27,7 @@ var (
 	procList        = named("list", wire.KvV1Client.List)
 	procListData    = named("list_data", wire.KvV1Client.ListData)
 	procLock        = named("lock", wire.KvV1Client.Lock)
+	procLockLimit   = named("lock_with_limit", wire.KvV1Client.LockWithLimit)
 	procLockWait    = named("lock_wait", wire.KvV1Client.LockWait)
 	procLog         = named("log", wire.KvV1Client.Log)
 	procMembers     = named("members", wire.KvV1Client.Members)

@@ -24,9 +24,16 @@ type lockQueue struct {
 	name string
 	// place is the key of the client's entry. It is empty until the response to KV_LOCK arrives.
 	place string
+	// hasLimit is set for a lock with several holders. Its whole queue is spared, because those ahead work beside the client.
+	hasLimit bool
 }
 
-func (q lockQueue) start() string { return cmp.Or(q.place, q.name+"/0000000000000000") }
+func (q lockQueue) start() string {
+	if q.place == "" || q.hasLimit {
+		return q.name + "/0000000000000000"
+	}
+	return q.place
+}
 
 func (q lockQueue) span() Span { return Span{q.start(), q.name + "/01"} }
 

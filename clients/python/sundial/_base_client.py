@@ -383,6 +383,7 @@ class BaseClient:
         ttl: float = 10,
         wait: float = math.inf,
         value: Bytes = b"",
+        limit: int = 1,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Lock:
@@ -391,8 +392,11 @@ class BaseClient:
         Raises TakenError if the lock is still held after `wait` seconds. If servers do not respond, the call can
         take three more seconds, or the client's timeout with `wait=0`. `timeout` limits the whole call instead.
         Other clients can read `value` with `holders`.
+
+        Up to `limit` clients, at most 256, can hold the lock at once. The call fails with the code INVALID while the
+        lock is in use with another limit. Fencing tokens do not order simultaneous holders.
         """
-        acquisition = self._client.lock(name, ttl=ttl, wait=wait, value=value, timeout=timeout)
+        acquisition = self._client.lock(name, ttl=ttl, wait=wait, value=value, limit=limit, timeout=timeout)
         return Lock(run(acquisition, cancel, release_unclaimed))
 
     def holders(
@@ -401,6 +405,7 @@ class BaseClient:
         """Yields the current holder of a lock and then each new holder, or None when the lock is free.
 
         Use it to observe an election. The pair's `value` is the value passed to `lock`, and its `create_revision`
-        is the fencing token (ticket). `timeout` works as in `watch_batches`.
+        is the fencing token (ticket). If there are several holders, it yields the earliest. `timeout` works as in
+        `watch_batches`.
         """
         return Stream(self._client.holders(name, timeout=timeout), cancel)

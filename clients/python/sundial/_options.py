@@ -70,3 +70,4 @@ class LockOptions(_CallOptions, total=False):
     ttl: float
     wait: float
     value: Bytes
+    limit: int

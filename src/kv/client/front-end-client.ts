@@ -1,4 +1,12 @@
-import { KV_TXN, KV_WHOAMI, KvConsistency, type KvLockOk, KvStatus } from "../gen/kv.ts";
+import {
+  KV_LOCK_HOLDERS,
+  KV_TXN,
+  KV_WHOAMI,
+  KvConsistency,
+  type KvLockHoldersOk,
+  type KvLockOk,
+  KvStatus,
+} from "../gen/kv.ts";
 import type { KvReadOptions } from "./arguments/call-options.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
 import { type RevisionedRead, readPair } from "./keys/get-many.ts";
@@ -72,6 +80,16 @@ export class FrontEndClient extends KvClient {
 
   leaveQueue(place: Uint8Array): Promise<unknown> {
     return leaveQueue(this.core, place);
+  }
+
+  async lockHolders(name: Uint8Array): Promise<KvLockHoldersOk> {
+    const delivery = this.delivery(KV_LOCK_HOLDERS, {});
+    const { result } = await delivery.carryOut(KV_LOCK_HOLDERS, {
+      name,
+      consistency: KvConsistency.KV_LINEARIZABLE,
+    });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return result.ok;
   }
 
   remainingMs({ since, validMs }: QueueEntry): number {

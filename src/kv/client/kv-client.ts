@@ -450,6 +450,7 @@ export class KvClient {
   /**
    * Yields the current holder of the lock `name`, and then each new holder. Yields undefined when the lock is
    * free. Use this to observe an election, which is a lock with a value.
+   * If there are several holders, it yields the earliest.
    */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
     return holdersOf(this.parts, copyKey(name), CALL_OPTIONS.check(options));

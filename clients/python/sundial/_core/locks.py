@@ -33,7 +33,7 @@ _LOCK_HELD = "somebody else holds the lock"
 class LockHold(Hold):
     is_lock = True
 
-    def __init__(self, engine: Engine, name: bytes, entry: kv.KvLockOk, since: float, ttl: float) -> None:
+    def __init__(self, engine: Engine, queue: Queue, entry: kv.KvLockOk, since: float, ttl: float) -> None:
         super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
         # On a gateway, the entry lasts for the requested TTL even if `valid_ms` is shorter.
         self._release_timeout = ttl
@@ -41,7 +41,7 @@ class LockHold(Hold):
         #: The prefix of the namespace that has acquired the lock.
         self.namespace = b""
         self.ticket = entry.ticket
-        self.queue = Queue(name, entry.place)
+        self.queue = queue
         self._is_deleted = False
         engine.own_locks.add(self)
 
@@ -67,13 +67,18 @@ class LockWaiter:
     """One acquisition of a lock."""
 
     def __init__(
-        self, engine: Engine, name: bytes, value: bytes, ttl: float, wait: float, job: Job | None = None
+        self, engine: Engine, name: bytes, value: bytes, ttl: float, wait: float, job: Job | None = None, limit: int = 1
     ) -> None:
         """`job` is the candidacy for which the lock is acquired, if any."""
         if not seconds("wait", wait) >= 0:
             raise ValueError(f"wait must not be negative; got {wait}")
+        if isinstance(limit, bool) or not isinstance(limit, int):
+            raise TypeError(f"limit must be an integer; got {limit!r}")
+        if not 1 <= limit <= kv.KV_LOCK_LIMIT_MAX:
+            raise ValueError(f"limit must be between 1 and {kv.KV_LOCK_LIMIT_MAX}; got {limit}")
         self._engine = engine
         self._job = job
+        self._limit = limit
         #: The time just before the request that returned the entry was sent.
         self._since = -math.inf
         self._ttl = seconds("ttl", ttl)
@@ -89,7 +94,7 @@ class LockWaiter:
     def queue(self) -> Queue:
         # Read the entry only once, because the caller may be on another thread.
         entry = self._entry
-        return Queue(self._args.name, None if entry is None else entry.place)
+        return Queue(self._args.name, None if entry is None else entry.place, self._limit)
 
     async def acquire(self, timeout: float | None) -> LockHold:
         if timeout is not None:
@@ -130,7 +135,7 @@ class LockWaiter:
             if self._entry is None:
                 continue
             if self._entry.held and is_fresh(self._since, self._entry.valid_ms / 1000):
-                return LockHold(self._engine, self._args.name, self._entry, self._since, self._ttl)
+                return LockHold(self._engine, self.queue, self._entry, self._since, self._ttl)
             if not self._entry.held and time.monotonic() >= self._wait_ends:
                 raise self._taken()
 
@@ -161,7 +166,7 @@ class LockWaiter:
 
     async def _send_join(self, request: Operation) -> None:
         try:
-            result = (await call(request, procedures.LOCK, self._args)).result
+            result = (await self._call_lock(request)).result
         except Error as error:
             # After an outage that outlasted the session, the waiter joins again. Any earlier entry expires.
             if not isinstance(error, UncertainError):
@@ -172,6 +177,16 @@ class LockWaiter:
             self._join_error = self._taken(result.message)
         elif result.status not in (KvStatus.KV_OK, KvStatus.KV_GONE):
             self._join_error = refusal(result)
+
+    async def _call_lock(self, request: Operation) -> kv.KvLockRes:
+        """Sends a limit of 1 as KV_LOCK, which older servers know."""
+        args = self._args
+        if self._limit == 1:
+            return await call(request, procedures.LOCK, args)
+        limited = kv.KvLockWithLimitArgs(
+            args.session, args.sequence, args.name, args.value, args.ttl_ms, args.only_if_free, self._limit
+        )
+        return await call(request, procedures.LOCK_WITH_LIMIT, limited)
 
     async def _poll_once(self, operation: Operation, entry: kv.KvLockOk) -> None:
         began = time.monotonic()
@@ -210,7 +225,7 @@ class LockWaiter:
 
 
 async def _poll(operation: Operation, place: bytes, wait: float, try_timeout: float) -> kv.KvLockOk | None:
-    """Renews a queue entry, and waits for it to become the first. Returns None if the entry is gone."""
+    """Renews a queue entry, and waits for it to hold the lock. Returns None if the entry is gone."""
     args = kv.KvLockWaitArgs(place, math.ceil(wait * 1000))
     result = (await call(operation, procedures.LOCK_WAIT, args, wait=wait, try_timeout=try_timeout)).result
     if result.status not in (KvStatus.KV_OK, KvStatus.KV_GONE):

@@ -64,6 +64,9 @@ LEASE_GRANT = Procedure("lease_grant", 20, kv.write_kv_lease_grant_args, kv.read
 LEASE_RENEW = Procedure("lease_renew", 21, kv.write_kv_lease_renew_args, kv.read_kv_lease_renew_res, "renewals")
 LEASE_REVOKE = Procedure("lease_revoke", 22, kv.write_kv_lease_revoke_args, kv.read_kv_lease_revoke_res, "renewals")
 LOCK = Procedure("lock", 32, kv.write_kv_lock_args, kv.read_kv_lock_res, uses_session=True)
+LOCK_WITH_LIMIT = Procedure(
+    "lock_with_limit", 47, kv.write_kv_lock_with_limit_args, kv.read_kv_lock_res, uses_session=True
+)
 LOCK_WAIT = Procedure("lock_wait", 33, kv.write_kv_lock_wait_args, kv.read_kv_lock_res, "renewals")
 ENTRIES = Procedure("entries", 34, kv.write_kv_entries_args, kv.read_kv_entries_res)
 HISTORY = Procedure("history", 35, kv.write_kv_history_args, kv.read_kv_history_res)

@@ -24,10 +24,12 @@ class Queue:
     name: bytes
     #: The key of the client's entry, or None until the response to KV_LOCK arrives.
     place: bytes | None
+    #: With a limit above 1, the whole queue is spared, because the holders ahead work beside the client.
+    limit: int = 1
 
     @property
     def start(self) -> bytes:
-        return self.place or b"%b/%016x" % (self.name, 0)
+        return self.place if self.place and self.limit == 1 else b"%b/%016x" % (self.name, 0)
 
     @property
     def bounds(self) -> Bounds:

@@ -284,10 +284,17 @@ class BaseClient:
             await leases.revoke(operation, lease_id(lease))
 
     def lock(
-        self, name: Bytes, *, ttl: float = 10, wait: float = math.inf, value: Bytes = b"", timeout: float | None = None
+        self,
+        name: Bytes,
+        *,
+        ttl: float = 10,
+        wait: float = math.inf,
+        value: Bytes = b"",
+        limit: int = 1,
+        timeout: float | None = None,
     ) -> Acquisition[Lock]:
         """Acquires a lock, waiting if necessary. Use it with `async with` or `await`."""
-        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout))
+        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout, limit=limit))
 
     def holders(self, name: Bytes, *, timeout: float | None = None) -> Stream[kv.KvPair | None]:
         """Yields the current holder of a lock and then each new holder, or None when the lock is free."""
@@ -304,10 +311,17 @@ class BaseClient:
         return Lease(hold)
 
     async def _hold_lock(
-        self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None, job: Job | None = None
+        self,
+        name: bytes,
+        value: bytes,
+        ttl: float,
+        wait: float,
+        timeout: float | None,
+        job: Job | None = None,
+        limit: int = 1,
     ) -> Lock:
         keeper = self._keeper()
-        hold = await LockWaiter(keeper.engine, name, value, ttl, wait, job).acquire(timeout)
+        hold = await LockWaiter(keeper.engine, name, value, ttl, wait, job, limit).acquire(timeout)
         keeper.add(hold)
         return Lock(hold)
 

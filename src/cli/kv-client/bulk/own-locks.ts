@@ -24,8 +24,9 @@ export async function aroundOwnLocks(
   const parts: KeySpan[] = [];
   let rest: KeySpan = boundsOf(range);
   for (const place of heldPlaces().sort(Buffer.compare)) {
-    // Find the part of the range that holds the keys of this lock's holder and waiters, which sort after the holder.
-    const queue = overlap(rest, { start: place, end: placeOf(lockOf(place), Number.MAX_SAFE_INTEGER) });
+    // Find the part of the range that holds the keys of this lock's holders and waiters. Other holders can precede the job.
+    const name = lockOf(place);
+    const queue = overlap(rest, { start: placeOf(name, 0), end: placeOf(name, Number.MAX_SAFE_INTEGER) });
     if (queue === undefined) continue;
     if (Buffer.compare(rest.start, queue.start) < 0) parts.push({ start: rest.start, end: queue.start });
     parts.push(...(await deletableParts(reader, place, queue, skipped)));

@@ -23,6 +23,8 @@ interface HoldOptions {
 
 export interface LockCommandOptions extends HoldOptions {
   readonly ttl: number;
+  /** The maximum number of holders. Default: 1. */
+  readonly limit?: number;
   /** How long to wait for the lock, in milliseconds. Default: no limit. */
   readonly wait?: number;
   /** The exit code if another client still holds the lock after the wait. Default: 1. */
@@ -35,7 +37,7 @@ export async function lock(
   context: CommandContext,
   first: string,
   words: readonly string[],
-  { ttl: ttlMs, wait: waitMs, conflictExitCode = ExitCode.NO, quiet, ...hold }: LockCommandOptions,
+  { ttl: ttlMs, wait: waitMs, limit, conflictExitCode = ExitCode.NO, quiet, ...hold }: LockCommandOptions,
   command: Command,
 ): Promise<void> {
   const { keys: names, toRun } = atDashes([first, ...words], typedWords(command), false);
@@ -46,13 +48,11 @@ export async function lock(
       "write the command after --, as in: kv_client lock locks/jobs -- ./work.sh",
     );
   requireStoppableJobs();
-  const held = await acquireLock(context, name, { ttlMs, ...(waitMs !== undefined && { waitMs }) }).catch(
-    (error: unknown) => {
-      if (!(error instanceof KvTakenError)) throw error;
-      if (quiet) throw new CommandEnd(conflictExitCode);
-      throw new CommandFailure(conflictExitCode as ExitCode, error.message, error.code);
-    },
-  );
+  const held = await acquireLock(context, name, { ttlMs, waitMs, limit }).catch((error: unknown) => {
+    if (!(error instanceof KvTakenError)) throw error;
+    if (quiet) throw new CommandEnd(conflictExitCode);
+    throw new CommandFailure(conflictExitCode as ExitCode, error.message, error.code);
+  });
   if (held === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
   await runHeld(context, toRun, held, hold);
 }

@@ -1,4 +1,4 @@
-import { KV_LEASE_MAX_MS } from "../../../kv/gen/kv.ts";
+import { KV_LEASE_MAX_MS, KV_LOCK_LIMIT_MAX } from "../../../kv/gen/kv.ts";
 import { durationParser, integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
@@ -15,6 +15,11 @@ export function addLock(program: Command, run: Runner): void {
       "Acquire a lock, run a command, and release the lock when the command and all its background processes have exited. They are killed if the lock is lost or kv_client is killed, or if kv_client stays suspended until the lock expires.\n\nSUNDIAL_TICKET holds the fencing token, a number that increases with each holder. An external resource must reject a token lower than the highest it has seen. To protect writes to this store, use a transaction that checks that the key in SUNDIAL_PLACE exists. SUNDIAL_SERVERS and SUNDIAL_CERTS point the command to the lock's cluster.",
     )
     .addOption(ttlOption("time after which an unresponsive holder loses the lock"))
+    .option(
+      "--limit <count>",
+      `how many clients can hold the lock at once, up to ${KV_LOCK_LIMIT_MAX}; all must pass the same number, and fencing tokens do not order them (default: 1)`,
+      integerParser(1, KV_LOCK_LIMIT_MAX),
+    )
     .option(
       "--wait <time>",
       "how long to wait for the lock, or 0 to try only once (default: no limit)",

@@ -233,9 +233,11 @@ export const LOCK_OPTIONS: KnownOptions = new KnownOptions([
   "ttlMs",
   "waitMs",
   "value",
+  "limit",
   ...CALL_OPTION_NAMES,
 ]);
 export const LEAD_OPTIONS: KnownOptions = new KnownOptions(["ttlMs", "value", "signal"], {
+  limit: "not supported, because an election has one leader; use withLock",
   waitMs: "not supported; use signal to end the campaign",
   timeoutMs: "not supported; use signal to end the campaign",
 });

@@ -3,9 +3,10 @@ import {
   KV_DELETE,
   KV_LOCK,
   KV_LOCK_WAIT,
-  type KvLockArgs,
+  KV_LOCK_WITH_LIMIT,
   type KvLockOk,
   type KvLockRes,
+  type KvLockWithLimitArgs,
   KvStatus,
 } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
@@ -24,7 +25,7 @@ import { LOCK_WAIT_MS, LOCK_WAIT_PART } from "../policy.ts";
 import { noteCancelled } from "../watches/watch-lines.ts";
 import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
 
-export type LockRequest = Omit<KvLockArgs, "session" | "sequence">;
+export type LockRequest = Omit<KvLockWithLimitArgs, "session" | "sequence">;
 
 /** The response to a request with `onlyIfFree` for a lock that is not free. */
 export interface Taken {
@@ -66,14 +67,11 @@ export async function joinQueue(
   sessions: SessionSource = core.sessions,
 ): Promise<Placing> {
   const isLarge = request.value.length > CONTROL_VALUE_MAX_BYTES;
-  const delivery = isLarge ? core.delivery(KV_LOCK, options) : core.controlDelivery(KV_LOCK, options);
-  return writeInSession(
-    sessions,
-    delivery,
-    KV_LOCK,
-    { session: NO_SESSION, sequence: 0, ...request },
-    lockOutcome,
-  );
+  // Send a limit of 1 as KV_LOCK, which older servers know.
+  const procedure = request.limit === 1 ? KV_LOCK : KV_LOCK_WITH_LIMIT;
+  const delivery = isLarge ? core.delivery(procedure, options) : core.controlDelivery(procedure, options);
+  const args = { session: NO_SESSION, sequence: 0, ...request };
+  return writeInSession(sessions, delivery, procedure, args, lockOutcome);
 }
 
 function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
@@ -140,7 +138,7 @@ export function taken(name: Uint8Array, reason: string = LOCK_HELD): KvTakenErro
 }
 
 /**
- * Waits until the place is first in its queue. Returns undefined if it has expired. After an error, the place remains.
+ * Waits until the place holds the lock. Returns undefined if it has expired. After an error, the place remains.
  * @throws KvTakenError at the end of the wait
  */
 export async function waitForTurn(
@@ -152,7 +150,7 @@ export async function waitForTurn(
   const { signal, endMs, ttlMs } = wait;
   const line = connections.lockWaits.take();
   let renewedMs = world.nowMs();
-  let isFirst = held;
+  let isHeld = held;
   let since = now(world);
   const poll = async (): Promise<KvLockOk | undefined> => {
     for (;;) {
@@ -177,12 +175,12 @@ export async function waitForTurn(
   };
   try {
     for (;;) {
-      if (!isFirst && world.nowMs() >= endMs) throw taken(lockOf(place));
+      if (!isHeld && world.nowMs() >= endMs) throw taken(lockOf(place));
       const ok = await outlast(core, wait, poll);
       if (ok === undefined) return undefined;
       const renewed = { since, validMs: ok.validMs };
       if (ok.held && isFresh(world, renewed)) return renewed;
-      isFirst = ok.held;
+      isHeld = ok.held;
       const tookMs = world.bootMs() - since.ms;
       renewedMs = world.nowMs() - tookMs;
       if (tookMs < REPOLL_PAUSE_MS) await line.servers.pauses.wait(REPOLL_PAUSE_MS, signal);

@@ -1,6 +1,7 @@
 import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import type { KvLockOk } from "../../gen/kv.ts";
+import { badLimitMessage, isLockLimit } from "../../protocol/lease.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import { checkedTtl, millisecondsOf, signalOf } from "../arguments/read-arguments.ts";
@@ -39,20 +40,22 @@ export class LockWaiter {
 
   /** @param job  the candidacy for which the lock is acquired, if any */
   constructor(core: ClientCore, name: KvBytes, options: KvLockOptions, scope: KeyScope, job?: Job) {
-    const { waitMs = Number.POSITIVE_INFINITY, value = "", timeoutMs } = options;
+    const { waitMs = Number.POSITIVE_INFINITY, value = "", limit = 1, timeoutMs } = options;
     const ttlMs = checkedTtl(options.ttlMs ?? DEFAULT_TTL_MS);
     this.core = core;
     this.scope = scope;
     this.signal = signalOf(options);
     this.waitMs = millisecondsOf("waitMs", waitMs);
     if (this.waitMs < 0) throw new ArgumentError(`waitMs must not be negative; got ${waitMs}`);
+    if (!isLockLimit(limit)) throw new ArgumentError(badLimitMessage(limit));
     this.request = {
       name: keyBytes(scope.key(name)),
       value: valueBytes(value),
       ttlMs,
       onlyIfFree: this.waitMs === 0,
+      limit,
     };
-    this.claim = { name: this.request.name, place: undefined };
+    this.claim = { name: this.request.name, limit, place: undefined };
     this.wait = { timeoutMs, signal: this.stop.signal, job, ttlMs, endMs: core.world.nowMs() + this.waitMs };
   }
 

@@ -34,6 +34,11 @@ export interface KvLockOptions extends KvCallOptions {
   readonly waitMs?: number | undefined;
   /** A value that other clients can read, such as the leader's name in an election. Default: empty. */
   readonly value?: KvBytes | undefined;
+  /**
+   * How many clients can hold the lock at once, from 1 to 256. Default: 1. A request fails with `INVALID` while the lock
+   * is in use with another limit. Fencing tokens do not order simultaneous holders.
+   */
+  readonly limit?: number | undefined;
 }
 
 /**
@@ -68,7 +73,7 @@ export class KvLock {
   /** @internal See `KvClient.lock`. */
   constructor(
     core: ClientCore,
-    { name, ttlMs }: LockRequest,
+    { name, ttlMs, limit }: LockRequest,
     { place, ticket }: KvLockOk,
     held: Held,
     scope: KeyScope,
@@ -92,7 +97,7 @@ export class KvLock {
       return ok?.validMs;
     });
     const forget = (): void => core.locks.remove(this.entry);
-    this.entry = new OwnEntry(ownPlace, this.alive, forget);
+    this.entry = new OwnEntry(ownPlace, limit, this.alive, forget);
     core.locks.add(this.entry);
     this.alive.onLost = () => {
       forget();
@@ -129,7 +134,7 @@ export class KvLock {
     return this.alive.leftMs;
   }
 
-  /** True while no other client can hold the lock. */
+  /** True while no other client can take this holder's place. */
   get isHeld(): boolean {
     return this.alive.isHeld && this.released === undefined && this.entry.deletions.isIdle;
   }

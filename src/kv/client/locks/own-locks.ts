@@ -35,6 +35,8 @@ export class SplitTooLargeError extends KvRefusedError {
 /** A lock that the client is acquiring. */
 export interface LockClaim {
   readonly name: Uint8Array;
+  /** The lock's maximum number of holders. */
+  readonly limit: number;
   /** The key of the client's queue entry. It is undefined until the response to KV_LOCK arrives. */
   place: Uint8Array | undefined;
 }
@@ -95,12 +97,13 @@ export class OwnLocks {
     send: SendTransaction,
   ): Promise<KvTxnOk> {
     const places = [
-      ...[...this.held.values()].map(({ place }) => place),
-      ...[...this.acquiring].map(({ name, place }) => place ?? placeOf(name, 0)),
+      ...[...this.held.values()].map(({ place, limit }) =>
+        firstSpared({ name: lockOf(place), limit, place }),
+      ),
+      ...[...this.acquiring].map(firstSpared),
     ];
     const gaps = places.map(entriesFrom);
     if (!gaps.some((gap) => deletions.some((op) => overlaps(op, gap)))) return send(branches);
-    // Entries ahead of the client's own are not spared, so that a waiter can delete a stuck holder.
     const queues = places.map((place) => ({ start: place, end: queueOf(lockOf(place)).end }));
     try {
       return await sendSplit(new SplitTransaction(branches, (op) => sparing(op, queues)), send);
@@ -128,6 +131,14 @@ async function sendSplit(split: SplitTransaction, send: SendTransaction): Promis
     const isTooLarge = error instanceof KvRefusedError && error.code === "TOO_LARGE";
     throw isTooLarge && parts.length > 1 ? new SplitTooLargeError(parts, error) : error;
   }
+}
+
+/**
+ * Returns the key from which a queue is spared. With a limit of 1, entries ahead of the client's own are not spared, so
+ * that a waiter can delete a stuck holder. With a higher limit, they work beside the client.
+ */
+function firstSpared({ name, limit, place }: LockClaim): Uint8Array {
+  return limit === 1 && place !== undefined ? place : placeOf(name, 0);
 }
 
 /** The narrowest key range that contains a lock entry and all possible entries behind it. */

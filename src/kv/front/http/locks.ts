@@ -6,7 +6,16 @@ import { isTaken, type LockWait } from "../../client/locks/lock-queue.ts";
 import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
-import { LOCK_HELD, lockOf, looksLikePlace, queueOf, startOfPlaces } from "../../protocol/lease.ts";
+import {
+  badLimitMessage,
+  isLockLimit,
+  LOCK_HELD,
+  lockOf,
+  looksLikePlace,
+  placesOf,
+  queueOf,
+  startOfPlaces,
+} from "../../protocol/lease.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
@@ -46,26 +55,29 @@ export const LOCK_ROUTES: readonly Route[] = [
 const TIMED_OUT = "wait timed out";
 /** The most keys that one request scans, and the most locks that it returns. The store has no index of locks. */
 const SEARCH = { keys: 50_000, locks: 100 };
-const PLACES_SHOWN = 100;
+/** The most waiters that a lock's description lists behind its holders. */
+const WAITERS_SHOWN = 99;
 /** The list of all locks omits values that are larger than this. */
 const VALUE_SHOWN_BYTES = 256;
 
-function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Buffer } {
+function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Buffer; limit: number } {
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.integer("ttlMs") ?? DEFAULT_TTL_MS);
   const waitMs = fields.integer("waitMs") ?? 0;
   const value = fields.bytes("value") ?? Buffer.alloc(0);
+  const limit = fields.integer("limit") ?? 1;
   fields.end();
+  if (!isLockLimit(limit)) throw invalid(badLimitMessage(limit));
   if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}`);
-  return { ttlMs, waitMs, value };
+  return { ttlMs, waitMs, value, limit };
 }
 
 async function take(request: ApiRequest): Promise<Reply> {
   const { kv, idempotency, name, body, timeoutMs } = request;
   const startMs = realClock.nowMs();
-  const { ttlMs, waitMs, value } = await request.compute(() => parseLockBody(body));
+  const { ttlMs, waitMs, value, limit } = await request.compute(() => parseLockBody(body));
   const signal = waitMs === 0 ? undefined : request.beginWait({ lockWaiters: 1 });
-  const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0 };
+  const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0, limit };
   const entry = await kv.joinQueue(wanted, idempotency?.session).catch((error: unknown) => {
     const problem = problemOf(error);
     if (problem?.code !== "UNCERTAIN") throw error;
@@ -78,7 +90,7 @@ async function take(request: ApiRequest): Promise<Reply> {
   if (isTaken(entry)) throw taken(request, entry.reason);
   // Give the wait an explicit timeout, so that its failure does not end the caller's other long polls.
   const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
-  const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait);
+  const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait, limit);
   if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken(request) : lost();
   return { status: 201, headers: { location: urlOf(held) }, json: entryJson(kv, held, startMs) };
 }
@@ -88,6 +100,7 @@ async function holdOrLeave(
   request: ApiRequest,
   entry: QueueEntry,
   wait: LockWait,
+  limit: number,
 ): Promise<QueueEntry | undefined> {
   const { kv, idempotency } = request;
   const leftover = { description: "an entry in the lock's queue", url: urlOf(entry) };
@@ -102,8 +115,8 @@ async function holdOrLeave(
     if (!(error instanceof KvTakenError)) throw uncertainWith(leftover, error);
   }
   try {
-    const hasLeft = await retryWhileBusy(request, () => leaveUnlessFirst(kv, entry.place));
-    if (!hasLeft) return await kv.renewPlace(entry.place);
+    const hasLeft = await retryWhileBusy(request, () => leaveIfBehindHolders(kv, entry.place, limit));
+    if (!hasLeft) return await renewHeld(kv, entry.place);
   } catch (error) {
     throw uncertainWith(leftover, error);
   }
@@ -121,9 +134,20 @@ async function waitAndRenew(kv: Store, entry: QueueEntry, wait: LockWait): Promi
  * Leaves a lock's queue unless the entry holds the lock, and returns whether it left. A duplicate request shares the
  * entry, and may already have reported that it holds the lock.
  */
-async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> {
+async function leaveIfBehindHolders(kv: Store, place: Uint8Array, limit: number): Promise<boolean> {
   const ahead = { start: startOfPlaces(lockOf(place)), end: place };
-  return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
+  return (await kv.txn().if(ahead).hasAtLeast(limit).delete(place).else().commit()).branch === 0;
+}
+
+/**
+ * Renews an entry among the first `limit` of its queue. On a gateway, it can still have to wait, behind an entry of an
+ * older gateway or a barrier after a restore.
+ * @throws KvTakenError if the entry does not hold the lock
+ */
+async function renewHeld(kv: Store, place: Uint8Array): Promise<QueueEntry | undefined> {
+  const entry = await kv.renewPlace(place);
+  if (entry?.held === false) throw new KvTakenError(LOCK_HELD);
+  return entry;
 }
 
 function taken({ idempotency }: ApiRequest, reason: string = LOCK_HELD): Problem {
@@ -191,21 +215,25 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
   return { buildJson: () => json };
 }
 
-/** Describes a lock's queue as JSON. The first entry holds the lock. */
+/** Describes a lock's queue as JSON: all holders, and the first waiters. */
 async function queueJson(
   kv: Store,
   name: Buffer,
   shownBytes = Number.POSITIVE_INFINITY,
 ): Promise<{ queue: object[]; more: boolean }> {
-  const range = { start: startOfPlaces(name), end: queueOf(name).end };
-  const { entries, next } = (await kv.entries({ ...range, values: true, limit: PLACES_SHOWN }).next()).value!;
+  // Read the holders first. An entry that moves up meanwhile is then shown as a waiter, and never as one holder too many.
+  const holders = await kv.lockHolders(keyBytes(name));
+  const limit = Math.max(1, holders.limit);
+  const range = { ...placesOf(name), values: true, limit: limit + WAITERS_SHOWN };
+  const { entries, next } = (await kv.entries(range).next()).value!;
   const places = entries.filter((entry) => entry.isLock && name.equals(lockOf(entry.key)));
-  const queue = places.map(({ createRevision: ticket, value, lease }) => ({
+  const queue = places.map(({ createRevision: ticket, value, lease }, at) => ({
     ticket,
+    held: at === 0 || holders.tickets.includes(ticket),
     ...(value.length <= shownBytes && jsonData("value", value)),
     leftMs: lease!.leftMs,
   }));
-  return { ...jsonData("name", name), queue, more: next !== undefined };
+  return { ...jsonData("name", name), ...(holders.limit > 0 && { limit }), queue, more: next !== undefined };
 }
 
 async function list({ kv, query }: ApiRequest): Promise<Reply> {

@@ -4,6 +4,7 @@ import type { QueueEntry } from "../../client/front-end-client.ts";
 import type { RevisionedRead } from "../../client/keys/get-many.ts";
 import type { KvClient } from "../../client/kv-client.ts";
 import type { LockRequest, LockWait, Taken } from "../../client/locks/lock-queue.ts";
+import type { KvLockHoldersOk } from "../../gen/kv.ts";
 
 /** Everything that the HTTP API needs from the client library. `FrontEndClient` implements it. */
 export type Store = KeyStore & HistoryStore & WatchStore & LeaseStore & LockStore & SessionStore;
@@ -32,6 +33,7 @@ interface LockStore {
   waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined>;
   renewPlace(place: Uint8Array): Promise<QueueEntry | undefined>;
   leaveQueue(place: Uint8Array): Promise<unknown>;
+  lockHolders(name: Uint8Array): Promise<KvLockHoldersOk>;
   /** How long the entry is certain to last from now. */
   remainingMs(entry: QueueEntry): number;
 }
