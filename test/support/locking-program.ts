@@ -19,10 +19,12 @@ export class LockWitness {
   problem: string | undefined;
   /** How often the lock was taken. */
   taken = 0;
-  private readonly holders = new Set<KvLock>();
+  /** The holders, each with the limit that it has asked for. */
+  private readonly holders = new Map<KvLock, number>();
   /** Clocks of the servers run equally fast: else a lease can end before its owner thinks so. */
   private readonly isTimely: boolean;
   private lastTicket = 0;
+  private lastSoleTicket = 0;
 
   private readonly leftMs: (place: Uint8Array) => number | undefined;
 
@@ -37,12 +39,14 @@ export class LockWitness {
     this.isTimely = isTimely;
   }
 
-  took(lock: KvLock): void {
+  took(lock: KvLock, limit: number = 1): void {
     this.taken += 1;
-    if (lock.ticket <= this.lastTicket)
-      this.problem ??= `the ticket ${lock.ticket} follows ${this.lastTicket}`;
+    // Tickets do not order simultaneous holders.
+    const earlier = limit === 1 ? this.lastTicket : this.lastSoleTicket;
+    if (lock.ticket <= earlier) this.problem ??= `the ticket ${lock.ticket} follows ${earlier}`;
+    if (limit === 1) this.lastSoleTicket = Math.max(this.lastSoleTicket, lock.ticket);
     this.lastTicket = Math.max(this.lastTicket, lock.ticket);
-    this.holders.add(lock);
+    this.holders.set(lock, limit);
     this.look();
   }
 
@@ -53,9 +57,10 @@ export class LockWitness {
 
   /** To be called often. */
   look(): void {
-    const sure = [...this.holders].filter(({ isHeld }) => isHeld).map(({ ticket }) => ticket);
-    if (sure.length > 1 && this.isTimely) this.problem ??= `${sure.join(" and ")} hold the lock at once`;
-    for (const lock of this.isTimely ? this.holders : []) {
+    const sure = [...this.holders].filter(([{ isHeld }]) => isHeld);
+    if (this.isTimely && sure.some(([, limit]) => sure.length > limit))
+      this.problem ??= `${sure.map(([{ ticket }]) => ticket).join(" and ")} hold the lock at once`;
+    for (const lock of this.isTimely ? this.holders.keys() : []) {
       const tooLongMs = lock["alive"]["leftMs"] - (this.leftMs(lock.place) ?? Number.POSITIVE_INFINITY);
       if (lock.isHeld && tooLongMs > 0)
         this.problem ??= `${lock.ticket} believes in it for ${Math.ceil(tooLongMs)} ms too long`;
@@ -101,23 +106,26 @@ export interface LockingProgramParts {
   /** From 0 to 1. */
   readonly random: () => number;
   readonly pause: (ms: number) => Promise<void>;
+  /** Returns the limit for the next request. Default: 1. */
+  readonly nextLimit?: () => number;
 }
 
 /** A program that works under a lock, again and again. Now and then it stands still, and does not know that it has lost the lock. */
 export async function workUnderLock(parts: LockingProgramParts, isOver: () => boolean): Promise<void> {
-  const { connect, witness, random, pause } = parts;
+  const { connect, witness, random, pause, nextLimit } = parts;
   while (!isOver()) {
     const client = connect();
     try {
       const waitMs = random() < 0.2 ? 0 : 5_000;
-      const lock = await client.lock(witness.name, { ttlMs: TTL_MS, waitMs });
-      witness.took(lock);
+      const limit = nextLimit?.() ?? 1;
+      const lock = await client.lock(witness.name, { ttlMs: TTL_MS, waitMs, limit });
+      witness.took(lock, limit);
       // The range contains the lock's own queue, which must survive.
       if (lock.isHeld) await client.deleteRange({ prefix: `${witness.name}/` });
       witness.look();
       await pause(random() * random() * 3 * TTL_MS);
       witness.look();
-      if (random() < 0.8 || lock.isHeld) {
+      if (limit === 1 && (random() < 0.8 || lock.isHeld)) {
         const write = client.txn().if(lock.place).exists().put(RESOURCE, String(lock.ticket));
         await write.commit();
       }

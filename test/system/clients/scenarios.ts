@@ -16,6 +16,7 @@ import { JOB_SCENARIOS, SECURE_JOB_SCENARIOS } from "./scenarios/jobs.ts";
 import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
 import { LOCK_ENTRY_SCENARIOS } from "./scenarios/lock-entries.ts";
+import { LOCK_LIMIT_SCENARIOS } from "./scenarios/lock-limits.ts";
 import { LOG_SCENARIOS } from "./scenarios/logs.ts";
 import { NAMESPACE_SCENARIOS } from "./scenarios/namespaces.ts";
 import { REGISTRATION_SCENARIOS } from "./scenarios/registrations.ts";
@@ -34,6 +35,7 @@ export const SCENARIOS: Scenarios = {
   ...RETRY_SCENARIOS,
   ...LEASE_SCENARIOS,
   ...LOCK_ENTRY_SCENARIOS,
+  ...LOCK_LIMIT_SCENARIOS,
   ...WATCH_SCENARIOS,
   ...CANCELLATION_SCENARIOS,
   ...CERTIFICATE_SCENARIOS,

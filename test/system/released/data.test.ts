@@ -25,6 +25,7 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, type Seat, withServers } from "../../support/real-cluster.ts";
 import { entriesOf } from "../../support/revision-log.ts";
 import { certify, certsOf, clientOf } from "./certified.ts";
+import { requireLimit } from "./limited-lock.ts";
 import { RELEASED, SAMPLED_RELEASES } from "./release.ts";
 import { HTTP_FLAGS, requireSecret } from "./secret-grant.ts";
 import {
@@ -149,6 +150,7 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
     await requireLeaseHistory(kv, holdings);
     await requireLeases(kv, holdings);
     await requireQueue(kv, leader, holdings);
+    if (holdings.limitedLock !== undefined) await requireLimit(kv, holdings.limitedLock);
     await requireRights(cluster, holdings);
     await requireSettings(kv, holdings);
   }

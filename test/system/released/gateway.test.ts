@@ -14,6 +14,7 @@ import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { unpack } from "./archive.ts";
 import { epochRecordOf, useDataDirectory, withGateway } from "./gateway-data.ts";
+import { requireLimit } from "./limited-lock.ts";
 import { RELEASED } from "./release.ts";
 import { requireSecret } from "./secret-grant.ts";
 import { type GatewayTruth, pairsOf, rightsOf } from "./truth.ts";
@@ -26,6 +27,7 @@ function requireSameData(etcd: RealEtcd, truth: GatewayTruth): Promise<void> {
     assert.ok((await kv.entry(truth.holder))!.isLock);
     await requireSecret(truth.secretGrant);
     await failureOfClass(KvTakenError, kv.lock("lock", { waitMs: 0 }));
+    if (truth.limitedLock !== undefined) await requireLimit(kv, truth.limitedLock);
     // A gateway that misread the epoch record would suspect a restore, pause all locks, and replace the record.
     await (await kv.lock("free", { waitMs: 0 })).release();
     assert.equal(await epochRecordOf(etcd), truth.epoch);

@@ -50,6 +50,8 @@ export interface Holdings {
   readonly secretGrant?: SecretGrant;
   /** False if the store has had too few changes for a key image. */
   readonly hasImage?: boolean;
+  /** The name of a lock that is held with a limit of 2 (from 1.1.0). */
+  readonly limitedLock?: string | undefined;
 }
 
 /** A lease that the user `admin` was granted over HTTP. */
@@ -69,6 +71,8 @@ export interface GatewayTruth {
   readonly epoch: object;
   /** The value of `--etcd-lock-validity-ms`, which a record holds (from 1.0.0). */
   readonly lockValidityMs?: number;
+  /** The name of a lock that is held with a limit of 2 (from 1.1.0). */
+  readonly limitedLock?: string;
 }
 
 export interface ReplacedValue {

@@ -9,6 +9,30 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     replace: "held: true,",
   },
   {
+    name: "lock with a limit: one waiter too many holds it",
+    file: "src/kv/native/state/locks.ts",
+    find: "held: ahead < limit,",
+    replace: "held: ahead <= limit,",
+  },
+  {
+    name: "lock with a limit: a request with another limit joins the queue",
+    file: "src/kv/protocol/model/locks.ts",
+    find: "first.limit !== undefined && first.limit !== limit",
+    replace: "false",
+  },
+  {
+    name: "lock with a limit: a release wakes only the first place",
+    file: "src/kv/native/handlers/limited-queues.ts",
+    find: "frontOfQueue(machine, name, limit)",
+    replace: "frontOfQueue(machine, name, 1)",
+  },
+  {
+    name: "lock with a limit: a holder's range deletion includes the holders ahead",
+    file: "src/kv/client/locks/own-locks.ts",
+    find: "limit === 1 && place !== undefined",
+    replace: "place !== undefined",
+  },
+  {
     name: "lock: a waiter counts its time from the answer",
     file: "src/kv/client/locks/lock-waiter.ts",
     find: "this.holdOrLeave(entry, since)",

@@ -291,6 +291,14 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		}
 		lock = acquired
 		return lock.Ticket, nil
+	case "lock-with-limit":
+		limit, _ := strconv.Atoi(w[0])
+		acquired, err := scope().Lock(ctx, key, kv.LockOptions{TTL: 10 * time.Minute, Limit: limit, NoWait: w[1] != ""})
+		if err != nil {
+			return nil, err
+		}
+		lock = acquired
+		return lock.Ticket, nil
 	case "held":
 		return lock.Context().Err() == nil, nil
 	case "lost":

@@ -169,6 +169,9 @@ class Driver:
                 wait = 0 if no_wait else timeout or math.inf
                 self.lock = await call(kv.lock, name, ttl=int(ttl_ms) / 1000, value=value, wait=wait)
                 return self.lock.ticket
+            case ["lock-with-limit", name, limit, *no_wait]:
+                self.lock = await call(kv.lock, name, ttl=600, limit=int(limit), wait=0 if no_wait else math.inf)
+                return self.lock.ticket
         return await self.run_on_ranges(words)
 
     async def run_on_ranges(self, words: list[str]) -> object:

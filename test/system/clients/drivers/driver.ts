@@ -141,6 +141,10 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     });
     return lock.ticket;
   },
+  async "lock-with-limit"(name, limit, noWait) {
+    lock = await scope().lock(name, { ttlMs: 600_000, limit: Number(limit), waitMs: noWait ? 0 : undefined });
+    return lock.ticket;
+  },
   held: async () => lock.isHeld,
   stopping: async () => lock.stopping.aborted,
   lost: () => lost(lock),

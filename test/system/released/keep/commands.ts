@@ -152,6 +152,7 @@ snapshot save latest.sundial --without-history
 snapshot backup backups --keep=1 --metrics-file=backup.prom
 settings time-and-author=on
 lock cron --wait=0 --min-hold=10ms --leave-background -- true
+lock pool --limit=2 -- true
 diff --prefix app/ 7 --without-locks
 status --check --output=json
 put mykey

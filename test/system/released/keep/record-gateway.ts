@@ -7,6 +7,7 @@ import { RealEtcd } from "../../../support/real-etcd.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
 import { epochRecordOf, useDataDirectory, withGateway } from "../gateway-data.ts";
+import { holdLimitedLock } from "../limited-lock.ts";
 import type { Release } from "../release.ts";
 import { grantWithSecret } from "../secret-grant.ts";
 import { type GatewayTruth, pairsOf, rightsOf, toBytes, toText } from "../truth.ts";
@@ -33,6 +34,7 @@ export async function recordGateway(release: Release): Promise<void> {
       await kv.put("expiring", "value", { ttlMs: KV_LEASE_MAX_MS });
       const secretGrant = await grantWithSecret(kv);
       const { place } = await kv.lock("lock", { ttlMs: KV_LEASE_MAX_MS });
+      const limitedLock = await holdLimitedLock(kv);
       const epoch = await epochRecordOf(etcd);
       if (epoch === undefined) throw new Error("the gateway wrote no epoch record");
       const pairs = await pairsOf(kv);
@@ -40,6 +42,7 @@ export async function recordGateway(release: Release): Promise<void> {
         pairs,
         rights: await rightsOf(kv),
         holder: toText(place),
+        limitedLock,
         secretGrant,
         epoch,
         lockValidityMs: LOCK_VALIDITY_MS,

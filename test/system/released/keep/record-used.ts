@@ -18,7 +18,7 @@ import {
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
-import { SECRET_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { LOCK_LIMIT_LEVEL, SECRET_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -27,6 +27,7 @@ import type { RealServer } from "../../../support/real-server.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { SmallDisk } from "../../../support/small-disk.ts";
 import { certify, clientOf } from "../certified.ts";
+import { holdLimitedLock } from "../limited-lock.ts";
 import { Release } from "../release.ts";
 import { GRANT_TTL_MS, grantWithSecret, HTTP_FLAGS } from "../secret-grant.ts";
 import {
@@ -69,6 +70,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     await kv.put("split", LARGE_VALUE);
     await user.createSecret();
     await user.outliveKey();
+    user.limitedLock = await holdLimitedLock(kv);
     await user.use("saved");
     await kv.changeSettings(SAVED_SETTINGS);
     await kv.cluster.preferLeaders(PREFERRED_LEADERS);
@@ -88,7 +90,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     server.start();
     await saveSnapshot(cluster, release, join(into, "restored.sundial"));
   });
-  const features = { level: STAMP_LEVEL, hasSecret: true, hasStamps: true };
+  const features = { level: LOCK_LIMIT_LEVEL, hasSecret: true, hasStamps: true };
   await requireStored(release, "used", { ...features, isSplit: true });
   await requireStored(release, "restored", { ...features, isSplit: false });
 }
@@ -147,6 +149,7 @@ async function withServer(
 
 /** Uses each feature once, and remembers the state that this creates. */
 class User {
+  limitedLock: string | undefined;
   private readonly chronicle = new Chronicle();
   private readonly leases: Lease[] = [];
   private readonly queue: string[] = [];
@@ -170,6 +173,7 @@ class User {
       sessions: (await cluster.server(1).status()).status.sessions,
       leases: this.leases,
       queue: this.queue,
+      limitedLock: this.limitedLock,
       rights: await rightsOf(this.kv),
       settings: { ...SAVED_SETTINGS, ...LOGGED_SETTINGS },
       preferredLeaders: PREFERRED_LEADERS,

@@ -1,0 +1,28 @@
+import { LimitedQueues } from "../../../src/kv/native/handlers/limited-queues.ts";
+import { limitAt } from "../../../src/kv/native/state/locks.ts";
+import { violated } from "../../../src/kv/platform/invariant.ts";
+import { lockOf, startOfPlaces } from "../../../src/kv/protocol/lease.ts";
+
+const LOOK_MS = 50;
+
+/**
+ * Asserts that no slot of a lock stays empty while somebody waits: a server must not keep a call waiting whose place is
+ * among the first `limit` in that server's own store. This holds under every fault, because it involves no other process.
+ */
+export function watchForEmptySlots(): void {
+  const { wait } = LimitedQueues.prototype;
+  LimitedQueues.prototype.wait = function (waiter, ...rest) {
+    const { clock, machine } = this["parts"];
+    const { place } = waiter;
+    let hadRoom = false;
+    const look = (): void => {
+      const ahead = machine.store.count({ start: startOfPlaces(lockOf(place)), end: place });
+      const limit = limitAt(machine, place) ?? 0;
+      if (hadRoom && ahead < limit) violated("no slot stays empty while somebody waits", { ahead, limit });
+      hadRoom = ahead < limit;
+      cancel = clock.after(LOOK_MS, look);
+    };
+    let cancel = clock.after(LOOK_MS, look);
+    return wait.call(this, waiter, ...rest).finally(() => cancel());
+  };
+}

@@ -1,0 +1,99 @@
+// test-computes
+/** What a lock with several holders costs a cluster, what it survives, and when it is refused. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
+import { FEATURE_LEVEL, LOCK_LIMIT_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { failureOfClass } from "../../../support/failure.ts";
+import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
+import { Caller, granted, T } from "../../../system/behaviour/caller.ts";
+import { join, joinMany } from "../../../system/behaviour/limited-locks.ts";
+import { simulated } from "../../client/stage.ts";
+
+const LIMIT = 4;
+const TURNS = 8;
+
+/** Counts the work of `TURNS` releases at a server with this many waiting calls. */
+async function costOfTurns(waiters: number): Promise<Record<string, number>> {
+  const cluster = await SimulatedCluster.start({ servers: 1, level: FEATURE_LEVEL });
+  await cluster.converge();
+  const { address, machine } = cluster.leader!;
+  const caller = new Caller(new KvV1Client(cluster.network.host("client").link(address)));
+  const holders = await cluster.complete(joinMany(caller, "pool", LIMIT, LIMIT), "the lock is full");
+  const joining = Promise.all(Array.from({ length: waiters }, () => join(caller, "pool", LIMIT)));
+  const queue = (await cluster.complete(joining, "all have joined"))
+    .map(granted)
+    .sort((a, b) => a.ticket - b.ticket);
+  const cost = { answers: 0, lookups: 0, entries: 0 };
+  const turns = queue.map(({ place }) => caller.lockWait(place, 60_000).finally(() => cost.answers++));
+  for (const turn of turns) turn.catch(() => {});
+  await cluster.advance(1_000);
+
+  const store = machine.store as unknown as Record<string, (...args: unknown[]) => unknown>;
+  for (const method of ["locate", "search", "count"]) {
+    const original = store[method]!.bind(store);
+    store[method] = (...args) => {
+      cost.lookups++;
+      return original(...args);
+    };
+  }
+  const { appliedIndex } = machine;
+  for (let turn = 0; turn < TURNS; turn++) {
+    const [leaving] = holders.splice(turn % LIMIT, 1);
+    await cluster.complete(caller.delete(T(leaving!.place)), "a holder releases");
+    holders.push(granted(await cluster.complete(turns[turn]!, "the next waiter is woken", 100)));
+    assert.equal([holders.at(-1)!.held, cost.answers], [true, turn + 1]);
+  }
+  return { ...cost, entries: machine.appliedIndex - appliedIndex };
+}
+
+test("a release wakes one waiter, and costs the same with 1,000 waiters as with ten", async () => {
+  const few = await costOfTurns(10);
+  assert.equal([few["answers"], few["entries"]], [TURNS, TURNS]);
+  assert.equal(await costOfTurns(1_000), few);
+});
+
+simulated("the option is checked before anything is sent, and an election has no limit", async ({ kv }) => {
+  for (const limit of [0, 257, 1.5, Number.NaN, "2" as never])
+    assert.match(
+      (
+        await failureOfClass(
+          Error,
+          kv.withLock("pool", async () => {}, { limit }),
+        )
+      ).message,
+      "from 1 to 256",
+    );
+  assert.match(
+    (
+      await failureOfClass(
+        Error,
+        kv.lead("pool", async () => {}, { limit: 2 } as never),
+      )
+    ).message,
+    "one leader",
+  );
+});
+
+simulated("only a limit above 1 raises the feature level", async ({ cluster, kv }) => {
+  await kv.lock("plain", { limit: 1 });
+  assert.is(cluster.leader!.machine.featureLevel, STAMP_LEVEL);
+  await kv.lock("pool", { limit: 2 });
+  assert.is(cluster.leader!.machine.featureLevel, LOCK_LIMIT_LEVEL);
+});
+
+test("a limit does not turn on the recording of times and authors", async () => {
+  const cluster = await SimulatedCluster.start({ servers: 1, level: STAMP_LEVEL - 1 });
+  const server = cluster.servers[0]!;
+  const kv = cluster.kvClient(cluster.random, { servers: [server.address] });
+  await cluster.complete(kv.put("k", "v"), "a write");
+  server.crash("process");
+  server.level = FEATURE_LEVEL;
+  server.start();
+  const refused = await cluster.complete(failureOfClass(Error, kv.lock("pool", { limit: 2 })), "a refusal");
+  assert.match(refused.message, "kv_client settings time-and-author=on");
+  assert.ok(server.machine.featureLevel < STAMP_LEVEL);
+  kv.close();
+});
+
+test.run();

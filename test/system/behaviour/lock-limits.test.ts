@@ -1,0 +1,179 @@
+// test-budget-s: 25
+// test-limit-ms: 300000
+/** Locks with several holders, on both engines: the procedures, HTTP and the command. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KV_LOCK_LIMIT_MAX, KvV1Client } from "../../../src/kv/gen/kv.ts";
+import { KV_CLIENT, type Outcome, run } from "../../support/child-programs.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { HttpCaller, type Json } from "../../support/http-api.ts";
+import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
+import { assertStatus, B, Caller, firstTurn, granted, T } from "./caller.ts";
+import { holdersOf, join, joinMany, waitingCalls, whoHolds } from "./limited-locks.ts";
+import { isSelected } from "./selected-engine.ts";
+
+/** `a` and `b` call two servers of one store. */
+interface Servers {
+  readonly a: Caller;
+  readonly b: Caller;
+  readonly http: HttpCaller;
+  readonly address: string;
+  stop(): Promise<unknown>;
+}
+
+const WAIT_MS = 60_000;
+
+function kvClient({ address }: Servers, ...args: string[]): Promise<Outcome> {
+  return run([process.execPath, KV_CLIENT, `--server=${address}`, ...args]);
+}
+
+const BEHAVIOURS: Record<string, (servers: Servers) => Promise<void>> = {
+  async "the first places hold the lock, and any holder's release admits the next waiter"({ a, b }) {
+    const queue = await joinMany(a, "pool", 3, 6);
+    assert.equal(
+      queue.map(({ held }) => held),
+      [true, true, true, false, false, false],
+    );
+    assertStatus(await join(b, "pool", 3, { onlyIfFree: true }), "KV_CONFLICT");
+    const turns = queue.slice(3).map(({ place }) => b.lockWait(place, WAIT_MS));
+    await waitingCalls(b, 3);
+    // The first holder stays throughout.
+    for (const [at, leaving] of [2, 1, 4].entries()) {
+      await a.delete(T(queue[leaving]!.place));
+      const { held, ticket } = granted(await turns[at]!);
+      assert.equal([held, ticket], [true, queue[3 + at]!.ticket]);
+      await waitingCalls(b, 2 - at);
+    }
+    assert.equal(await holdersOf(b, "pool"), [3, [0, 3, 5].map((at) => queue[at]!.ticket)]);
+    await a.delete(T(queue[3]!.place));
+    assert.ok(granted(await join(b, "pool", 3, { onlyIfFree: true })).held);
+  },
+
+  async "a waiter that leaves admits nobody, and holders that leave together admit as many"({ a, b }) {
+    const queue = await joinMany(a, "batch", 2, 6);
+    const [left, ...turns] = [3, 2, 4].map((at) => b.lockWait(queue[at]!.place, WAIT_MS));
+    await waitingCalls(b, 3);
+    await a.delete(T(queue[3]!.place));
+    assertStatus(await left!, "KV_GONE");
+    assert.equal(await whoHolds(a, [queue[2]!, queue[4]!]), [false, false]);
+    await a.txn([{ ops: queue.slice(0, 2).map(({ place }) => ({ kind: "KV_OP_DELETE", key: T(place) })) }]);
+    for (const turn of turns) assert.ok(granted(await turn).held);
+    assert.not.ok(granted(await b.lockWait(queue[5]!.place, 10)).held);
+    assert.not.ok(granted(await b.lockWait(queue[5]!.place, 10)).held);
+  },
+
+  async "holders and waiters that expire make room"({ a, b }) {
+    await join(a, "expiry", 2);
+    for (let count = 0; count < 2; count++) await join(a, "expiry", 2, { ttlMs: 2_000 });
+    assert.ok(granted(await b.lockWait(granted(await join(b, "expiry", 2)).place, WAIT_MS)).held);
+  },
+
+  async "another limit is refused with both numbers, until the queue is empty"({ a, b }) {
+    const { place } = granted(await join(a, "agreed", 4));
+    // A new value does not change the limit.
+    await a.put(T(place), "another value");
+    assertStatus(await join(b, "agreed", 2), "KV_INVALID", /limit of 4, .* limit of 2;/);
+    for (const onlyIfFree of [false, true])
+      assertStatus(await b.lock("agreed", { onlyIfFree }), "KV_INVALID", /limit of 4, .* limit of 1;/);
+    await a.txn([{ ops: [{ kind: "KV_OP_DELETE", key: T(place) }] }]);
+    assert.equal(await holdersOf(b, "agreed"), [0, []]);
+    const plain = granted(await b.lock("agreed"));
+    assertStatus(await join(a, "agreed", 4), "KV_INVALID", /limit of 1, .* limit of 4;/);
+    const second = granted(await join(a, "agreed", 1));
+    assert.equal([plain.held, second.held, T(second.behind)], [true, false, T(plain.place)]);
+    assert.equal(await holdersOf(b, "agreed"), [1, [plain.ticket]]);
+  },
+
+  async "the limit has a maximum, and a resent request gets its first place"({ a, b }) {
+    for (const limit of [0, KV_LOCK_LIMIT_MAX + 1, 2 ** 32 - 1])
+      assertStatus(await join(a, "most", limit), "KV_INVALID", /from 1 to 256/);
+    const turn = firstTurn();
+    const { place, ticket } = granted(await join(a, "most", KV_LOCK_LIMIT_MAX, turn));
+    const again = granted(await join(b, "most", KV_LOCK_LIMIT_MAX, turn));
+    assert.equal([T(again.place), again.ticket, again.held], [T(place), ticket, true]);
+    assert.equal(await holdersOf(b, "most"), [KV_LOCK_LIMIT_MAX, [ticket]]);
+    assertStatus(await join(b, "most", 2, turn), "KV_INVALID", /another call/);
+  },
+
+  async "HTTP takes a limit, and shows all holders"({ a, http }) {
+    const body = { limit: 2, ttlMs: 600_000 };
+    const take = (more: object = {}, headers = {}) =>
+      http.ask("POST locks/web", { body: { ...body, ...more }, headers });
+    const first = (await take()).json;
+    const second = (await take()).json;
+    assert.equal([first.held, second.held, (await take()).status], [true, true, 409]);
+    assert.is((await take({ waitMs: 50 }, { "idempotency-key": "a request that times out" })).status, 409);
+    const refused = await take({ limit: 3 });
+    assert.equal([refused.status, /limit of 2, .* limit of 3;/.test(refused.bytes.toString())], [400, true]);
+    for (const limit of [0, -1, 257, 1.5, "2"]) assert.is((await take({ limit })).status, 400);
+    const waiter = granted(await join(a, "web", 2));
+    const { limit, queue } = (await http.ask("GET locks/web")).json;
+    assert.equal([limit, queue.map(({ held }: Json) => held)], [2, [true, true, false]]);
+    await a.delete(T(waiter.place));
+    const third = take({ waitMs: WAIT_MS });
+    assert.ok((await http.ask(`POST ${second.url.slice("/v1/".length)}`)).json.held);
+    await http.ask(`DELETE ${second.url.slice("/v1/".length)}`);
+    assert.ok((await third).json.held);
+  },
+
+  async "the command shares a lock, and bulk commands treat its places like any other"(servers) {
+    const [other] = await joinMany(servers.a, "cli/lock", 2, 1);
+    await servers.a.put("cli/data", "v");
+    const job = `"$0" "$1" export --prefix cli/; "$0" "$1" del --prefix cli/; exit 7`;
+    const shared = await kvClient(
+      servers,
+      "lock",
+      "cli/lock",
+      "--limit=2",
+      "--",
+      "sh",
+      "-c",
+      job,
+      process.execPath,
+      KV_CLIENT,
+    );
+    assert.equal([shared.code, shared.stdout.match(/"isLock":true/g)?.length], [7, 2], shared.stderr);
+    // The job's deletion has spared the holder ahead of it.
+    assert.equal(
+      [await servers.a.value("cli/data"), await whoHolds(servers.b, [other!])],
+      [undefined, [true]],
+    );
+    const plain = await kvClient(servers, "lock", "cli/lock", "-E", "0", "--quiet", "--wait=0", "--", "true");
+    assert.is(plain.code, 4);
+    assert.match(plain.stderr, /limit of 2, .* limit of 1;/);
+    await join(servers.a, "cli/lock", 2, { value: B("second") });
+    assert.is((await kvClient(servers, "lock", "cli/lock", "--limit=2", "--wait=0", "--", "true")).code, 1);
+  },
+};
+
+function behaves(engine: string, lack: string | undefined, begin: () => Promise<Servers>): void {
+  if (!isSelected(engine)) return;
+  let running: Promise<Servers> | undefined;
+  for (const [name, behaviour] of Object.entries(BEHAVIOURS))
+    testThatNeeds(lack, `${engine}: ${name}`, async () => {
+      running ??= begin();
+      await behaviour(await running);
+    });
+  test.after(async () => void (await (await running)?.stop()));
+}
+
+behaves("sundial", undefined, async () => {
+  const { cluster, ports } = await startHttpCluster(2);
+  const leader = await cluster.leader();
+  const a = new Caller(new KvV1Client(leader.connect(90_000)));
+  const b = new Caller(new KvV1Client((await cluster.follower()).connect(90_000)));
+  return { a, b, http: new HttpCaller(ports[0]!), address: leader.address, stop: () => cluster.stop() };
+});
+
+behaves("etcd", ETCD_LACK, async () => {
+  const etcd = await RealEtcd.start();
+  const [port] = await freePorts(1);
+  const first = await etcd.gateway([PATIENT[0]!, `--http=${port}`, "--http-data"]);
+  const b = new Caller((await etcd.gateway([PATIENT[0]!])).stub);
+  const http = await new HttpCaller(port!).ready();
+  return { a: new Caller(first.stub), b, http, address: first.address, stop: () => etcd.stop() };
+});
+
+test.run();

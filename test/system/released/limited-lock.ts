@@ -1,0 +1,14 @@
+/** Records a lock with several holders in a release's data, and checks that its limit is still known. */
+import * as assert from "uvu/assert";
+import { KV_LEASE_MAX_MS } from "../../../src/kv/gen/kv.ts";
+import { type KvClient, KvRefusedError } from "../../../src/kv/index.ts";
+import { failureOfClass } from "../../support/failure.ts";
+
+/** Returns the lock's name. */
+export async function holdLimitedLock(kv: KvClient): Promise<string> {
+  return String((await kv.lock("limited", { limit: 2, ttlMs: KV_LEASE_MAX_MS })).name);
+}
+
+export async function requireLimit(kv: KvClient, name: string): Promise<void> {
+  assert.match((await failureOfClass(KvRefusedError, kv.lock(name))).message, "in use with a limit of 2");
+}
