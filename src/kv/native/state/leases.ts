@@ -131,10 +131,11 @@ export class LeaseTable implements Section {
 
   renew(lease: Lease, nowMs: number, ttlMs: number = lease.ttlMs): void {
     assertExists(lease);
-    this.count(-hashOfTimes(lease));
+    const idHash = hashOfId(lease);
+    this.count(-hashOfTimes(lease, idHash));
     this.rows.setWord(lease.row, LeaseField.TTL_MS, ttlMs);
     this.indexFor(lease.kind).setDeadline(lease, nowMs + ttlMs);
-    this.count(hashOfTimes(lease));
+    this.count(hashOfTimes(lease, idHash));
     this.pages.changed(lease);
   }
 
@@ -242,6 +243,6 @@ function hashOfId({ idHigh, idLow, kind }: Lease): number {
   return mixed(mixed(hash, idLow >>> 16), idLow & 0xffff);
 }
 
-function hashOfTimes(lease: Lease): number {
-  return mixed(mixed(hashOfId(lease), lease.ttlMs), lease.deadlineMs);
+function hashOfTimes(lease: Lease, idHash: number = hashOfId(lease)): number {
+  return mixed(mixed(idHash, lease.ttlMs), lease.deadlineMs);
 }
