@@ -89,7 +89,7 @@ test("a limit does not turn on the recording of times and authors", async () => 
   await cluster.complete(kv.put("k", "v"), "a write");
   server.crash("process");
   server.level = FEATURE_LEVEL;
-  server.start();
+  await cluster.startServer(server);
   const refused = await cluster.complete(failureOfClass(Error, kv.lock("pool", { limit: 2 })), "a refusal");
   assert.match(refused.message, "kv_client settings time-and-author=on");
   assert.ok(server.machine.featureLevel < STAMP_LEVEL);
