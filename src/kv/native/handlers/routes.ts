@@ -3,7 +3,6 @@ import { madeOf, PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { Raft } from "../../../raft/index.ts";
 import { KvConsistency, KvStatus } from "../../gen/kv.ts";
 import { hasSession, type Problem } from "../../protocol/arguments.ts";
-import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import { type AnyHandler, handlersFrom, type KvHandlers } from "../../protocol/handlers.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import {
@@ -26,9 +25,6 @@ import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { userOf } from "./caller.ts";
-
-const LIMIT_NEEDS_STAMPS =
-  "a lock with a limit needs a cluster that records the time and author of changes; once all servers are upgraded, turn that on with kv_client settings time-and-author=on";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
@@ -146,14 +142,9 @@ function refusalOfLease(
   name: WriteName,
   args: ArgsOf<WriteName>,
   { machine, leaseCapacity }: RouteParts,
-): LeaseRefusal | Problem | undefined {
+): LeaseRefusal | undefined {
   if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
-  if (!("onlyIfFree" in args) || isApplied(machine, args)) return undefined;
-  // The level of this call includes the recording of times and authors. Only the operator may turn that on, except in a
-  // cluster that has had no write.
-  if (name === "lockWithLimit" && machine.featureLevel < STAMP_LEVEL && machine.hasTime)
-    return refusal(KvStatus.KV_INVALID, LIMIT_NEEDS_STAMPS);
-  return leaseCapacity.refuseLock();
+  return "onlyIfFree" in args && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
 }
 
 function isApplied({ sessions }: StateMachine, args: ArgsOf<WriteName>): boolean {

@@ -5,13 +5,13 @@ import { RaftStanding } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
-import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import { LOCK_LIMIT_LEVEL, STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 export interface FeatureLevelsParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "propose">;
-  readonly machine: Pick<StateMachine, "featureLevel">;
+  readonly machine: Pick<StateMachine, "featureLevel" | "appliedTerm" | "hasTime">;
   readonly membership: Pick<Membership, "members" | "self" | "incarnationOf" | "versionOf">;
   readonly clock: Clock;
   /** Wakes the main loop, so that proposed entries are written and sent. */
@@ -22,6 +22,9 @@ export interface FeatureLevelsParts {
 
 /** The polling interval while waiting for a new feature level to be applied. */
 const LEVEL_POLL_MS = 10;
+
+const LIMIT_NEEDS_STAMPS =
+  "a lock with a limit needs a cluster that records the time and author of changes; once all servers are upgraded, turn that on with kv_client settings time-and-author=on";
 
 /**
  * Enables new features only when every member supports them, see `kv/protocol/feature-level.ts`.
@@ -105,6 +108,25 @@ export class FeatureLevels {
     const asked = this.reaching.get(level) ?? this.propose(level).finally(() => this.reaching.delete(level));
     this.reaching.set(level, asked);
     return asked;
+  }
+
+  /**
+   * Like `reach`, for a client's write. The level of a lock's limit includes the recording of times and authors, which
+   * only the operator may turn on in a cluster that has had a write.
+   * @returns the reason to refuse the write, or undefined if it should be tried again
+   */
+  async reachForWrite(level: number): Promise<string | undefined> {
+    const { raft, machine, clock } = this.parts;
+    if (level === LOCK_LIMIT_LEVEL) {
+      // A new leader knows the cluster's level only once it has applied an entry of its own term.
+      while (machine.appliedTerm !== raft.term) {
+        if (raft.role !== "leader" || this.isStopped) return undefined;
+        await sleep(clock, LEVEL_POLL_MS);
+      }
+      if (machine.featureLevel < STAMP_LEVEL && machine.hasTime) return LIMIT_NEEDS_STAMPS;
+    }
+    await this.reach(level);
+    return undefined;
   }
 
   /** Ends the attempts in progress. A stopped server keeps its role and applies nothing, so they would never end. */

@@ -46,7 +46,7 @@ export interface WriteQueueOptions {
   readonly clock: Clock;
   /** Schedules `flush` for the end of this turn of the event loop. */
   readonly wake: () => void;
-  readonly levels: Pick<FeatureLevels, "reached" | "reach" | "obstacleTo">;
+  readonly levels: Pick<FeatureLevels, "reached" | "reachForWrite" | "obstacleTo">;
   /** The source of the commands' timestamps. No write is proposed until the log time is known. */
   readonly logTime: Pick<LogTime, "nowMs">;
   /** The source of the commands' wall-clock times. */
@@ -346,8 +346,11 @@ export class WriteQueue {
       else {
         this.awaitingLevel.add(write);
         this.awaitingLevelBytes += write.command.length;
-        void levels.reach(since).then(() => {
-          if (this.release(write)) this.tryAgain(write);
+        void levels.reachForWrite(since).then((reason) => {
+          if (this.release(write)) {
+            if (reason === undefined) this.tryAgain(write);
+            else answer(write, refusal(uncertainOr(write, statusBelowLevel(since)), reason));
+          }
           wake();
         });
       }

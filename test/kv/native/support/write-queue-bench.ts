@@ -41,7 +41,7 @@ export class WriteQueueBench {
     asked: 0,
     settle: (): void => {},
     obstacleTo: (): string | undefined => this.levels.obstacle,
-    reach: (): Promise<undefined> => {
+    reachForWrite: (): Promise<undefined> => {
       this.levels.asked += 1;
       return new Promise((resolve) => {
         this.levels.settle = () => resolve(undefined);
