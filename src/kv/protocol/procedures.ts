@@ -31,7 +31,9 @@ import {
   KV_LIST,
   KV_LIST_DATA,
   KV_LOCK,
+  KV_LOCK_HOLDERS,
   KV_LOCK_WAIT,
+  KV_LOCK_WITH_LIMIT,
   KV_LOG,
   KV_LOG_COMPLETE,
   KV_MEMBERS,
@@ -77,6 +79,7 @@ import {
   ACCESS_LEVEL,
   COMPACTION_LEVEL,
   LEASE_LEVEL,
+  LOCK_LIMIT_LEVEL,
   REVOCATION_LEVEL,
   SECRET_LEVEL,
   SITES_LEVEL,
@@ -85,7 +88,7 @@ import {
   URI_USERS_LEVEL,
 } from "./feature-level.ts";
 import { keyAfter, keyOrSpan } from "./key-prefix.ts";
-import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
+import { placesOf, queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
 import type { KvProcedure, Reading, Touched } from "./procedure-row.ts";
 import { refusal } from "./refusal.ts";
 import { addsToStore, levelOfTransaction, touchedByTransaction, unfitTransaction } from "./transaction.ts";
@@ -120,6 +123,7 @@ export type WriteName =
   | "leaseRenew"
   | "leaseRevoke"
   | "lock"
+  | "lockWithLimit"
   | "lockWait";
 
 interface Keyed {
@@ -358,6 +362,23 @@ export const PROCEDURES: {
     since: LEASE_LEVEL,
     adds: () => true,
     problem: unfitLock,
+  },
+  lockWithLimit: {
+    call: KV_LOCK_WITH_LIMIT,
+    route: "log",
+    touches: ({ name }) => ({ writes: [queueOf(name)] }),
+    again: "inSession",
+    cost: costs.lock,
+    since: LOCK_LIMIT_LEVEL,
+    adds: () => true,
+    problem: unfitLock,
+  },
+  lockHolders: {
+    call: KV_LOCK_HOLDERS,
+    route: "read",
+    touches: ({ name }) => ({ reads: [placesOf(name)] }),
+    again: "nothing",
+    cost: costs.lockHolders,
   },
   lockWait: {
     call: KV_LOCK_WAIT,

@@ -1,4 +1,4 @@
-"""Limits the waiters of each lock that are back in its queue after their entries have expired (rule 6.16).
+"""Limits the waiters of each lock that are back in its queue after their entries have expired (rule 6.17).
 
 Entries expire when a queue needs more renewals than the servers can handle. If all waiters returned, that would
 never end.

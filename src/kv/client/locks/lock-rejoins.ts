@@ -7,7 +7,7 @@ import type { ClientWorld } from "../client-world.ts";
 const REJOINED_WAITERS_MAX = 32;
 
 /**
- * Limits the waiters of each lock that are back in its queue after their entries have expired (rule 6.16). Entries
+ * Limits the waiters of each lock that are back in its queue after their entries have expired (rule 6.17). Entries
  * expire when a queue needs more renewals than the servers can handle. If all waiters returned, that would never end.
  */
 export class LockRejoins {

@@ -145,7 +145,7 @@ function refusalOfLease(
   { machine, leaseCapacity }: RouteParts,
 ): LeaseRefusal | undefined {
   if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
-  return name === "lock" && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
+  return "onlyIfFree" in args && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
 }
 
 function isApplied({ sessions }: StateMachine, args: ArgsOf<WriteName>): boolean {

@@ -91,7 +91,7 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     assert.match(await client.ask("calls"), "wait,OK,-,0,foreground");
   },
 
-  async "6.16, 20.4: only 32 waiters that have lost their entries rejoin at a time"({ drive, kv }) {
+  async "6.17, 20.4: only 32 waiters that have lost their entries rejoin at a time"({ drive, kv }) {
     const client = drive();
     const holder = await kv.lock("crowded", { ttlMs: LONG });
     const entries = async (count: number): Promise<Uint8Array[]> =>

@@ -567,6 +567,7 @@ WITHOUT_LEASES(lease_renew)
 WITHOUT_LEASES(lease_revoke)
 WITHOUT_LEASES(leases)
 WITHOUT_LEASES(lock)
+WITHOUT_LEASES(lock_holders)
 WITHOUT_LEASES(entries)
 WITHOUT_LEASES(history)
 
@@ -575,6 +576,12 @@ WITHOUT_LEASES(whoami)
 
 typedef kv_access_args kv_identity_args;
 WITHOUT_LEASES(identity)
+
+kv_lock_res *kv_lock_with_limit_1_svc(kv_lock_with_limit_args *args, struct svc_req *request)
+{
+    (void)args;
+    return kv_lock_1_svc(NULL, request);
+}
 
 kv_lock_res *kv_lock_wait_1_svc(kv_lock_wait_args *args, struct svc_req *request)
 {

@@ -159,6 +159,7 @@ export --prefix=cfg/ --from-backup=nothing
 snapshot backup backups --keep=1 --metrics-file=backup.prom
 settings time-and-author=on
 lock cron --wait=0 --min-hold=10ms --leave-background -- true
+lock pool --limit=2 -- true
 diff --prefix app/ 7 --without-locks
 status --check --output=json
 put mykey
