@@ -5,7 +5,7 @@ import { RaftStanding } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
-import { LOCK_LIMIT_LEVEL, STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
@@ -23,8 +23,8 @@ export interface FeatureLevelsParts {
 /** The polling interval while waiting for a new feature level to be applied. */
 const LEVEL_POLL_MS = 10;
 
-const LIMIT_NEEDS_STAMPS =
-  "a lock with a limit needs a cluster that records the time and author of changes; once all servers are upgraded, turn that on with kv_client settings time-and-author=on";
+const NEEDS_STAMPS =
+  "this feature needs a cluster that records the time and author of changes; once all servers are upgraded, turn that on with kv_client settings time-and-author=on";
 
 /**
  * Enables new features only when every member supports them, see `kv/protocol/feature-level.ts`.
@@ -111,19 +111,19 @@ export class FeatureLevels {
   }
 
   /**
-   * Like `reach`, for a client's write. The level of a lock's limit includes the recording of times and authors, which
-   * only the operator may turn on in a cluster that has had a write.
+   * Like `reach`, for a client's write. Every level above `STAMP_LEVEL` includes the recording of times and authors,
+   * which only the operator may turn on in a cluster that has had a write.
    * @returns the reason to refuse the write, or undefined if it should be tried again
    */
   async reachForWrite(level: number): Promise<string | undefined> {
     const { raft, machine, clock } = this.parts;
-    if (level === LOCK_LIMIT_LEVEL) {
+    if (level > STAMP_LEVEL) {
       // A new leader knows the cluster's level only once it has applied an entry of its own term.
       while (machine.appliedTerm !== raft.term) {
         if (raft.role !== "leader" || this.isStopped) return undefined;
         await sleep(clock, LEVEL_POLL_MS);
       }
-      if (machine.featureLevel < STAMP_LEVEL && machine.hasTime) return LIMIT_NEEDS_STAMPS;
+      if (machine.featureLevel < STAMP_LEVEL && machine.hasTime) return NEEDS_STAMPS;
     }
     await this.reach(level);
     return undefined;

@@ -349,7 +349,7 @@ export class WriteQueue {
         void levels.reachForWrite(since).then((reason) => {
           if (this.release(write)) {
             if (reason === undefined) this.tryAgain(write);
-            else answer(write, refusal(uncertainOr(write, statusBelowLevel(since)), reason));
+            else answer(write, refusal(uncertainOr(write, KvStatus.KV_INVALID), reason));
           }
           wake();
         });

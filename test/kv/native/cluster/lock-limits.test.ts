@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
 import { FEATURE_LEVEL, LOCK_LIMIT_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import { Caller, granted, T } from "../../../system/behaviour/caller.ts";
@@ -82,7 +83,7 @@ simulated("only a limit above 1 raises the feature level", async ({ cluster, kv 
   assert.is(cluster.leader!.machine.featureLevel, LOCK_LIMIT_LEVEL);
 });
 
-test("a limit does not turn on the recording of times and authors", async () => {
+test("neither a limit nor URI users turn on the recording of times and authors", async () => {
   const cluster = await SimulatedCluster.start({ servers: 1, level: STAMP_LEVEL - 1 });
   const server = cluster.servers[0]!;
   const kv = cluster.kvClient(cluster.random, { servers: [server.address] });
@@ -92,6 +93,8 @@ test("a limit does not turn on the recording of times and authors", async () => 
   await cluster.startServer(server);
   const refused = await cluster.complete(failureOfClass(Error, kv.lock("pool", { limit: 2 })), "a refusal");
   assert.match(refused.message, "kv_client settings time-and-author=on");
+  const change = failureOfClass(Error, kv.access.change({ granted: [URI_USERS] }));
+  assert.match((await cluster.complete(change, "a refusal")).message, "time-and-author=on");
   assert.ok(server.machine.featureLevel < STAMP_LEVEL);
   kv.close();
 });
