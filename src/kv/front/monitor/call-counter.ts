@@ -3,7 +3,7 @@ import { KvStatus } from "../../gen/kv.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { statusOfAnswer } from "../../protocol/refusal.ts";
 import { SLOW_CALL_MS } from "../policy.ts";
-import type { ClientActivity } from "./client-activity.ts";
+import { countRefusal } from "./client-activity.ts";
 import { MONITORING_PROCEDURES } from "./figures.ts";
 import { Histogram } from "./histogram.ts";
 import type { TurnClock, TurnEnder } from "./turn-clock.ts";
@@ -53,7 +53,7 @@ export class CallCounter implements CallObserver, TurnEnder {
   ended(beganMs: number, result: unknown, context: CallContext): void {
     const outcome = typeof result === "string" ? (result as Unanswered) : statusOfAnswer(result);
     this.counts[placeOf(outcome)]! += 1;
-    if (outcome !== KvStatus.KV_OK) countRefusal(outcome, context);
+    if (outcome !== KvStatus.KV_OK && REFUSALS.has(outcome)) countRefusal(context);
     if (!this.isTimed) return;
     const ms = this.turns.endingMs - beganMs;
     if (ms > SLOW_CALL_MS) this.onSlow(this.name, ms, outcome, context);
@@ -81,12 +81,6 @@ export class CallCounter implements CallObserver, TurnEnder {
       if (count > 0 || text === "FAILED") yield [outcome, text, count];
     }
   }
-}
-
-/** If the outcome is a refusal, counts it in the activity of the caller's `ClientBudget`. */
-function countRefusal(outcome: Outcome, { budget }: CallContext): void {
-  const activity = (budget as { readonly activity?: ClientActivity } | undefined)?.activity;
-  if (activity !== undefined && REFUSALS.has(outcome)) activity.refusals += 1;
 }
 
 function placeOf(outcome: Outcome): number {

@@ -28,6 +28,12 @@ export class ClientActivity {
   }
 }
 
+/** Counts a refusal for the connection of a call. A call within the process has no `ClientBudget`, and is not counted. */
+export function countRefusal(context: object): void {
+  const { budget } = context as { readonly budget?: { readonly activity?: ClientActivity } };
+  if (budget?.activity !== undefined) budget.activity.refusals += 1;
+}
+
 /** The counters of an HTTP connection, whose socket counts the bytes. */
 export class HttpActivity extends ClientActivity {
   private readonly socket: { readonly bytesRead: number; readonly bytesWritten: number };

@@ -1,3 +1,4 @@
+import { countRefusal } from "../../front/monitor/client-activity.ts";
 import type { WatcherSlots } from "../../front/watcher-slots.ts";
 import { KV_WAIT_MAX_MS, type KvLockOk } from "../../gen/kv.ts";
 import { StoreRecordKind } from "../../gen/store.ts";
@@ -51,7 +52,7 @@ export class LimitedQueues {
     const isDeleted = machine.store.revision >= revision && limitAt(machine, place) === undefined;
     if (isDeleted || holdsLock(machine, place)) return;
     const leave = watcherSlots.enter(context);
-    if (leave === undefined) return;
+    if (leave === undefined) return countRefusal(context);
     const disposers = [leave];
     await new Promise<void>((wake) => {
       disposers.push(this.register(place, wake), clock.after(waitMs, wake), context.onGone(wake));

@@ -1,3 +1,4 @@
+import { countRefusal } from "../../front/monitor/client-activity.ts";
 import {
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
@@ -51,11 +52,12 @@ export function waitForTurn(
     } else {
       const spans = [{ start: behind, end: behind }];
       const flags = KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES;
-      // The watch serves only to wait. Its result is ignored, because the lock is checked again below.
-      await handlers.watch(
+      // The watch serves only to wait. Its events are ignored, because the lock is checked again below.
+      const watched = await handlers.watch(
         { cluster: 0, from: revision + 1, spans, flags, waitMs: patienceMs, gatherMs: 0 },
         context,
       );
+      if ("result" in watched && watched.result.status === KvStatus.KV_BUSY) countRefusal(context);
     }
     const waitedMs = Math.floor(clock.nowMs() - beganMs);
     // After a timeout, return the lock's state from before the wait. It has not changed, and

@@ -145,7 +145,8 @@ function refusalOfLease(
   { machine, leaseCapacity }: RouteParts,
 ): LeaseRefusal | undefined {
   if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
-  return "onlyIfFree" in args && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
+  const isLock = name === "lock" || name === "lockWithLimit";
+  return isLock && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
 }
 
 function isApplied({ sessions }: StateMachine, args: ArgsOf<WriteName>): boolean {
