@@ -13,7 +13,9 @@ const KEY_COUNTS = [100_000, 1_000_000];
 const QUICK_KEY_COUNTS = [2_000];
 /** The time that is allowed for the load. It must be known in advance, because it determines the TTLs. */
 const LOAD_MS = 20_000;
-const LOAD_MS_PER_KEY = 0.5;
+const FIRST_LOAD_MS_PER_KEY = 0.5;
+/** A later load may take this multiple of the time per key that the same system needed before. */
+const LOAD_MARGIN_FACTOR = 1.5;
 const IDLE_MS = 20_000;
 const QUICK_IDLE_MS = 1_000;
 /** The time for the quiet client to start and connect. */
@@ -26,7 +28,8 @@ const ROWS = {
   p99: { name: "p99 during the expiry", unit: "ms" },
   rate: { name: "expiry rate", unit: "keys/s" },
 } as const;
-type Figures = Record<keyof typeof ROWS, number>;
+type Row = keyof typeof ROWS;
+type Figures = Record<Row | "loadMsPerKey", number>;
 
 /** The cost of many keys with a TTL, while they wait and when they all expire, beside etcd. */
 export const leases: Part = {
@@ -41,19 +44,20 @@ export const leases: Part = {
     const counts = quick
       ? QUICK_KEY_COUNTS
       : KEY_COUNTS.filter((keys) => only?.includes(String(keys)) ?? true);
+    let own: Figures | undefined;
+    let peer: Figures | undefined;
     for (const keys of counts) {
       progress(`leases, ${keys} keys: Sundial`);
-      const own = await measure(context, keys, await sundial.start(), (address) => [
+      own = await measure(context, keys, own, await sundial.start(), (address) => [
         process.execPath,
         ...workerArgs("leases", [address]),
       ]);
-      let peer: Figures | undefined;
       if (hasEtcd) {
         progress(`leases, ${keys} keys: ${etcd.name}`);
         const cluster = await etcd.start();
-        peer = await measure(context, keys, cluster, (address) => cluster.worker(address, "leases"));
+        peer = await measure(context, keys, peer, cluster, (address) => cluster.worker(address, "leases"));
       }
-      for (const row of Object.keys(ROWS) as (keyof Figures)[])
+      for (const row of Object.keys(ROWS) as Row[])
         comparisons.push({
           benchmark: `${keys.toLocaleString("en-US")} expiring keys: ${ROWS[row].name}`,
           unit: ROWS[row].unit,
@@ -66,15 +70,22 @@ export const leases: Part = {
   },
 };
 
-/** Takes all figures on a new cluster, and stops it. `client` returns the command line of the system's client. */
+/**
+ * Takes all figures on a new cluster, and stops it.
+ * @param earlier  the same system's figures for fewer keys
+ * @param client  returns the command line of the system's client
+ */
 async function measure(
   { workspace, quick }: PartContext,
   keys: number,
+  earlier: Figures | undefined,
   cluster: KvCluster,
   client: (address: string) => readonly string[],
 ): Promise<Figures> {
   const idleMs = quick ? QUICK_IDLE_MS : IDLE_MS;
-  const idleFromMs = Date.now() + LOAD_MS + keys * LOAD_MS_PER_KEY;
+  const allowedMsPerKey = earlier ? earlier.loadMsPerKey * LOAD_MARGIN_FACTOR : FIRST_LOAD_MS_PER_KEY;
+  const startMs = Date.now();
+  const idleFromMs = startMs + LOAD_MS + keys * allowedMsPerKey;
   const expiryMs = idleFromMs + idleMs + CONNECT_MS;
   const leader = await cluster.leader();
   const [command, ...args] = client(cluster.addresses.split(",")[leader]!);
@@ -85,6 +96,7 @@ async function measure(
   try {
     await run("load");
     if (Date.now() > idleFromMs) throw new Error(`writing ${keys} keys took too long for their TTL`);
+    const loadMsPerKey = (Date.now() - startMs) / keys;
     const memory = Math.max(...cluster.pids.map(ownMemoryBytes)) / MIB;
 
     await sleep(idleFromMs - Date.now());
@@ -96,7 +108,7 @@ async function measure(
     if ((await cluster.leader()) !== leader)
       throw new Error("the leader has changed, which postpones the expiry");
     const p99 = latenciesMs.toSorted((a, b) => a - b)[Math.ceil(0.99 * latenciesMs.length) - 1]!;
-    return { memory, idleCpu, p99, rate };
+    return { memory, idleCpu, p99, rate, loadMsPerKey };
   } finally {
     await cluster.stop();
   }
