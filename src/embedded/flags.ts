@@ -87,6 +87,7 @@ export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
     accepts: (value) => INTEGER.accepts(value) || STRING.accepts(value),
   },
   httpData: BOOLEAN,
+  httpAllowPlain: BOOLEAN,
   httpNames: LIST,
   httpOrigins: LIST,
   engine: STRING,

@@ -97,6 +97,8 @@ export interface ServerOptions extends CommonOptions {
   readonly http?: number | string | undefined;
   /** Also serves the HTTP API and the key browser on the `http` port. */
   readonly httpData?: boolean | undefined;
+  /** With `certs` and `insecure`, the `http` port also accepts plain HTTP, while a cluster moves to TLS. */
+  readonly httpAllowPlain?: boolean | undefined;
   /** Additional host names that the `http` port accepts when `certs` is not set. */
   readonly httpNames?: string | readonly string[] | undefined;
   /** The origins whose web pages may use the HTTP API (CORS). */

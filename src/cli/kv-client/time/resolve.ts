@@ -1,6 +1,5 @@
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import type { KvLogOptions } from "../../../kv/client/keys/revision-log.ts";
-import { firstRevisionSince } from "../../../kv/client/keys/revision-search.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
@@ -39,6 +38,8 @@ export async function resolveRevision(
 /** Returns the first revision at or after a time, and prints both. That revision may not exist yet. */
 export async function resolveFirstRevision(context: CommandContext, given: RevisionOrTime): Promise<number> {
   if (typeof given === "number") return given;
+  // Loaded on demand, because `get` imports this file.
+  const { firstRevisionSince } = await import("../../../kv/client/keys/revision-search.ts");
   const revision = await firstRevisionSince(context.connect(), given.startMs, {
     acceptsOldestTime: true,
   }).catch(explainRefusal(given));
