@@ -16,7 +16,14 @@ import { bytes, concat, hex, words } from "../../support/bytes.ts";
 import { ROOT } from "../../support/child-programs.ts";
 import { echoCall } from "../../support/echo-messages.ts";
 import { eventually } from "../../support/eventually.ts";
-import { lackOfPythonTools, PYTHON, PYTHON_CLIENT, succeed } from "../../support/languages.ts";
+import {
+  lackOfPython,
+  lackOfPythonTools,
+  PYTHON,
+  PYTHON_CLIENT,
+  pythonCommand,
+  succeed,
+} from "../../support/languages.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
 import { RawPeer, record } from "../../support/raw-peer.ts";
@@ -290,6 +297,14 @@ for (const [index, transport] of ["TCP", "UDP"].entries())
       for (const client of await bothTransports(server)) await ping(client);
     },
   );
+
+testThatNeeds(
+  LACK ?? lackOfPython(),
+  "python: a forked child neither keeps nor disturbs the server",
+  async () => {
+    await succeed(pythonCommand(join(ROOT, "test/system/clients/rpc-peers/forking_server.py")));
+  },
+);
 
 testThatNeeds(
   PYTHON_PEER.lack ?? lackOfPythonTools(),

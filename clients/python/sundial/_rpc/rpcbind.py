@@ -77,7 +77,6 @@ class Registration:
 
     def __init__(self, entries: Sequence[Entry]) -> None:
         self._entries = entries
-        self._pid = os.getpid()
 
     def add(self) -> None:
         """Adds all entries or none, in place of those of other processes. Only warns if there is no rpcbind."""
@@ -97,8 +96,6 @@ class Registration:
 
     def remove(self) -> None:
         """Removes the entries, except those that a newer server has taken over. Only warns if that fails."""
-        if self._pid != os.getpid():
-            return
         with self._lock:
             entries = self._release()
             if not entries:
@@ -108,6 +105,12 @@ class Registration:
                     _remove_entries(rpcbind, entries)
             except (OSError, RpcError) as error:
                 log.warning("cannot remove the registration from rpcbind: %s", error)
+
+    @classmethod
+    def _forget_parent(cls) -> None:
+        """A forked child serves none of its parent's entries, and lacks the thread that may hold the lock."""
+        cls._live = {}
+        cls._lock = threading.Lock()
 
     def _replace_entries(self, rpcbind: Connection) -> None:
         for prog, vers in {entry[:2] for entry in self._entries}:
@@ -125,6 +128,10 @@ class Registration:
         for entry in entries:
             del self._live[entry[:3]]
         return entries
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=Registration._forget_parent)
 
 
 def _connect() -> Connection:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from .. import xdr
 from .._sockets import format_address
 from .dispatcher import Dispatcher
+from .forks import in_forked_children
 from .limits import ClientWarnings, ServerLimits, log
 from .rpcbind import Entry, Registration, universal_address
 from .service import Service
@@ -50,12 +51,15 @@ def serve(
     `on_ready` is called once clients can connect. It gets the `Server`, which has the ports and can be stopped. On the
     main thread, SIGINT, SIGTERM and SIGHUP also stop the server, unless `stop_on_signals` is false.
 
+    A child that is forked meanwhile, as by multiprocessing, has neither the server's sockets nor its signal handlers.
+
     Raises OSError if it cannot listen, and RpcError if rpcbind refuses the registration.
     """
     if not tcp and not udp:
         raise ValueError("serve needs a transport, but tcp and udp are both false")
     with contextlib.ExitStack() as signals, contextlib.ExitStack() as resources:
         server = Server(services, decoding, limits, resources)
+        resources.enter_context(in_forked_children(server._leave_to_parent))
         if stop_on_signals and threading.current_thread() is threading.main_thread():
             signals.enter_context(stopping_on_signals(server.stop, server._abandon, limits.stop_timeout))
         if tcp:
@@ -71,6 +75,10 @@ def serve(
                 on_ready(server)
             with contextlib.suppress(_Abandoned):
                 server._answer_calls()
+        if server._is_in_child:
+            raise RuntimeError(
+                "a forked child cannot continue its parent's server; end the child, or fork before serve"
+            )
         server._send_last_replies()
 
 
@@ -98,6 +106,7 @@ class Server:
         self._dispatcher = Dispatcher(services, decoding, self._warnings)
         self._tcp: TcpListener | None = None
         self._stop_deadline: float | None = None
+        self._is_in_child = False
         self._selector = resources.enter_context(selectors.DefaultSelector())
         woken, self._waker = (resources.enter_context(end) for end in socket.socketpair())
         self._selector.register(woken, selectors.EVENT_READ, lambda: None)
@@ -119,6 +128,16 @@ class Server:
         if self._dispatcher.running is not None:
             log.warning("interrupting the handler of %s, because the server is stopping", self._dispatcher.running)
             raise _Abandoned
+
+    def _leave_to_parent(self) -> None:
+        """Closes a forked child's descriptors. It must not read, write or unregister them: the parent shares them."""
+        self._is_in_child = True
+        self._stop_deadline = time.monotonic()
+        self._selector.close()
+        for sock in (*self._sources, self._waker):
+            sock.close()
+        if self._tcp is not None:
+            self._tcp.leave_to_parent()
 
     def _listen_tcp(self, host: str, port: int) -> None:
         sock = self._bind(host, port, socket.SOCK_STREAM)

@@ -9,6 +9,8 @@ import time
 from collections.abc import Callable, Iterator
 from types import FrameType
 
+from .forks import in_forked_children
+
 # In seconds. A wrapper such as npm forwards a signal that the whole process group has already received.
 _REPEAT_WINDOW = 1.0
 
@@ -18,7 +20,7 @@ def stopping_on_signals(stop: Callable[[], None], abandon: Callable[[], None], t
     """Calls `stop` for the first signal, and `abandon` after `timeout` seconds or for a later signal.
 
     Both run as signal handlers on the main thread. If the program has its own handler for the first signal, that
-    handler runs at the end.
+    handler runs at the end. A forked child gets the program's handlers back.
     """
     previous = {number: signal.getsignal(number) for number in _stop_signals()}
     first_signal = 0
@@ -36,16 +38,21 @@ def stopping_on_signals(stop: Callable[[], None], abandon: Callable[[], None], t
         elif time.monotonic() - first_at >= min(_REPEAT_WINDOW, timeout):
             abandon()
 
-    try:
-        for number in previous:
-            signal.signal(number, on_signal)
-        yield
-    finally:
-        timer.cancel()
-        if timer.is_alive():
-            timer.join()
+    def restore_handlers() -> None:
         for number, handler in previous.items():
-            signal.signal(number, handler)
+            if signal.getsignal(number) is on_signal:
+                signal.signal(number, handler)
+
+    with in_forked_children(restore_handlers):
+        try:
+            for number in previous:
+                signal.signal(number, on_signal)
+            yield
+        finally:
+            timer.cancel()
+            if timer.is_alive():
+                timer.join()
+            restore_handlers()
     own_handler = previous.get(first_signal)
     if callable(own_handler) and own_handler is not signal.default_int_handler:
         own_handler(first_signal, None)

@@ -58,6 +58,12 @@ class TcpListener:
         for connection in list(self.connections):
             connection.close()
 
+    def leave_to_parent(self) -> None:
+        """Closes a forked child's descriptors of the connections, which stay open in the parent."""
+        self.is_stopping = True
+        while self.connections:
+            self.connections.pop().close_descriptor()
+
     def _accept(self) -> None:
         try:
             sock, address = self._socket.accept()
@@ -113,6 +119,9 @@ class _Connection:
             for _ in range(_DISCARDED_CHUNKS_MAX):
                 if not self._socket.recv(_CHUNK_BYTES):
                     break
+        self.close_descriptor()
+
+    def close_descriptor(self) -> None:
         self._socket.close()
 
     def _on_ready(self) -> None:
