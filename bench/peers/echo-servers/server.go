@@ -12,9 +12,9 @@ import (
 	"sundial.example/kv/oncrpc"
 )
 
-type handlers struct {
-	echo.UnimplementedEchoV1Handlers
-}
+type handlers struct{}
+
+func (handlers) Null(context.Context) error { return nil }
 
 func (handlers) Echo(_ context.Context, data []byte) ([]byte, error) { return data, nil }
 

@@ -1,5 +1,4 @@
 /** Generates the Go clients, handler interfaces and dispatch tables of a program. */
-import { isPing } from "../emit/emit-server.ts";
 import type { ProgramModel, Type, VersionModel } from "../resolve/model.ts";
 import { docComment } from "./go-comments.ts";
 import { block, indent } from "./go-syntax.ts";
@@ -45,20 +44,17 @@ class ProgramEmitter {
     ];
   }
 
+  /** No default methods are generated, because they would silently replace a handler whose method was renamed. */
   server(version: VersionModel, methods: readonly Method[]): string[] {
     const handlers = this.module.serverName(`${typeName(version.name)}Handlers`);
-    const unimplemented = this.module.serverName(`Unimplemented${handlers}`);
     const service = this.module.serverName(`${typeName(version.name)}Service`);
     return [
       `// ${handlers} serves ${version.name} of ${this.program.name}.`,
+      "// To leave a procedure out, return oncrpc.ErrProcUnavail from its method.",
       ...block(
         `type ${handlers} interface`,
         methods.flatMap((method) => [...docComment(method.procedure.doc), this.signature(method)]),
       ),
-      "",
-      `// ${unimplemented} answers PROC_UNAVAIL. Embed it to implement only some procedures.`,
-      `type ${unimplemented} struct{}`,
-      ...methods.flatMap((method) => ["", ...this.unimplementedMethod(unimplemented, method)]),
       "",
       `// ${service} returns the dispatch table for oncrpc.Serve.`,
       ...block(`func ${service}(handlers ${handlers}) *oncrpc.Service`, [
@@ -92,15 +88,6 @@ class ProgramEmitter {
         ...(isVoid ? ["return err"] : []),
       ]),
     ];
-  }
-
-  private unimplementedMethod(receiver: string, { name, procedure }: Method): string[] {
-    const { args, result } = procedure;
-    const types = ["context.Context", ...args.map((type) => this.values.type(type))];
-    const head = `func (${receiver}) ${name}(${types.join(", ")})`;
-    if (result.kind === "void")
-      return block(`${head} error`, [`return ${isPing(procedure) ? "nil" : "oncrpc.ErrProcUnavail"}`]);
-    return block(`${head} (v ${this.values.type(result)}, err error)`, ["return v, oncrpc.ErrProcUnavail"]);
   }
 
   private row({ name, procedure }: Method): string[] {

@@ -93,8 +93,10 @@ func (t *twinPort) Hash(_ context.Context, data []byte) (hash uint32, _ error) {
 	return hash, nil
 }
 
-type calculator struct {
-	calc.UnimplementedCalcV1Handlers
+type calculator struct{}
+
+func (calculator) Divide(context.Context, calc.CalcArgs) (calc.CalcResult, error) {
+	return calc.CalcResult{}, oncrpc.ErrProcUnavail
 }
 
 func (calculator) Add(_ context.Context, args calc.CalcArgs) (calc.CalcResult, error) {
@@ -102,9 +104,9 @@ func (calculator) Add(_ context.Context, args calc.CalcArgs) (calc.CalcResult, e
 }
 
 // mirror returns the arguments of each call.
-type mirror struct {
-	gauntlet.UnimplementedGauntletV2Handlers
-}
+type mirror struct{}
+
+func (mirror) Null(context.Context) error { return nil }
 
 func (mirror) Scalars(_ context.Context, v gauntlet.GauntletScalars) (gauntlet.GauntletScalars, error) {
 	return v, nil
@@ -149,7 +151,6 @@ func (mirror) Only(_ context.Context, v int32) (int32, error)   { return v, nil 
 func (mirror) Data(_ context.Context, v []byte) ([]byte, error) { return v, nil }
 
 type prober struct {
-	probe.UnimplementedProbeV1Handlers
 	total uint32
 }
 
@@ -183,6 +184,8 @@ func (*prober) Hold(_ context.Context, path string) error {
 	waitForFile(path)
 	return nil
 }
+
+func (*prober) Missing(context.Context) error { return oncrpc.ErrProcUnavail }
 
 func (p *prober) Post(ctx context.Context, left, right uint32) error {
 	oncrpc.RequestFrom(ctx).NoReply()
