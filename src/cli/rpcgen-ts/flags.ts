@@ -18,6 +18,8 @@ export interface RpcgenFlags {
   readonly methodPrefix?: readonly string[];
   readonly check?: true;
   readonly compatibleWith?: string;
+  readonly oldInclude?: readonly string[];
+  readonly sharedInclude?: readonly string[];
   readonly json?: true;
   readonly importXdr?: string;
   readonly importOncrpc?: string;

@@ -45,6 +45,8 @@ export async function generate(
   streams: RpcgenStreams,
 ): Promise<void> {
   if (flags.json === true) command.error("error: --json needs --compatible-with");
+  if (flags.oldInclude !== undefined) command.error("error: --old-include needs --compatible-with");
+  if (flags.sharedInclude !== undefined) command.error("error: --shared-include needs --compatible-with");
   const jobs = jobsOf(files, flags, command);
   for (const { output } of jobs) refuseToOverwrite(files, output, command);
   if (flags.output !== undefined) requireDirectory(flags.output, streams);

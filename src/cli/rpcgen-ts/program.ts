@@ -66,6 +66,7 @@ Changing a file:
     meaning    the bytes are the same, but a peer misreads them
     addition   safe until the new procedure, value or length is used
     rename     only generated code changes
+  -I applies only to the new file. Use --old-include for the old file, and --shared-include for system headers.
 
 Flags of the standard rpcgen:
   -C, -N and -M are ignored, and -h prints this help. For the others, see "The compiler" in docs/reference/libtirpc.md.
@@ -107,6 +108,16 @@ const COMPATIBLE_WITH = new Option(
   "--compatible-with <file>",
   "list the changes from an older version of the file, and fail if they break its peers",
 ).conflicts(["output", "outDir", "check"]);
+
+const OLD_INCLUDE = new Option(
+  "--old-include <dir>",
+  "with --compatible-with, like -I for the old file; can be repeated",
+).argParser(toList);
+
+const SHARED_INCLUDE = new Option(
+  "--shared-include <dir>",
+  "with --compatible-with, like -I for unchanged files that both versions use; can be repeated",
+).argParser(toList);
 
 const processStreams: RpcgenStreams = {
   readInput: () => buffer(process.stdin),
@@ -151,6 +162,8 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .option("--package <path>", "with --share-types, the Python package or Go import path of --out-dir")
     .option("--check", "fail if the generated files are out of date, without writing them")
     .addOption(COMPATIBLE_WITH)
+    .addOption(OLD_INCLUDE)
+    .addOption(SHARED_INCLUDE)
     .option("--json", "with --compatible-with, print the changes as JSON")
     .option("--import-xdr <module>", "module path of the XDR runtime (default: sundial-kv/xdr)")
     .option("--import-oncrpc <module>", "module path of the RPC runtime (default: sundial-kv/oncrpc)")

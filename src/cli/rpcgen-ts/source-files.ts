@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { readFileSync, statSync } from "node:fs";
-import { relative, sep } from "node:path";
+import { join, relative, sep } from "node:path";
 import { describeSystemError } from "../../base/system-error.ts";
 import { Source } from "../../rpcgen/index.ts";
 
@@ -19,11 +19,10 @@ export class SourceFiles {
     this.readInput = readInput;
   }
 
-  async source(input: string): Promise<Source> {
-    if (input === STANDARD_INPUT) return new Source(textOf(await this.readInput(), input), "<stdin>");
-    // Name the source by its relative path with forward slashes, which is what error messages show.
-    const name = relative(process.cwd(), input).split(sep).join("/");
-    return new Source(readText(input), name);
+  /** @param inputDirectory  the directory in which standard input is taken to be, for `#include "file"` */
+  async source(input: string, inputDirectory: string = "."): Promise<Source> {
+    if (input !== STANDARD_INPUT) return new Source(readText(input), sourceName(input));
+    return new Source(textOf(await this.readInput(), input), sourceName(join(inputDirectory, "<stdin>")));
   }
 
   /** Reads an included file. Returns undefined unless it is a regular file, because a device could be endless. */
@@ -32,6 +31,11 @@ export class SourceFiles {
     this.included.push(path);
     return readText(path);
   }
+}
+
+/** Returns the relative path with forward slashes, which is what error messages show. */
+function sourceName(path: string): string {
+  return relative(process.cwd(), path).split(sep).join("/");
 }
 
 /**

@@ -1,10 +1,8 @@
 /**
  * Compares two versions of a `.x` file, for `rpcgen-ts --compatible-with`. Procedures are matched by their numbers, and
- * types by their structure. Start reading at `compareFiles` in this file.
+ * types by their structure. Start reading at `compareInterfaces` in this file.
  */
-import type { CompileOptions } from "../options.ts";
-import type { NamedType, ProcedureModel, Type } from "../resolve/model.ts";
-import type { Source } from "../source.ts";
+import type { ConstantModel, NamedType, ProcedureModel, Type } from "../resolve/model.ts";
 import { type Change, Changes, type Flow, IN_CALLS, IN_DATA, IN_REPLIES } from "./changes.ts";
 import { isNamed } from "./compare-types.ts";
 import {
@@ -17,8 +15,9 @@ import {
   type Slot,
   spansOf,
 } from "./difference.ts";
-import { Interface, typesWithin } from "./interface.ts";
+import { type Interface, typesWithin } from "./interface.ts";
 import { compareNumbered } from "./numbered.ts";
+import { unnamedArgument } from "./positions.ts";
 import { TypeGraph } from "./type-graph.ts";
 
 export type { Change, Party } from "./changes.ts";
@@ -29,9 +28,8 @@ export interface Comparison {
   readonly changes: readonly Change[];
 }
 
-/** @throws RpcgenError if one of the files has errors */
-export function compareFiles(sources: Both<Source>, options: CompileOptions = {}): Comparison {
-  const changes = new FileComparison(mapBoth(sources, (source) => new Interface(source, options))).run();
+export function compareInterfaces(files: Both<Interface>): Comparison {
+  const changes = new FileComparison(files).run();
   return { compatible: changes.every(({ kind }) => kind === "addition" || kind === "rename"), changes };
 }
 
@@ -173,7 +171,7 @@ class FileComparison {
     const flow = this.files.old.versions.length > 0 ? IN_CALLS : IN_DATA;
     const bounds = mapBoth(this.files, (file) => file.bounds());
     for (const pair of pairs) {
-      if (pair.old.value === pair.new.value || bounds.old.has(pair.old) || bounds.new.has(pair.new)) continue;
+      if (pair.old.value === pair.new.value || isBound(pair, bounds)) continue;
       const message = `constant ${pair.old.name} changed from ${pair.old.text} to ${pair.new.text}`;
       this.changes.add([{ effect: "reinterpreted", message, spans: spansOf(pair) }], pair.old.name, flow);
     }
@@ -186,6 +184,14 @@ class FileComparison {
   }
 }
 
+/** Whether a constant is a bound, or in both files another name for the same bound. */
+function isBound(constants: Both<ConstantModel>, bounds: Both<ReadonlySet<unknown>>): boolean {
+  const origins = mapBoth(constants, ({ origin }) => origin);
+  const names =
+    origins.old !== undefined && origins.old.name === origins.new?.name ? [constants, origins] : [constants];
+  return names.some((pair) => bounds.old.has(pair.old) || bounds.new.has(pair.new));
+}
+
 /**
  * Returns the type of a procedure's arguments. Several arguments have the encoding of a struct (RFC 5531 §12.2).
  * @param hasSeveral  whether the procedure has several arguments in one of the files
@@ -193,7 +199,7 @@ class FileComparison {
 function argumentsOf({ name, args, argNames, span }: ProcedureModel, hasSeveral: boolean): Type {
   if (!hasSeveral) return args[0] ?? { kind: "void" };
   const fields = args.map((type, index) => ({
-    name: argNames[index] ?? `arg${index + 1}`,
+    name: argNames[index] ?? unnamedArgument(index),
     type,
     span,
     doc: [],

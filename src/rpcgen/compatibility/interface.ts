@@ -53,6 +53,10 @@ export class Interface {
     this.stems = new Map(programs.flatMap((program) => [...methodStems(program, methodPrefixes)]));
   }
 
+  get isEmpty(): boolean {
+    return this.versions.length + this.types.length + this.constants.length === 0;
+  }
+
   /** The generated names of a procedure that depend on the other procedures, by what they name. */
   generatedNames(procedure: ProcedureModel): Readonly<Record<string, string>> {
     if (this.target !== "typescript")
@@ -67,9 +71,15 @@ export class Interface {
     return typesWithin(procedures.flatMap(({ args, result }) => [...args, result]));
   }
 
-  /** The constants that are the length or the maximum length of something. */
+  /** The constants that are the length or the maximum length of something, and those that give them their values. */
   bounds(): Set<unknown> {
-    return new Set([...typesWithin(this.types)].map((type) => "bound" in type && type.bound?.constant));
+    const used = [...typesWithin(this.types)].flatMap(
+      (type) => ("bound" in type && type.bound?.constant) || [],
+    );
+    return new Set([
+      ...used,
+      ...used.flatMap((constant) => (constant.kind === "const" && constant.origin) || []),
+    ]);
   }
 }
 

@@ -9,14 +9,13 @@ import type { Span } from "../source.ts";
 import {
   type Both,
   type Difference,
-  describe,
   type Findings,
   mapBoth,
   pathTo,
   type Slot,
-  spansOf,
   typeChange,
 } from "./difference.ts";
+import { comparePositions } from "./positions.ts";
 
 /** The most parts into which regrouped types are split. Nested structs can have exponentially many. */
 const SPLIT_PARTS_MAX = 10_000;
@@ -124,50 +123,5 @@ function compareFieldLists(fields: Both<readonly Slot[]>): Findings {
       step: name,
       spans: { new: span },
     });
-  return { differences, parts };
-}
-
-/**
- * Compares the names of the fields or union arms that have the same position on the wire. A name that is now at
- * another position has moved, and any other new name is a renaming.
- */
-export function comparePositions(noun: string, pairs: readonly Both<Slot>[]): Findings {
-  const ownName = ({ name }: Slot): string => name.slice(name.lastIndexOf(".") + 1);
-  const namesIn = (list: readonly Both<Slot>[]): Both<Map<string, Slot>> => ({
-    old: new Map(list.map((pair) => [ownName(pair.old), pair.old])),
-    new: new Map(list.map((pair) => [ownName(pair.new), pair.new])),
-  });
-  const all = namesIn(pairs);
-  const changed = namesIn(pairs.filter((pair) => ownName(pair.old) !== ownName(pair.new)));
-  const hasMoved = (name: Both<string>): boolean =>
-    changed.new.has(name.old) ||
-    changed.old.has(name.new) ||
-    (all.new.has(name.old) && all.old.has(name.new));
-
-  const differences: Difference[] = [];
-  const parts: Both<Slot>[] = [];
-  for (const pair of pairs) {
-    const name = mapBoth(pair, ownName);
-    const place = { step: pair.new.name, spans: spansOf(pair) };
-    if (name.old !== name.new && hasMoved(name)) {
-      const type = mapBoth(pair, (slot) => describe(withoutTypedefs(slot.type)));
-      const message = `${noun} ${pair.new.name} (${type.new}) took the place of ${pair.old.name} (${type.old})`;
-      differences.push({
-        effect: type.old === type.new ? "reinterpreted" : "incompatible",
-        message,
-        ...place,
-      });
-      const namesake = changed.new.get(name.old);
-      if (namesake !== undefined) parts.push({ old: pair.old, new: namesake });
-      continue;
-    }
-    if (pair.old.name !== pair.new.name)
-      differences.push({
-        effect: "renamed",
-        message: `${noun} ${pair.old.name} was renamed to ${pair.new.name}`,
-        ...place,
-      });
-    parts.push(pair);
-  }
   return { differences, parts };
 }

@@ -10,8 +10,8 @@ import {
   spansOf,
   typeChange,
 } from "./difference.ts";
+import { comparePositions } from "./positions.ts";
 import { hasValue, type Integers, integersOf, sizeOf } from "./scalars.ts";
-import { comparePositions } from "./sequences.ts";
 
 /** The arms of a union, by the value that selects them. */
 class Cases {

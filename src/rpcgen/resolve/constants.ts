@@ -188,7 +188,8 @@ export class Constants {
       this.scope.report.beyondRfc(`a constant must be a number (RFC 4506 §6.3): write ${number}`, value.span);
     }
     const { constant } = evaluated ?? {};
-    return { ...base, value: number, text: constant?.kind === "const" ? constant.text : number.toString() };
+    if (constant?.kind !== "const") return { ...base, value: number, text: number.toString() };
+    return { ...base, value: number, text: constant.text, origin: constant.origin ?? constant };
   }
 
   /** Returns the value of the referenced constant if it is a string, or undefined otherwise. */

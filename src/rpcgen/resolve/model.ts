@@ -64,6 +64,8 @@ export interface ConstantModel extends Placed {
   readonly value: bigint | string;
   /** The value's source text, which preserves a number's base. */
   readonly text: string;
+  /** If the constant is defined as another constant, the last constant of that chain. */
+  readonly origin?: ConstantModel;
   readonly doc: Doc;
 }
 

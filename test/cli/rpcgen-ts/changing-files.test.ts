@@ -1,5 +1,5 @@
 /** `--compatible-with`, `--method-prefix`, and the command lines of Makefiles that were written for rpcgen. */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -69,9 +69,90 @@ test("a comparison that cannot be made exits with 2, and prints no result", asyn
     [await rpcgen("", OLD, "--compatible-with", ""), /--compatible-with is empty/],
     [await rpcgen("", "-", "--compatible-with", "-"), /standard input/],
     [await rpcgen("", OLD, "--json"), /--json needs --compatible-with/],
+    [await rpcgen("", OLD, "--old-include", "."), /--old-include needs --compatible-with/],
+    [await rpcgen("", OLD, "--shared-include", "."), /--shared-include needs --compatible-with/],
+    [await rpcgen("", OLD, "--compatible-with", "-"), /the old file defines nothing/],
+    [await rpcgen("/* a */\n", OLD, "--compatible-with", "-"), /the old file defines nothing/],
+    [await rpcgen("", OLD, "--compatible-with", relative(".", OLD)), /they are the same file/],
   ] as const) {
     assert.equal([result.status, result.output], [2, ""]);
     assert.match(result.error, error);
+  }
+});
+
+/** Creates two versions of a project whose `types/pair.x` has a break, and a directory of system headers. */
+function twoVersions(head: string) {
+  const root = scratchDirectory();
+  const main = `${head}\n${service("int DB_ADD(pair) = 1;")}`;
+  for (const [version, fields] of [
+    ["old", "int a;"],
+    ["new", "int a; int b;"],
+  ] as const) {
+    mkdirSync(join(root, version, "types"), { recursive: true });
+    writeFileSync(join(root, version, "db.x"), main);
+    writeFileSync(join(root, version, "types/pair.x"), `struct pair { ${fields} };`);
+  }
+  mkdirSync(join(root, "system"));
+  writeFileSync(join(root, "system/limits.h"), "#define NAME_MAX 255\n");
+  const at = (path: string) => join(root, path);
+  const check = (...args: string[]) =>
+    rpcgen("", at("new/db.x"), "--compatible-with", at("old/db.x"), ...args);
+  return { main, at, check };
+}
+
+function assertOutcome(result: Awaited<ReturnType<typeof rpcgen>>, status: number, printed: RegExp): void {
+  assert.is(result.status, status, result.error);
+  assert.match(status === 2 ? result.error : result.output, printed);
+}
+
+for (const [head, ...imports] of [
+  ['#include "pair.x"'],
+  ["#include <pair.x>"],
+  ['%#include "pair.h"'],
+  ["", "--import", "pair.x=./pair.js"],
+])
+  test(`the old file does not search -I, but --old-include: ${head || imports.join(" ")}`, async () => {
+    const { at, check } = twoVersions(head!);
+    const flags = ["-I", at("new/types"), ...imports];
+    assertOutcome(await check(...flags), 2, /-I applies only to the new file; pass --old-include/);
+    assertOutcome(await check(...flags, "--old-include", at("old/types")), 1, /field b was added/);
+    assertOutcome(
+      await check(...flags, "--old-include", at("new/types")),
+      2,
+      /both versions read \S*pair\.x/,
+    );
+  });
+
+test("both versions may read a file only if it is in a --shared-include directory", async () => {
+  const { at, check } = twoVersions('#include <limits.h>\n#include "types/pair.x"');
+  assertOutcome(await check("--shared-include", at("system")), 1, /field b was added/);
+  symlinkSync(at("system"), at("link"));
+  assertOutcome(
+    await check("-I", at("system"), "--old-include", at("link")),
+    2,
+    /both versions read \S*limits\.h/,
+  );
+
+  const imported = twoVersions("");
+  const flags = [
+    "--import",
+    `${imported.at("new/types/pair.x")}=./pair.js`,
+    "--shared-include",
+    at("system"),
+  ];
+  assertOutcome(await imported.check(...flags), 2, /both versions read \S*pair\.x/);
+});
+
+test("an old file on standard input does not include the files of the new version", async () => {
+  const { main, at } = twoVersions('#include "types/pair.x"');
+  const before = process.cwd();
+  process.chdir(at("new"));
+  try {
+    const args = ["db.x", "--compatible-with", "-"];
+    assertOutcome(await rpcgen(main, ...args), 2, /both versions read types\/pair\.x/);
+    assertOutcome(await rpcgen(main, ...args, "--old-include", "../old"), 1, /field b was added/);
+  } finally {
+    process.chdir(before);
   }
 });
 

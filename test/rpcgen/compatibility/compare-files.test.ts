@@ -1,12 +1,15 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compareFiles } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import { compareInterfaces } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import { Interface } from "../../../src/rpcgen/compatibility/interface.ts";
 import { type CompileOptions, Source } from "../../../src/rpcgen/index.ts";
 import { compileFiles } from "../support.ts";
 
-function changesOf(old: string, current: string, options?: CompileOptions) {
-  return compareFiles({ old: new Source(old, "old/a.x"), new: new Source(current, "new/a.x") }, options)
-    .changes;
+function changesOf(old: string, current: string, options: CompileOptions = {}) {
+  return compareInterfaces({
+    old: new Interface(new Source(old, "old/a.x"), options),
+    new: new Interface(new Source(current, "new/a.x"), options),
+  }).changes;
 }
 
 function kindsOf(old: string, current: string): string {
@@ -20,7 +23,7 @@ function messagesOf(old: string, current: string, options?: CompileOptions): str
 const program = (procedures: string) => `program DB { version DB_V1 { ${procedures} } = 1; } = 7;`;
 
 const HELPERS =
-  "struct point { int x; int y; }; struct size { int x; int y; }; enum two { NO = 0, YES = 1 }; typedef int count;";
+  "struct point { int x; int y; }; struct size { int x; int y; }; enum two { NO = 0, YES = 1 }; typedef int count; typedef int uid; typedef int gid;";
 
 for (const [old, current, kinds] of [
   ["int a;", "count a;", ""],
@@ -39,6 +42,16 @@ for (const [old, current, kinds] of [
   ["int a; int b;", "int b; int c;", "meaning"],
   ["int y; int x;", "point p;", "meaning"],
   ["point from; point to;", "point to; point from;", "meaning"],
+  ["int src_x; int src_y; int dst_x; int dst_y;", "point dst; point src;", "meaning"],
+  ["point src; point dst;", "int dstX; int dstY; int srcX; int srcY;", "meaning"],
+  ["int src_a; int src_b; int dst_a; int dst_b;", "point dst; point src;", "meaning"],
+  ["int src_x; int src_y; int dst_x; int dst_y;", "point dst; point via;", "meaning"],
+  ["int src[2]; int dst[2];", "int dst_x; int dst_y; int src_x; int src_y;", "meaning"],
+  ["uid a; gid b;", "gid c; uid d;", "meaning"],
+  ["int src_x; int src_y; int dst_x; int dst_y;", "point src; point dst;", "rename"],
+  ["int p_1; int p_2; int p_3;", "int p[3];", "rename"],
+  ["int name_len; int size;", "int name_size; int total;", "rename"],
+  ["gid user; uid group;", "uid user; gid group;", "rename"],
   ["int a;", "unsigned int a;", "meaning"],
   ["hyper a;", "double a;", "meaning"],
   ["int a;", "opaque a[4];", "meaning"],
@@ -99,6 +112,11 @@ for (const [old, current, kinds] of [
   ["int A(int) = 1;", "int A(int, int) = 1;", "break"],
   ["int A(int) = 1; int B(int) = 2;", "int A(int) = 2; int B(int) = 1;", "meaning"],
   ["int A(int x, int y) = 1;", "int A(int y, int x) = 1;", "meaning"],
+  ["int A(uid, gid) = 1;", "int A(gid, uid) = 1;", "meaning"],
+  ["int A(uid, int) = 1;", "int A(int, uid) = 1;", "meaning"],
+  ["int A(uid, gid) = 1;", "int A(gid group, uid user) = 1;", "meaning"],
+  ["int A(uid, gid) = 1;", "int A(uid user, gid group) = 1;", "rename"],
+  ["int A(uid, gid) = 1;", "int A(uid, count) = 1;", "rename"],
   ["int A(int, int) = 1;", "int A(point) = 1;", "rename"],
   ["int A(string) = 1;", "int B(string) = 1;", "rename"],
 ] as const)
@@ -176,6 +194,17 @@ test("a constant's new value changes a meaning, unless it is a bound", () => {
     `const MAX = ${max}; const FLAG = ${flag}; typedef opaque data<MAX>;`;
   assert.equal(messagesOf(file(4, 1), file(8, 1)), ["addition: the maximum length changed from 4 to 8"]);
   assert.equal(messagesOf(file(4, 1), file(4, 2)), ["meaning: constant FLAG changed from 1 to 2"]);
+});
+
+test("all names of a bound are bounds", () => {
+  for (const bound of ["MAX", "NAME_MAX", "PATH_MAX"]) {
+    const file = (max: number) =>
+      `const MAX = ${max}; const NAME_MAX = MAX; const PATH_MAX = NAME_MAX; typedef opaque data<${bound}>;`;
+    assert.is(kindsOf(file(4), file(8)), "addition", bound);
+  }
+  const flag = (value: string) =>
+    `const ONE = 1; const TWO = 2; const FLAG = ${value}; typedef opaque data<ONE>;`;
+  assert.is(kindsOf(flag("ONE"), flag("TWO")), "meaning");
 });
 
 test("a method that a new procedure renames is reported in the target's spelling, unless the prefix is fixed", () => {

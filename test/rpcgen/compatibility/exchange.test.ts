@@ -2,7 +2,8 @@
 import { transformSync } from "esbuild";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compareFiles, type Party } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import { compareInterfaces, type Party } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import { Interface } from "../../../src/rpcgen/compatibility/interface.ts";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
 import { compile, Source } from "../../../src/rpcgen/index.ts";
 import { type NamedType, namedTypes } from "../../../src/rpcgen/resolve/model.ts";
@@ -139,9 +140,9 @@ test("no exchange fails unless a change names its party, and an addition never a
       const edited = schemas.edited(old.schema);
       if (errorsOf(textOf(edited)) !== "") continue;
       const current = new Peer(edited);
-      const { compatible, changes } = compareFiles({
-        old: new Source(old.text),
-        new: new Source(current.text),
+      const { compatible, changes } = compareInterfaces({
+        old: new Interface(new Source(old.text), {}),
+        new: new Interface(new Source(current.text), {}),
       });
       const failed = exchangesOf(old, current).filter((exchange) =>
         exchange.isFromOld
