@@ -9,10 +9,16 @@ import { SizeBudget } from "./limits.ts";
 /** Matches the rest of a line if it has only spaces and a comment. */
 const END_OF_LINE = /[^\S\n]*(?:#[^\n]*)?(?:\n|$)/y;
 const NAME = /[^\S\n]*(?:export[ \t]+)?([\p{L}\p{M}\p{N}_./:-]+)[^\S\n]*=/uy;
-const OPENING_QUOTE = /[^\S\n]*(["'])/y;
+const OPENING_QUOTE = /[^\S\n]*(["'`])/y;
 const SINGLE_QUOTED = /([^']*)'/y;
+const BACKTICK_QUOTED = /([^`]*)`/y;
 /** Ends at a quote that follows an even number of backslashes. A repeated group of escapes could overflow the stack. */
 const DOUBLE_QUOTED = /(.*?(?<!\\)(?:\\\\)*)"/sy;
+const QUOTED: Readonly<Record<string, RegExp>> = {
+  "'": SINGLE_QUOTED,
+  "`": BACKTICK_QUOTED,
+  '"': DOUBLE_QUOTED,
+};
 const UNQUOTED = /([^\n]*)\n?/y;
 
 /** The escapes in double quotes. Any other backslash is ordinary text. */
@@ -48,7 +54,7 @@ function takeValue(scanner: Scanner, name: string): string {
       .take(UNQUOTED)!
       .split(/[ \t]#/, 1)[0]!
       .trim();
-  const quoted = scanner.take(quote === '"' ? DOUBLE_QUOTED : SINGLE_QUOTED);
+  const quoted = scanner.take(QUOTED[quote]!);
   if (quoted === undefined)
     throw new LineError(line, `the value of ${quoteName(name)} has no closing ${quote}`);
   if (scanner.take(END_OF_LINE) === undefined)
@@ -56,7 +62,7 @@ function takeValue(scanner: Scanner, name: string): string {
       line,
       `the value of ${quoteName(name)} continues after the ${quote} on line ${scanner.line}; enclose the whole value in one pair of quotes`,
     );
-  if (quote === "'") return quoted;
+  if (quote !== '"') return quoted;
   return quoted.replace(/\\(.)/gs, (sequence, character: string) => ESCAPES[character] ?? sequence);
 }
 

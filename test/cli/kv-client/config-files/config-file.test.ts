@@ -197,4 +197,17 @@ test("aliases cannot multiply a file beyond the limits", async () => {
   await rejects("yaml", `a: &a {${names}}\nb: {<<: ${list(1_000, "*a")}}`, 2, /250000 values/);
 });
 
+test("backticks in a .env file are quotes without escapes", async () => {
+  const text = "A=`pa\"ss`\nB= `it's #1 \\n $(id)` # comment\nC=`one\ntwo`\nD=a`b`\nE=``";
+  assert.equal(await read("env", text), {
+    A: 'pa"ss',
+    B: "it's #1 \\n $(id)",
+    C: "one\ntwo",
+    D: "a`b`",
+    E: "",
+  });
+  await rejects("env", "A=1\nB=`open", 2, /no closing `/);
+  await rejects("env", "A=`pwd`/bin", 1, /continues after the `/);
+});
+
 test.run();
