@@ -1,5 +1,6 @@
 /** Decodes the files that `import` reads. */
 import { encodingOf } from "../../base/text-encoding.ts";
+import { GZIP, problemOfFormat, type Signature, WRAPPERS } from "../../base/wrapped-file.ts";
 import { LineError } from "../json-splitter.ts";
 
 export interface DecodedChunk {
@@ -11,18 +12,9 @@ export interface DecodedChunk {
 export const NOT_UTF8 = "this is not UTF-8; save the file as UTF-8";
 
 /** The magic bytes by which import recognises binary files that are easily mistaken for an export. */
-const BINARY_FORMATS = [
-  {
-    at: 0,
-    hex: "1f8b",
-    problem: "this is a gzip file; decompress it first, or use consul kv export if it is a Consul snapshot",
-  },
-  { at: 0, hex: "28b52ffd", problem: "this is a zstd file; decompress it first" },
-  { at: 0, hex: "fd377a585a", problem: "this is an xz file; decompress it first" },
-  { at: 0, hex: "425a68", problem: "this is a bzip2 file; decompress it first" },
-  { at: 0, hex: "504b0304", problem: "this is a zip archive; extract it first" },
-  { at: 257, hex: "757374617200", problem: "this is a tar archive; extract it first" },
-  { at: 257, hex: "7573746172202000", problem: "this is a tar archive; extract it first" },
+const BINARY_FORMATS: readonly Signature[] = [
+  { ...GZIP, problem: `${GZIP.problem}, or use consul kv export if it is a Consul snapshot` },
+  ...WRAPPERS,
   {
     at: 0,
     hex: "73756e64736e6170",
@@ -55,8 +47,8 @@ export async function* decodeChunks(chunks: AsyncIterable<Uint8Array>): AsyncGen
 type ChunkDecoder = (chunk?: Uint8Array) => DecodedChunk;
 
 function decoderFor(head: Buffer): ChunkDecoder {
-  const format = BINARY_FORMATS.find(({ at, hex }) => head.toString("hex", at, at + hex.length / 2) === hex);
-  if (format !== undefined) throw new LineError(1, format.problem);
+  const problem = problemOfFormat(head, BINARY_FORMATS);
+  if (problem !== undefined) throw new LineError(1, problem);
   const lenient = new TextDecoder(encodingOf(head));
   const strict = new TextDecoder(lenient.encoding, { fatal: true });
   return (chunk) => {

@@ -1,9 +1,17 @@
 import { createHash } from "node:crypto";
+import { problemOfFormat, SIGNATURE_BYTES, WRAPPERS } from "../../base/wrapped-file.ts";
 import { SNAPSHOT_HASH_SIZE, SNAPSHOT_ITEM_MAX } from "../gen/snapshot.ts";
 import { encodedItemBytes, LENGTH_BYTES } from "../record-format/item-run.ts";
 import { wordAt } from "../record-format/record-codec.ts";
 import { SnapshotFileError, SnapshotPartError } from "./errors.ts";
-import { decodeHeader, decodeHistory, HEADER_BYTES, HISTORY_BYTES, type SnapshotAbout } from "./header.ts";
+import {
+  decodeHeader,
+  decodeHistory,
+  HEADER_BYTES,
+  HISTORY_BYTES,
+  hasMagic,
+  type SnapshotAbout,
+} from "./header.ts";
 import { SnapshotTally } from "./tally.ts";
 
 /** A snapshot file that can be read as a stream, from the disk or any other source. */
@@ -46,6 +54,11 @@ export class SnapshotFileReader {
   static async open(file: SnapshotFile): Promise<SnapshotFileReader> {
     const bytes = new FileBytes(file);
     const header = await bytes.take(HEADER_BYTES);
+    if (!hasMagic(header)) {
+      // Inspect only the bytes that have arrived, so that an open pipe does not delay the error.
+      const problem = problemOfFormat(Buffer.concat([header, bytes.view(0, SIGNATURE_BYTES)]), WRAPPERS);
+      if (problem !== undefined) throw new SnapshotFileError(file.path, 0, problem);
+    }
     const { hasHistory, ...about } = checked(bytes, 0, () => decodeHeader(header));
     if (!hasHistory) return new SnapshotFileReader(bytes, about);
     const history = await bytes.take(HISTORY_BYTES);

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { withLocalServer } from "../../support/local-server.ts";
@@ -78,5 +79,20 @@ test("a damaged or truncated backup exports nothing, and a backup is not overwri
     assert.match(status.stdout, "good: standard input: revision 3, 3 keys");
     assert.is((await offline(["snapshot", "status", "-"], bytes.subarray(0, -1))).exitCode, 1);
   }));
+
+test("an encrypted, compressed or archived file is reported as such", async () => {
+  for (const [bytes, cause] of [
+    [Buffer.from("age-encryption.org/v1\n-> X25519 "), /encrypted with age; decrypt/],
+    [Buffer.from("-----BEGIN AGE ENCRYPTED FILE-----\n"), /encrypted with age; decrypt/],
+    [gzipSync("sundsnap"), /gzip file; decompress/],
+    [Buffer.from(`${"backup".padEnd(257, "\0")}ustar\0`), /tar archive; extract/],
+  ] as const) {
+    for (const line of ["export --from-backup -", "snapshot status -", "import -", "import --format=env -"]) {
+      const { exitCode, stdout, stderr } = await offline(line.split(" "), bytes);
+      assert.match(stderr, cause, line);
+      assert.equal([exitCode, stdout], [line.startsWith("import") ? 2 : 1, ""], line);
+    }
+  }
+});
 
 test.run();
