@@ -342,6 +342,7 @@ export class ClientPort implements Naming {
         this.certificates?.see(shown);
         return this.certificates?.lapseOf(shown);
       },
+      endingFirstOf: (shown) => this.certificates?.endingFirstOf(shown),
     });
   }
 

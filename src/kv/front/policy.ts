@@ -142,7 +142,10 @@ export const CERTIFICATE_CHECK_MS = 1_000;
 export const CERTIFICATE_RETRY_MS = 10_000;
 /** A certificate counts as in use for this long after it was seen. Open connections are seen at each check. */
 export const CERTIFICATE_IN_USE_MS = 3_000;
+/** HTTPS clients are asked to reconnect this long before their certificate's warnings, and before its expiry. */
+export const HTTP_RENEWAL_LEAD_MS = 160_000;
 
+assertPolicy(HTTP_IDLE_TIMEOUT_MS < HTTP_RENEWAL_LEAD_MS, "no idle connection outlasts its certificate");
 assertPolicy(CERTIFICATE_CHECK_MS < CERTIFICATE_IN_USE_MS, "an open connection's certificate stays in use");
 
 // Monitoring

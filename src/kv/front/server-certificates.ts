@@ -185,6 +185,11 @@ export class ServerCertificates implements CertificateChecks {
     return this.chains.of(shown).serials;
   }
 
+  /** Returns the certificate in a peer's chain that expires first, or undefined if the chain is not trusted. */
+  endingFirstOf(shown: X509Certificate): X509Certificate | undefined {
+    return this.chains.of(shown).endingFirst;
+  }
+
   /**
    * Whether a certificate or a CA above it was revoked. A chain that could never be verified counts as revoked, because
    * any revoked CA could be part of it.

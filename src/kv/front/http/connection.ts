@@ -30,6 +30,10 @@ export class HttpConnection {
   readonly unsent: ServerResponse[] = [];
   /** An event stream is open, so a later request would never get its response. */
   hasStream: boolean = false;
+  /** A response has announced the end of the connection, so later requests must not run (RFC 9112 §9.6). */
+  isClosing: boolean = false;
+  /** The time from which the client must reconnect, or undefined if it has no certificate. See `reconnectAtMs`. */
+  reconnectAtMs: number | undefined;
   /** Protects this connection from eviction. See `NewestConnections.keep`. */
   readonly keep: () => (() => void) | undefined;
 
@@ -54,12 +58,16 @@ export class HttpConnection {
 export function requireTrusted(tls: TlsSession | undefined, trust: Pick<Monitor, "lapseOf">): void {
   if (tls === undefined) return;
   if (tls.peerCertificate === undefined)
-    throw new Problem(
-      "DENIED",
+    throw untrusted(
       "a client certificate signed by the servers' ca.crt is required, and it must not have expired; create one with kv_client cert client",
     );
   const lapse = trust.lapseOf(tls.peerCertificate);
-  if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);
+  if (lapse !== undefined) throw untrusted(`this client is no longer accepted: ${lapse}`);
+}
+
+/** The response closes the connection, because the client can present another certificate only on a new connection. */
+function untrusted(detail: string): Problem {
+  return new Problem("DENIED", detail, { headers: { connection: "close" } });
 }
 
 /** Returns the remote address and port, which are the same for a TLS socket and its underlying TCP socket. */

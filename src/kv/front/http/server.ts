@@ -14,11 +14,13 @@ import type { Gauges } from "../../protocol/resources.ts";
 import type { ClientTable } from "../monitor/client-table.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { PIPELINE_MAX, SITE_CONNECTIONS_LIMIT } from "../policy.ts";
+import { realClock } from "../real-ports.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
 import { HttpConnection, peerOf, requireTrusted, type Socket } from "./connection.ts";
 import { createListener, type IdentitySource, parserProblem } from "./listener.ts";
 import { NewestConnections } from "./newest-connections.ts";
 import { DISCONNECTED, invalid, Problem, problemOf } from "./problem.ts";
+import { reconnectAtMs } from "./renewal.ts";
 import { closingResponse, type Reply } from "./reply.ts";
 import { HttpRequest } from "./request.ts";
 
@@ -32,8 +34,8 @@ export interface HttpService {
   send(request: HttpRequest, reply: Reply): Promise<void> | undefined;
 }
 
-/** The service for paths outside the API. Its `lapseOf` reports whether a client certificate has become invalid. */
-export type HttpSite = HttpService & Pick<Monitor, "lapseOf">;
+/** The service for paths outside the API. It also reports whether, and when, a client certificate becomes invalid. */
+export type HttpSite = HttpService & Pick<Monitor, "lapseOf" | "endingFirstOf">;
 
 /** A request with a verified certificate that was denied before it reached the store. */
 export interface HttpDenial {
@@ -144,6 +146,7 @@ export class HttpServer {
     this.newest.used(connection.peer);
     connection.activity.calls += 1;
     unsent.push(response);
+    if (connection.isClosing) return void request.message.resume();
     connection.hasStream = request.isForStream;
     const turn = pipeline.enter(request.isSafe);
     if (turn !== undefined) await turn;
@@ -157,6 +160,10 @@ export class HttpServer {
         reply = service.refusal(request, problem);
       } finally {
         pipeline.leave();
+      }
+      if (isLastReply(request, reply)) {
+        connection.isClosing = true;
+        response.shouldKeepAlive = false;
       }
       const sending = service.send(request, reply);
       if (sending !== undefined) await sending;
@@ -173,6 +180,9 @@ export class HttpServer {
       connection = new HttpConnection(socket, this.options.clients?.naming, (peer, caller) =>
         this.newest.keep(peer, caller),
       );
+      const shown = connection.tls?.peerCertificate;
+      connection.reconnectAtMs =
+        shown && reconnectAtMs(this.site.endingFirstOf(shown) ?? shown, realClock.timeOfDayMs());
       this.connections.set(socket, connection);
       this.list(connection);
     }
@@ -223,6 +233,15 @@ export class HttpServer {
     if (problem !== undefined && socket.writable && !isMisleading) socket.write(closingResponse(problem));
     socket.destroy();
   }
+}
+
+/** Whether the connection must close after this reply. */
+function isLastReply({ connection, response }: HttpRequest, { headers, events }: Reply): boolean {
+  if (headers?.["connection"] === "close") return true;
+  // A later pipelined request may already be running, and would lose its response.
+  if (connection.reconnectAtMs === undefined || connection.unsent.at(-1) !== response) return false;
+  // An event stream can last until the certificate expires, and cannot announce the end of the connection then.
+  return events !== undefined || realClock.timeOfDayMs() >= connection.reconnectAtMs;
 }
 
 function requireWellFormed({ path, headers, message, expectsContinue }: HttpRequest): void {

@@ -85,6 +85,10 @@ export class Site implements HttpSite {
     return this.monitor?.lapseOf(certificate);
   }
 
+  endingFirstOf(certificate: X509Certificate): X509Certificate | undefined {
+    return this.monitor?.endingFirstOf(certificate);
+  }
+
   refusal(_request: HttpRequest, { status, message, headers }: Problem): Reply {
     return { ...plain(status, message), headers };
   }

@@ -62,6 +62,8 @@ export interface MonitorParts {
   readonly network: Network;
   /** Returns why a previously accepted certificate is no longer trusted, if so. By default, it remains trusted. */
   readonly lapseOf?: (shown: X509Certificate) => string | undefined;
+  /** Returns the certificate in a client's chain that expires first, if the chain is known. */
+  readonly endingFirstOf?: (shown: X509Certificate) => X509Certificate | undefined;
 }
 
 /** Collects a server's status, metrics and recent log lines. */
@@ -79,6 +81,10 @@ export class Monitor {
 
   lapseOf(shown: X509Certificate): string | undefined {
     return this.parts.lapseOf?.(shown);
+  }
+
+  endingFirstOf(shown: X509Certificate): X509Certificate | undefined {
+    return this.parts.endingFirstOf?.(shown);
   }
 
   async status(): Promise<KvStatusRes> {

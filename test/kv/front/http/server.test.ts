@@ -35,6 +35,7 @@ async function serve(
       refusal: (_request, { code, status }) => plain(status, code),
       send: (request, reply) => writeReply(request, [], reply),
       lapseOf: () => undefined,
+      endingFirstOf: () => undefined,
     },
   );
   try {

@@ -58,7 +58,8 @@ async function withSite(body: (site: Site, port: number) => Promise<void>): Prom
 }
 
 /** A server that can do nothing but to read, or not. */
-const reading = (read: Monitor["read"]): Monitor => ({ read, lapseOf: (_) => undefined }) as Monitor;
+const reading = (read: Monitor["read"]): Monitor =>
+  ({ read, lapseOf: (_) => undefined, endingFirstOf: (_) => undefined }) as Monitor;
 
 test("a server is alive from its first moment, and ready when a read misses nothing", () =>
   withSite(async (site, port) => {
