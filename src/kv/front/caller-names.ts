@@ -1,10 +1,11 @@
 /** The names of a caller, as permissions and KV_IDENTITY have them. */
 import type { X509Certificate } from "node:crypto";
 import { KV_URI_MAX, type KvIdentityOk } from "../gen/kv.ts";
+import { subjectValues } from "../platform/certs/certificate.ts";
 import { type Identity, identityOf, type Naming } from "../platform/certs/identity.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { whoOfUri } from "../protocol/long-uris.ts";
-import type { Names } from "../protocol/model/access.ts";
+import { type Names, withCommonNames } from "../protocol/model/access.ts";
 import { userIn } from "./monitor/client-name.ts";
 
 const NOBODY: Names = new Set();
@@ -17,16 +18,18 @@ export function namesOf({ tls }: Pick<KvContext, "tls">, naming: Naming): Names 
   const identity = identityOf(certificate, naming);
   let names = NAMES.get(identity);
   if (names === undefined) {
-    names = namesIn(identity);
+    names = namesIn(identity, certificate);
     NAMES.set(identity, names);
   }
   return names;
 }
 
-function namesIn(identity: Identity): Names {
+function namesIn(identity: Identity, certificate: X509Certificate): Names {
   if (identity.user === undefined) return NOBODY;
   const { user, groups, isUri } = identity;
-  return new Set([isUri ? whoOfUri(user) : `user:${user}`, ...groups.map((group) => `group:${group}`)]);
+  const groupNames = groups.map((group) => `group:${group}`);
+  if (!isUri) return new Set([`user:${user}`, ...groupNames]);
+  return withCommonNames([whoOfUri(user), ...groupNames], subjectValues(certificate, "CN"));
 }
 
 /** Returns the result of KV_IDENTITY for a caller with a certificate. */

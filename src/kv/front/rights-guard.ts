@@ -40,7 +40,7 @@ export interface KnownRights {
 
 const REVOKED = "the certificate was revoked";
 const LAST_ADMINISTRATOR =
-  "this change would lock out the last administrator, whose group is denied admin; first grant admin to another user or group";
+  "this change would lock out the last administrator, whose group or common name is denied admin; first grant admin to another user or group";
 const RENAMES_CALLER =
   "this change would give the caller's certificate another user or none, without the admin permission; first grant admin to its new user, or use another certificate";
 

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { KV_WHO_MAX } from "../gen/kv.ts";
 
 const HASH_DIGITS = 32;
+const HASH_AT_END = new RegExp(`#[0-9a-f]{${HASH_DIGITS}}$`);
 
 /**
  * Fits a URI into a field of the protocol. A longer URI ends with `#` and its hash, so that it stays distinct from every
@@ -16,4 +17,9 @@ export function fitUri(uri: string, limitBytes: number): string {
 /** Returns the name that permissions use for a user with this URI. */
 export function whoOfUri(uri: string): string {
   return `user:${fitUri(uri, KV_WHO_MAX - "user:".length)}`;
+}
+
+/** Whether a name has the form that `whoOfUri` gives a long URI. */
+export function isShortenedWho(who: string): boolean {
+  return who.length === KV_WHO_MAX && HASH_AT_END.test(who);
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { certificates, KvClient } from "../../../src/kv/index.ts";
+import { whoOfUri } from "../../../src/kv/protocol/long-uris.ts";
 import { URI_USERS } from "../../../src/kv/protocol/uri-users.ts";
 import {
   Authority,
@@ -27,6 +28,7 @@ import { Release } from "../released/release.ts";
 
 const OPS = "spiffe://example.org/ops";
 const WEB = "spiffe://example.org/web";
+const BOTH = "spiffe://example.org/both";
 /** These two differ only beyond the limits of both permissions and the history. */
 const LONG = `${WEB.padEnd(300, "x")}/1`;
 const TWIN = `${WEB.padEnd(300, "x")}/2`;
@@ -37,7 +39,7 @@ const WISHES = {
   ann: { commonName: "ann", keyUsages },
   ops: svid(OPS),
   web: svid(WEB),
-  both: svid("spiffe://example.org/both", "both"),
+  both: svid(BOTH, "both"),
   long: svid(LONG),
   twin: svid(TWIN),
   namesake: { commonName: WEB.replaceAll("/", "\\/") },
@@ -75,6 +77,21 @@ function httpOf(user: User, port: number, agent: Agent): HttpCaller {
     cert: file("client.crt"),
     key: file("client.key"),
   });
+}
+
+async function checkDenialsOfCommonNames(as: ReturnType<typeof commandsAt>): Promise<void> {
+  await as("ann", `access grant user:${BOTH} read,write both/`);
+  await as("ann", "access deny user:both write both/secret");
+  await as("both", "put both/open 1");
+  await as("both", "put both/secret 1", 4);
+  const identity = await as("both", "whoami");
+  assert.match(identity, /user:both +may not +write/);
+  assert.not.match(identity, "admin");
+  const question = `access test user:${BOTH} write both/secret`;
+  assert.match(await as("ann", question), /^yes\n.*no if the certificate has the common name "both"/);
+  await as("ann", `${question} --common-name both`, 1);
+  assert.is(await as("ann", `${question} --common-name other`), "yes\n");
+  await as("ann", `access revoke user:${BOTH}`);
 }
 
 /** Starts with a cluster without permissions, and ends with the setting on. */
@@ -126,6 +143,7 @@ async function checkUriUsers(address: string, httpPort: number, audit: string): 
     });
     for (const line of [`${WEB} OK`, `${LONG} OK`, "null DENIED"]) assert.ok(outcomes.includes(line), line);
 
+    await checkDenialsOfCommonNames(as);
     assert.match(await as("ops", "access uri-users off", 4), /revoke those permissions first/);
     await as("ann", `cert revoke ${certsOf("long")}`);
     assert.match(await as("long", "get long/a", 4), /revoked/);
@@ -151,7 +169,25 @@ testThatNeeds(LACK, "sundial: a URI is the user for grants, the audit log and th
     await as("ann", "access uri-users off");
     assert.match(await as("both", "access uri-users on", 4), /first grant admin to its new user/);
     assert.match(await as("both", "access grant user:spiffe://example.org/both admin"), /warning: until/);
+    await as("both", "put both/secret 1", 4);
     await as("both", "access uri-users on");
+    await as("both", "put both/secret 1", 4);
+
+    for (const uri of [
+      `${WEB}/*`,
+      `${WEB}/`,
+      "spiffe://Example.org/web",
+      "spiffe:/a/b",
+      "urn:a:*",
+      `${LONG}/`,
+    ])
+      assert.match(
+        await as("ann", `access deny user:${uri} read web/`),
+        /warning: .*(wildcard|matches no)/,
+        uri,
+      );
+    for (const who of [`user:${WEB}`, `user:${LONG}`, whoOfUri(LONG), "user:system:backup"])
+      assert.not.match(await as("ann", `access deny ${who} read web/`), "warning", who);
   } finally {
     await cluster.stop();
   }

@@ -1,10 +1,11 @@
 import type { Command } from "commander";
 import { askIdentity } from "../../../kv/client/admin/identity.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
-import { isRevocation } from "../../../kv/protocol/arguments.ts";
+import { isUriName, problemOfUri } from "../../../kv/platform/uri-name.ts";
+import { isRevocation, type KeySpan } from "../../../kv/protocol/arguments.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/protocol/key-prefix.ts";
-import { whoOfUri } from "../../../kv/protocol/long-uris.ts";
-import { Access } from "../../../kv/protocol/model/access.ts";
+import { isShortenedWho, whoOfUri } from "../../../kv/protocol/long-uris.ts";
+import { Access, type Names, withCommonNames } from "../../../kv/protocol/model/access.ts";
 import { RIGHTS, rightText } from "../../../kv/protocol/right-text.ts";
 import { isForUri, isRule, isUriUsers } from "../../../kv/protocol/uri-users.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -18,10 +19,13 @@ const NO_KEY = new Uint8Array(0);
 
 export interface AccessTestOptions {
   readonly group?: readonly string[];
+  readonly commonName?: string;
 }
 
 /** One WHO RIGHTS [PREFIX] of a command line. */
 interface Rule {
+  /** WHO as it was typed. */
+  readonly whoText: string;
   readonly who: string;
   readonly may: number;
   readonly prefix: string | undefined;
@@ -47,6 +51,7 @@ export async function accessAdd(
     await context.note(
       "warning: until kv_client access uri-users on, a rule for a URI applies to the certificates with that common name",
     );
+  for (const whoText of new Set(rules.map((rule) => rule.whoText))) await warnOfUnusableUri(context, whoText);
   const lines = added.map(
     (own) => `${own[0]!.who} ${denied ? "may not" : "may"} ${own.map(rightText).join(", ")}`,
   );
@@ -60,11 +65,24 @@ function parseWho(who: string): string {
   return isForUri({ who }) ? whoOfUri(who.slice("user:".length)) : who;
 }
 
+/** Warns of a name that is meant as a URI, but names no workload. It is not an error, because it can be a common name. */
+async function warnOfUnusableUri({ note }: CommandContext, who: string): Promise<void> {
+  if (!who.startsWith("user:") || isShortenedWho(who)) return;
+  const name = who.slice("user:".length);
+  if (!isUriName(name) && !/^spiffe:/i.test(name)) return;
+  const problem = problemOfUri(name);
+  if (name.includes("*"))
+    await note(`warning: * is not a wildcard in ${who}; name each URI in full, or use a group`);
+  else if (problem !== undefined)
+    await note(`warning: ${who} matches no certificate's URI, because it ${problem}`);
+}
+
 /** Splits the arguments into rules. RIGHTS decides whether a prefix follows, so a prefix may look like a user. */
 function parseRules(words: readonly string[]): Rule[] {
   const rules: Rule[] = [];
   for (const rest = [...words]; rest.length > 0; ) {
-    const who = parseWho(rest.shift()!);
+    const whoText = rest.shift()!;
+    const who = parseWho(whoText);
     const rights = rest.shift();
     if (isRevocation({ who }))
       throw new CommandFailure(ExitCode.USAGE, `${who} is a certificate; use kv_client cert revoke`);
@@ -73,7 +91,7 @@ function parseRules(words: readonly string[]): Rule[] {
     const may = mayOf(rights);
     // A single word after admin cannot be another rule. It is taken as a prefix, which `rightsOf` rejects.
     const hasPrefix = may !== KV_MAY_ADMINISTER || rest.length === 1;
-    rules.push({ who, may, prefix: hasPrefix ? rest.shift() : undefined });
+    rules.push({ whoText, who, may, prefix: hasPrefix ? rest.shift() : undefined });
   }
   return rules;
 }
@@ -134,17 +152,34 @@ export async function accessTest(
   who: string,
   right: string,
   key: string | undefined,
-  { group: groups = [] }: AccessTestOptions,
+  { group: groups = [], commonName }: AccessTestOptions,
 ): Promise<void> {
   if (!/^(user|group):./s.test(who))
     throw new CommandFailure(ExitCode.USAGE, `expected user:NAME or group:NAME; got "${who}"`);
+  if (commonName !== undefined && !isForUri({ who }))
+    throw new CommandFailure(ExitCode.USAGE, `--common-name needs a user that is a URI; got "${who}"`);
   const needed = mayOf(right);
   const { rights } = await context.connect().access.list();
   const access = new Access(rights);
-  const names = new Set([parseWho(who), ...groups.map((group) => `group:${group}`)]);
+  const names = [parseWho(who), ...groups.map((group) => `group:${group}`)];
   const start = key === undefined ? NO_KEY : parseData(key, context.options.hex);
   const span = { start, end: key === undefined ? NO_KEY : keyAfter(start) };
-  const isAllowed =
+  const isAllowedWith = (...commonNames: string[]): boolean =>
+    allows(access, withCommonNames(names, commonNames), needed, span);
+  await warnOfUnusableUri(context, who);
+  if (!(commonName === undefined ? isAllowedWith() : isAllowedWith(commonName)))
+    throw new CommandFailure(ExitCode.NO, `no: ${who} does not have this permission`);
+  await printResult(context, "yes");
+  if (commonName !== undefined || !access.hasUriUsers || !isForUri({ who })) return;
+  const excluded = deniedCommonNames(rights).filter((name) => !isAllowedWith(name));
+  if (excluded.length > 0)
+    await context.note(
+      `warning: the answer is no if the certificate has the common name ${excluded.map((name) => JSON.stringify(name)).join(" or ")}; give its common name with --common-name`,
+    );
+}
+
+function allows(access: Access, names: Names, needed: number, span: KeySpan): boolean {
+  return (
     access.isOpen ||
     [KV_MAY_READ, KV_MAY_WRITE, KV_MAY_ADMINISTER]
       .filter((one) => (needed & one) !== 0)
@@ -152,9 +187,13 @@ export async function accessTest(
         one === KV_MAY_ADMINISTER
           ? access.mayAdminister(names)
           : access.gapIn(span, one, names) === undefined,
-      );
-  if (!isAllowed) throw new CommandFailure(ExitCode.NO, `no: ${who} does not have this permission`);
-  await printResult(context, "yes");
+      )
+  );
+}
+
+function deniedCommonNames(rights: readonly KvRight[]): string[] {
+  const denials = rights.filter((right) => right.denied && right.who.startsWith("user:") && !isForUri(right));
+  return [...new Set(denials.map(({ who }) => who.slice("user:".length)))];
 }
 
 function mayOf(text: string): number {

@@ -36,12 +36,13 @@ export function addAccess(program: Command, run: Runner): void {
       "Check whether a user or group has permissions for a key, or for all keys. Exits with 1 if not.",
     )
     .option("--group <name>", "assume that the user is in this group; may be repeated", collectValues)
+    .option("--common-name <name>", "assume that the certificate of a URI user has this common name")
     .action(run(code, "accessTest"));
   access
     .command("uri-users [state]")
     .summary("Show whether the URI in a certificate names its user, or turn that on or off.")
     .description(
-      "Show whether the URI in a certificate, such as a SPIFFE ID, names its user. STATE is on or off. While it is on, a certificate with a URI is the user user:URI instead of its common name. Upgrade all servers and gateways first.",
+      "Show whether the URI in a certificate, such as a SPIFFE ID, names its user. STATE is on or off. While it is on, a certificate with a URI is the user user:URI instead of its common name, whose denials still apply to it. Upgrade all servers and gateways first.",
     )
     .action(run(() => import("../commands/access-uri-users.ts"), "accessUriUsers"));
 }

@@ -1,7 +1,6 @@
 /** Decides which user a verified certificate names (ADR 57). */
 import type { X509Certificate } from "node:crypto";
-import { KV_URI_MAX } from "../../gen/kv.ts";
-import { isUriName } from "../uri-name.ts";
+import { isUriName, problemOfUri } from "../uri-name.ts";
 import { type Holder, holderOf, subjectValues, urisOf } from "./certificate.ts";
 import { isLeaf } from "./signing-flags.ts";
 
@@ -17,11 +16,6 @@ export type Identity =
 
 export const BY_COMMON_NAME: Naming = { hasUriUsers: false };
 export const BY_URI: Naming = { hasUriUsers: true };
-
-/** The characters of a URI without a fragment (RFC 3986 §4.3). Only a shortened URI contains `#`. */
-const URI_CHARACTERS = /^[\w\-.~:/?[\]@!$&'()*+,;=%]+$/;
-/** A trust domain and a path without empty, `.` and `..` segments (SPIFFE ID §2.1 and §2.2, X509-SVID §3.1). */
-const SPIFFE_ID = /^spiffe:\/\/[a-z\d._-]{1,255}(?:\/(?!\.\.?(?:\/|$))[\w.-]+)+$/;
 
 const BY_COMMON_NAME_CACHE = new WeakMap<X509Certificate, Identity>();
 const BY_URI_CACHE = new WeakMap<X509Certificate, Identity>();
@@ -55,19 +49,9 @@ function uriIdentity(certificate: X509Certificate): Identity {
     return { reason: "the certificate's common name has the form of a URI, which must be in subjectAltName" };
   }
   if (others.length > 0) return { reason: `the certificate has ${others.length + 1} URIs instead of one` };
-  const reason = problemOfUri(uri);
-  if (reason !== undefined) return { reason };
+  const problem = problemOfUri(uri);
+  if (problem !== undefined) return { reason: `the certificate's URI ${problem}` };
   if (!isLeaf(certificate))
     return { reason: "the certificate is not a leaf: it must have none of CA:TRUE, keyCertSign and cRLSign" };
   return { user: uri, groups: subjectValues(certificate, "O"), isUri: true };
-}
-
-function problemOfUri(uri: string): string | undefined {
-  if (uri.length > KV_URI_MAX)
-    return `the certificate's URI has ${uri.length} bytes; the limit is ${KV_URI_MAX}`;
-  if (!isUriName(uri)) return "the certificate's URI begins with neither SCHEME:// nor urn:";
-  if (!URI_CHARACTERS.test(uri)) return "the certificate's URI has a fragment or an invalid character";
-  if (/^spiffe:/i.test(uri) && !SPIFFE_ID.test(uri))
-    return "the certificate's URI is not a valid SPIFFE ID with a path, such as spiffe://example.org/web";
-  return undefined;
 }

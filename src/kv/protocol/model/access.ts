@@ -20,7 +20,10 @@ import { Allowance } from "./allowance.ts";
 import { carryOut, type Decision, Effect } from "./decision.ts";
 
 /** A caller's identity, as `user:NAME` and `group:NAME`. */
-export type Names = ReadonlySet<string>;
+export interface Names extends ReadonlySet<string> {
+  /** The common names of a caller whose user is a URI, as `user:NAME`. Their denials apply, but their grants do not. */
+  readonly commonNames?: readonly string[];
+}
 
 /** The size limit for all encoded permissions, which must fit into one checkpoint item (STORE_ITEM_STATE_MAX). */
 const BYTES_MAX = 60_000;
@@ -31,7 +34,7 @@ export const RIGHTS_CHANGED = "rights were changed while the call was under way;
 const NOBODY_LEFT =
   "nobody could change rights any more: grant admin to a user or group first, or with the same call";
 const URI_RULES_LEFT =
-  "a common name could then use the permissions of a URI: revoke those permissions first";
+  "a common name could then use the permissions of a URI: revoke those permissions first; before you revoke a denial, repeat it for the certificate's common name, or for its group if it has none";
 
 /** An engine's result for KV_IDENTITY. The front replaces it if the caller has a certificate. */
 export function anonymousIdentity({ hasUriUsers }: Access): KvIdentityOk {
@@ -135,7 +138,7 @@ export class Access {
   }
 
   /**
-   * Whether the caller is the only administrator, but is denied through one of its groups.
+   * Whether the caller is the only administrator, but is denied through one of its groups or its common name.
    * `decide` cannot detect this, because the log does not record who is in a group.
    */
   locksOutLastAdministrator(caller: Names): boolean {
@@ -171,7 +174,7 @@ export class Access {
     return {
       names: [...names].filter((name) => Buffer.byteLength(name) <= KV_WHO_MAX).slice(0, KV_RIGHTS_MAX),
       unrestricted: this.isOpen,
-      rights: this.rights.filter(({ who }) => names.has(who)),
+      rights: this.rightsOf(names),
     };
   }
 
@@ -202,11 +205,21 @@ export class Access {
   }
 
   private allowanceOf(names: Names): Allowance {
-    const allowance =
-      this.allowances.get(names) ?? new Allowance(this.rights.filter(({ who }) => names.has(who)));
+    const allowance = this.allowances.get(names) ?? new Allowance(this.rightsOf(names));
     this.allowances.set(names, allowance);
     return allowance;
   }
+
+  private rightsOf(names: Names): KvRight[] {
+    return this.rights.filter(
+      ({ who, denied }) => names.has(who) || (denied && names.commonNames?.includes(who)),
+    );
+  }
+}
+
+/** Returns the names of a caller whose user is a URI, and whose certificate has these common names. */
+export function withCommonNames(names: Iterable<string>, commonNames: readonly string[]): Names {
+  return Object.assign(new Set(names), { commonNames: commonNames.map((name) => `user:${name}`) });
 }
 
 function revocationsIn(rights: readonly KvRight[]): Names {
