@@ -1170,10 +1170,11 @@ struct kv_resources_res {
  */
 const KV_CLIENTS_MAX = 2000;
 
-/* All connections of one user from one address. The rates cover the last 10 to 20 seconds. */
+/* The connections of one user from one address, either with or without TLS. The rates cover the last 10 to 20 seconds. */
 struct kv_client_use {
     string user<KV_USER_MAX>;       /* empty without a certificate; cert:SERIAL if the certificate names no user */
     string address<KV_TEXT_MAX>;    /* without a port */
+    bool tls;                       /* false for plain text */
     unsigned int rpc_connections;
     unsigned int http_connections;
     unsigned int watches;           /* the key ranges in the watch requests that are waiting now */
@@ -1529,8 +1530,9 @@ struct kv_snapshot_history_res {
  * the first right.
  *
  * A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName its user
- * (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as who, its
- * end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the field.
+ * (feature level 14). It does not count as the first right either. Denials for the certificate's common name still
+ * apply, but grants do not. If a URI is too long for a field, such as who, its end is replaced with "#" and the first
+ * 32 hex digits of the whole URI's SHA-256, so that it fills the field.
  */
 const KV_WHO_MAX = 80;
 const KV_RIGHTS_MAX = 1024;         /* permissions in the cluster; their total size is limited to 60,000 bytes */

@@ -9,6 +9,7 @@ const ROWS_SHOWN = 50;
 const TITLES = [
   "User",
   "Address",
+  "TLS",
   "RPC",
   "HTTP",
   "Watches",
@@ -49,6 +50,7 @@ function cellsOf(client) {
   return [
     client.user || "–",
     client.address,
+    client.tls ? "yes" : "no",
     count(client.rpcConnections),
     count(client.httpConnections),
     count(client.watches),

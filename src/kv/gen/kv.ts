@@ -3544,12 +3544,17 @@ export const kvResourcesResCodec: Codec<KvResourcesRes> = {
  */
 export const KV_CLIENTS_MAX = 2000;
 
-/** All connections of one user from one address. The rates cover the last 10 to 20 seconds. */
+/**
+ * The connections of one user from one address, either with or without TLS. The rates cover the last 10 to 20
+ * seconds.
+ */
 export interface KvClientUse {
   /** empty without a certificate; cert:SERIAL if the certificate names no user */
   readonly user: string;
   /** without a port */
   readonly address: string;
+  /** false for plain text */
+  readonly tls: boolean;
   readonly rpcConnections: number;
   readonly httpConnections: number;
   /** the key ranges in the watch requests that are waiting now */
@@ -3569,6 +3574,7 @@ export const kvClientUseCodec: Codec<KvClientUse> = {
   encode(writer, value) {
     writer.string(value.user, KV_USER_MAX, "kv_client_use.user");
     writer.string(value.address, KV_TEXT_MAX, "kv_client_use.address");
+    writer.bool(value.tls, "kv_client_use.tls");
     writer.uint32(value.rpcConnections, "kv_client_use.rpc_connections");
     writer.uint32(value.httpConnections, "kv_client_use.http_connections");
     writer.uint32(value.watches, "kv_client_use.watches");
@@ -3585,6 +3591,7 @@ export const kvClientUseCodec: Codec<KvClientUse> = {
     return {
       user: reader.string(KV_USER_MAX, "kv_client_use.user"),
       address: reader.string(KV_TEXT_MAX, "kv_client_use.address"),
+      tls: reader.bool("kv_client_use.tls"),
       rpcConnections: reader.uint32("kv_client_use.rpc_connections"),
       httpConnections: reader.uint32("kv_client_use.http_connections"),
       watches: reader.uint32("kv_client_use.watches"),
@@ -3615,7 +3622,7 @@ export const kvClientsOkCodec: Codec<KvClientsOk> = {
   },
   decode(reader) {
     const clients: KvClientUse[] = [];
-    for (let left = reader.arrayLength(KV_CLIENTS_MAX, 60, "kv_clients_ok.clients"); left > 0; left--)
+    for (let left = reader.arrayLength(KV_CLIENTS_MAX, 64, "kv_clients_ok.clients"); left > 0; left--)
       clients.push(kvClientUseCodec.decode(reader));
     return { clients, omitted: reader.uint32("kv_clients_ok.omitted") };
   },
@@ -4677,10 +4684,11 @@ export const kvSnapshotHistoryResCodec: Codec<KvSnapshotHistoryRes> = {
  *
  * A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName
  * its user
- * (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as
- * who, its
- * end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the
- * field.
+ * (feature level 14). It does not count as the first right either. Denials for the certificate's common name
+ * still
+ * apply, but grants do not. If a URI is too long for a field, such as who, its end is replaced with "#" and
+ * the first
+ * 32 hex digits of the whole URI's SHA-256, so that it fills the field.
  */
 export const KV_WHO_MAX = 80;
 /** permissions in the cluster; their total size is limited to 60,000 bytes */

@@ -1,11 +1,11 @@
 import type { KvClientUse } from "../gen/kv.ts";
 
 /** Identifies a client. An address contains no space, so two clients never have the same key. */
-export function clientKey({ user, address }: Pick<KvClientUse, "user" | "address">): string {
-  return `${address} ${user}`;
+export function clientKey({ user, address, tls }: Pick<KvClientUse, "user" | "address" | "tls">): string {
+  return `${address} ${tls} ${user}`;
 }
 
-/** Adds up the entries that have the same user and address, and sorts the sums with the busiest client first. */
+/** Adds up the entries of each client, and sorts the sums with the busiest client first. */
 export function sumByClient(uses: readonly KvClientUse[]): KvClientUse[] {
   const sums = new Map<string, KvClientUse>();
   for (const use of uses) {
@@ -27,6 +27,7 @@ function sum(a: KvClientUse, b: KvClientUse): KvClientUse {
   return {
     user: a.user,
     address: a.address,
+    tls: a.tls,
     rpcConnections: a.rpcConnections + b.rpcConnections,
     httpConnections: a.httpConnections + b.httpConnections,
     watches: a.watches + b.watches,

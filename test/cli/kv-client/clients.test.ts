@@ -11,6 +11,7 @@ function answer(server: number, user: string): KvClientsRes {
   const client = {
     user,
     address: "10.0.0.7",
+    tls: true,
     rpcConnections: 1,
     httpConnections: 2,
     watches: 3,
@@ -46,7 +47,7 @@ test("the table sums all members, escapes names, and reports an older server as 
   const { exitCode, stdout, stderr } = await run(["a\x1b\n", "a\x1b\n"]);
   assert.is(exitCode, 0, stderr);
   assert.equal(stdout.replace(/ +/g, " ").split("\n").slice(1), [
-    "a\\x1b\\n 10.0.0.7 2 4 6 8 5.0 2KiB 10 1970-01-02T00:00Z now",
+    "a\\x1b\\n 10.0.0.7 yes 2 4 6 8 5.0 2KiB 10 1970-01-02T00:00Z now",
     "",
   ]);
   assert.match(stderr, "the clients of localhost:9003 are unknown: the server is too old");

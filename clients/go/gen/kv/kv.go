@@ -3421,12 +3421,14 @@ func WriteKvResourcesRes(w *xdr.Writer, v KvResourcesRes) {
 // permission, or the certificate of another member. It needs no quorum.
 const KV_CLIENTS_MAX = 2000
 
-// All connections of one user from one address. The rates cover the last 10 to 20 seconds.
+// The connections of one user from one address, either with or without TLS. The rates cover the last 10 to 20 seconds.
 type KvClientUse struct {
 	// empty without a certificate; cert:SERIAL if the certificate names no user
 	User string
 	// without a port
-	Address         string
+	Address string
+	// false for plain text
+	Tls             bool
 	RpcConnections  uint32
 	HttpConnections uint32
 	// the key ranges in the watch requests that are waiting now
@@ -3446,6 +3448,7 @@ type KvClientUse struct {
 func ReadKvClientUse(r *xdr.Reader) (v KvClientUse) {
 	v.User = r.Text(KV_USER_MAX, "kv_client_use.user")
 	v.Address = r.Text(KV_TEXT_MAX, "kv_client_use.address")
+	v.Tls = r.Bool()
 	v.RpcConnections = r.Uint32()
 	v.HttpConnections = r.Uint32()
 	v.Watches = r.Uint32()
@@ -3461,6 +3464,7 @@ func ReadKvClientUse(r *xdr.Reader) (v KvClientUse) {
 func WriteKvClientUse(w *xdr.Writer, v KvClientUse) {
 	w.Text(v.User, KV_USER_MAX, "kv_client_use.user")
 	w.Text(v.Address, KV_TEXT_MAX, "kv_client_use.address")
+	w.Bool(v.Tls)
 	w.Uint32(v.RpcConnections)
 	w.Uint32(v.HttpConnections)
 	w.Uint32(v.Watches)
@@ -3480,7 +3484,7 @@ type KvClientsOk struct {
 }
 
 func ReadKvClientsOk(r *xdr.Reader) (v KvClientsOk) {
-	v.Clients = xdr.ReadArray(r, KV_CLIENTS_MAX, 60, ReadKvClientUse, "kv_clients_ok.clients")
+	v.Clients = xdr.ReadArray(r, KV_CLIENTS_MAX, 64, ReadKvClientUse, "kv_clients_ok.clients")
 	v.Omitted = r.Uint32()
 	return v
 }
@@ -4555,8 +4559,9 @@ func WriteKvSnapshotHistoryRes(w *xdr.Writer, v KvSnapshotHistoryRes) {
 // the first right.
 //
 // A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName its user
-// (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as who, its
-// end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the field.
+// (feature level 14). It does not count as the first right either. Denials for the certificate's common name still
+// apply, but grants do not. If a URI is too long for a field, such as who, its end is replaced with "#" and the first
+// 32 hex digits of the whole URI's SHA-256, so that it fills the field.
 const KV_WHO_MAX = 80
 
 // permissions in the cluster; their total size is limited to 60,000 bytes

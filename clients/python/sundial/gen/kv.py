@@ -3049,11 +3049,13 @@ KV_CLIENTS_MAX: Final = 2000
 
 @dataclass(slots=True)
 class KvClientUse:
-    """All connections of one user from one address. The rates cover the last 10 to 20 seconds."""
+    """The connections of one user from one address, either with or without TLS. The rates cover the last 10 to 20 seconds."""
     # empty without a certificate; cert:SERIAL if the certificate names no user
     user: str
     # without a port
     address: str
+    # false for plain text
+    tls: bool
     rpc_connections: int
     http_connections: int
     # the key ranges in the watch requests that are waiting now
@@ -3074,6 +3076,7 @@ def read_kv_client_use(r: xdr.Reader) -> KvClientUse:
     return KvClientUse(
         r.string(KV_USER_MAX, "kv_client_use.user"),
         r.string(KV_TEXT_MAX, "kv_client_use.address"),
+        r.boolean(),
         r.uint32(),
         r.uint32(),
         r.uint32(),
@@ -3089,6 +3092,7 @@ def read_kv_client_use(r: xdr.Reader) -> KvClientUse:
 def write_kv_client_use(w: xdr.Writer, v: KvClientUse) -> None:
     w.string(v.user, KV_USER_MAX, "kv_client_use.user")
     w.string(v.address, KV_TEXT_MAX, "kv_client_use.address")
+    w.boolean(v.tls)
     w.uint32(v.rpc_connections, "kv_client_use.rpc_connections")
     w.uint32(v.http_connections, "kv_client_use.http_connections")
     w.uint32(v.watches, "kv_client_use.watches")
@@ -3112,7 +3116,7 @@ class KvClientsOk:
 
 def read_kv_clients_ok(r: xdr.Reader) -> KvClientsOk:
     return KvClientsOk(
-        [read_kv_client_use(r) for _ in range(r.count(KV_CLIENTS_MAX, 60, "kv_clients_ok.clients"))],
+        [read_kv_client_use(r) for _ in range(r.count(KV_CLIENTS_MAX, 64, "kv_clients_ok.clients"))],
         r.uint32(),
     )
 
@@ -4050,8 +4054,9 @@ def write_kv_snapshot_history_res(w: xdr.Writer, v: KvSnapshotHistoryRes) -> Non
 # the first right.
 #
 # A grant of KV_MAY_READ for all keys to setting:uri-users makes the URI in a certificate's subjectAltName its user
-# (feature level 14). It does not count as the first right either. If a URI is too long for a field, such as who, its
-# end is replaced with "#" and the first 32 hex digits of the whole URI's SHA-256, so that it fills the field.
+# (feature level 14). It does not count as the first right either. Denials for the certificate's common name still
+# apply, but grants do not. If a URI is too long for a field, such as who, its end is replaced with "#" and the first
+# 32 hex digits of the whole URI's SHA-256, so that it fills the field.
 KV_WHO_MAX: Final = 80
 # permissions in the cluster; their total size is limited to 60,000 bytes
 KV_RIGHTS_MAX: Final = 1024

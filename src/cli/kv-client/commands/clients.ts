@@ -11,6 +11,7 @@ import { render } from "../output/output-format.ts";
 const TITLES = [
   "USER",
   "ADDRESS",
+  "TLS",
   ">RPC",
   ">HTTP",
   ">WATCHES",
@@ -47,6 +48,7 @@ function rowOf(client: ListedClient): string[] {
   return [
     formatData(Buffer.from(client.user), false) || "-",
     client.address,
+    client.tls ? "yes" : "no",
     String(client.rpcConnections),
     String(client.httpConnections),
     String(client.watches),

@@ -13,10 +13,11 @@ export interface ListedConnection extends ClientIdentity {
   readonly isKept?: boolean;
 }
 
-/** The past calls of one user from one address. */
+/** The past calls of one user from one address, either with or without TLS. */
 interface Row {
   readonly user: string;
   readonly address: string;
+  readonly tls: boolean;
   /** The counts in the current period. */
   calls: number;
   bytes: number;
@@ -105,7 +106,7 @@ export class ClientTable {
   private collect(connection: ListedConnection, activity: ClientActivity, nowMs: number): void {
     if (connection.isKept) return;
     const { calls, bytes, refusals } = activity.take();
-    const client = { user: clientUser(connection, this.naming), address: clientHost(connection) };
+    const client = clientOf(connection, this.naming);
     const key = clientKey(client);
     // A connection that makes no call, such as a load balancer's probe, is not remembered.
     if (!this.rows.has(key) && calls === 0) return;
@@ -121,10 +122,19 @@ export class ClientTable {
   }
 }
 
+function clientOf(connection: ClientIdentity, naming: Naming): Pick<Row, "user" | "address" | "tls"> {
+  return {
+    user: clientUser(connection, naming),
+    address: clientHost(connection),
+    tls: connection.tls !== undefined,
+  };
+}
+
 function pastUse(row: Row, seconds: number, nowMs: number): KvClientUse {
   return {
     user: row.user,
     address: row.address,
+    tls: row.tls,
     rpcConnections: 0,
     httpConnections: 0,
     watches: 0,
@@ -140,8 +150,7 @@ function pastUse(row: Row, seconds: number, nowMs: number): KvClientUse {
 function presentUse(connection: ListedConnection, activity: ClientActivity, naming: Naming): KvClientUse {
   const isHttp = activity instanceof HttpActivity;
   return {
-    user: clientUser(connection, naming),
-    address: clientHost(connection),
+    ...clientOf(connection, naming),
     rpcConnections: isHttp ? 0 : 1,
     httpConnections: isHttp ? 1 : 0,
     watches: activity.watches,

@@ -91,4 +91,17 @@ test("a long name fits the response, and control characters are escaped for the 
   assert.is(clientName(await connectionOf("a\n\u009b\u202e", 1)), 'user "a\\n\\u009b\\u202e" at a');
 });
 
+test("plain text has its own row, also beside TLS without a certificate from the same address", () => {
+  const bench = new Bench();
+  bench.table.remove(bench.connect({ peer: "a:1" }, 2));
+  bench.connect({ peer: "a:2", tls: { protocol: "", cipher: "", peerCertificate: undefined } }, 1);
+  assert.equal(
+    bench.table.list().clients.map(({ tls, absentMs }) => ({ tls, isConnected: absentMs === 0 })),
+    [
+      { tls: false, isConnected: false },
+      { tls: true, isConnected: true },
+    ],
+  );
+});
+
 test.run();
