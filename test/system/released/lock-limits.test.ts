@@ -5,7 +5,8 @@ import { join as joinPath } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type * as Sundial from "../../../src/kv/index.ts";
-import { KV_SERVER, run } from "../../support/child-programs.ts";
+import { KV_CLIENT, KV_SERVER, run } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
@@ -26,6 +27,8 @@ test("during a rolling upgrade from 1.0.0, a limit is refused with the reason, a
     try {
       const plain = await released.lock("jobs", LONG);
       const waiting = kv.lock("jobs", { ...LONG, limit: 1 });
+      // If an assertion fails, the cancelled wait must not hide it.
+      waiting.catch(() => {});
       for (const server of cluster.servers) {
         const { message } = await failureOfClass(Error, kv.lock("pool", POOL));
         assert.match(message, /too old for this call|upgrade all servers first|has not reported its version/);
@@ -35,10 +38,11 @@ test("during a rolling upgrade from 1.0.0, a limit is refused with the reason, a
         await cluster.voting(...cluster.servers);
         await kv.cluster.moveLeader(server.id);
       }
-      assert.match(
-        (await failureOfClass(Error, kv.lock("jobs", POOL))).message,
-        /limit of 1, .* limit of 2;/,
-      );
+      const refusal = await eventually("the servers know each other's new version", async () => {
+        const { message } = await failureOfClass(Error, kv.lock("jobs", POOL));
+        return message.includes("upgrade all servers first") ? undefined : message;
+      });
+      assert.match(refusal, /limit of 1, .* limit of 2;/);
       assert.ok(plain.isHeld);
       await plain.release();
       await (await waiting).release();
@@ -91,6 +95,40 @@ test("a backup of a released client keeps the limit, and so does a restart", asy
     const kv = cluster.client();
     assert.match((await failureOfClass(Error, kv.lock("pool"))).message, /limit of 2, .* limit of 1;/);
     assert.is((await failureOfClass(Error, kv.lock("pool", { ...POOL, waitMs: 0 }))).name, "KvTakenError");
+  });
+});
+
+test("in a job under a lock with a limit, no release that knows the job's locks deletes another holder", async () => {
+  const older = await new Release("1.0.0").program("kv_client");
+  await withCluster({ size: 1 }, async (cluster) => {
+    const kv = cluster.client();
+    const { place } = await kv.lock("app/lock", POOL);
+    await kv.txn().put("app/data", "").put("other/data", "").commit();
+    const job = `
+      "$0" "$1" del --prefix app/ --with-locks
+      echo 'del --prefix app/' | "$0" "$1" txn
+      "$0" "$1" del --prefix other/ --with-locks
+      "$0" "$2" del --prefix app/ --with-locks`;
+    const { stdout, stderr } = await run([
+      ...[
+        process.execPath,
+        KV_CLIENT,
+        `--server=${cluster.addresses[0]}`,
+        "lock",
+        "app/lock",
+        "--limit=2",
+        "--",
+      ],
+      // An inner lock must pass the protection on.
+      ...[process.execPath, KV_CLIENT, "lock", "inner", "--"],
+      ...["sh", "-c", job, process.execPath, older, KV_CLIENT],
+    ]);
+    assert.equal(
+      (await kv.range({ prefix: "app/" })).pairs.map(({ key }) => key),
+      [place],
+    );
+    assert.is(stderr.match(/the key has 4113 bytes/g)?.length, 2, stderr);
+    assert.is(stdout, "OK 1 key is gone\n".repeat(2));
   });
 });
 

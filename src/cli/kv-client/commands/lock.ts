@@ -16,6 +16,8 @@ import { requireStoppableJobs, runJob } from "../job/job-runner.ts";
 const LINGER_IGNORED_MS = 2_000;
 
 interface HoldOptions {
+  /** The maximum number of holders. Default: 1. */
+  readonly limit?: number;
   /** The least time for which to hold the lock, in milliseconds from its acquisition. */
   readonly minHold?: number;
   readonly leaveBackground?: boolean;
@@ -23,8 +25,6 @@ interface HoldOptions {
 
 export interface LockCommandOptions extends HoldOptions {
   readonly ttl: number;
-  /** The maximum number of holders. Default: 1. */
-  readonly limit?: number;
   /** How long to wait for the lock, in milliseconds. Default: no limit. */
   readonly wait?: number;
   /** The exit code if another client still holds the lock after the wait. Default: 1. */
@@ -37,7 +37,7 @@ export async function lock(
   context: CommandContext,
   first: string,
   words: readonly string[],
-  { ttl: ttlMs, wait: waitMs, limit, conflictExitCode = ExitCode.NO, quiet, ...hold }: LockCommandOptions,
+  { ttl: ttlMs, wait: waitMs, conflictExitCode = ExitCode.NO, quiet, ...hold }: LockCommandOptions,
   command: Command,
 ): Promise<void> {
   const { keys: names, toRun } = atDashes([first, ...words], typedWords(command), false);
@@ -48,6 +48,7 @@ export async function lock(
       "write the command after --, as in: kv_client lock locks/jobs -- ./work.sh",
     );
   requireStoppableJobs();
+  const { limit } = hold;
   const held = await acquireLock(context, name, { ttlMs, waitMs, limit }).catch((error: unknown) => {
     if (!(error instanceof KvTakenError)) throw error;
     if (quiet) throw new CommandEnd(conflictExitCode);
@@ -101,13 +102,13 @@ export async function runHeld(
   context: CommandContext,
   toRun: readonly string[],
   held: KvLock,
-  { minHold = 0, leaveBackground = false }: HoldOptions = {},
+  { limit, minHold = 0, leaveBackground = false }: HoldOptions = {},
 ): Promise<void> {
   const hold = new Deadline(processClock, minHold);
   const env = {
     SUNDIAL_TICKET: String(held.ticket),
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
-    ...heldLocksVariable(held.place),
+    ...heldLocksVariable(held.place, limit),
   };
   // Run the command inside `guard`, which also detects a lock that was deleted after its last renewal.
   const guarded = held.guard(async () => {
