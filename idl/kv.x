@@ -965,7 +965,7 @@ struct kv_lock_holders_args {
 };
 
 struct kv_lock_holders_ok {
-    unsigned int limit;                         /* 0 if the queue does not begin with a place */
+    unsigned int limit;                         /* 0 if the lock is free or its limit is unknown */
     kv_revision tickets<KV_LOCK_LIMIT_MAX>;     /* of the holders, in the order of the queue */
 };
 

@@ -827,7 +827,7 @@ components:
       properties:
         name: { type: string }
         nameHex: { $ref: "#/components/schemas/Hex" }
-        limit: { type: integer, description: The maximum number of holders. A free lock has none. }
+        limit: { type: integer, description: The maximum number of holders. Absent if no client is queued. }
         more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array

@@ -100,8 +100,10 @@ export function lockHolderAnswers(parts: EtcdParts): EtcdAnswers<"lockHolders"> 
 
 async function holdersOf(reader: EtcdReader, name: Uint8Array): Promise<KvLockHoldersOk> {
   const [first] = (await reader.page(placesOf(name), { limit: 1 })).pairs;
-  if (first === undefined || !isOwnLease(first.lease, "place")) return { limit: 0, tickets: [] };
-  const limit = await limitOf(reader, first);
+  const limit = first && (await limitOfQueue(reader, name, first));
+  if (first === undefined || limit === undefined) return { limit: 0, tickets: [] };
+  // Nobody holds a lock behind a barrier.
+  if (isBarrier(first)) return { limit, tickets: [] };
   const holders = limit === 1 ? [first] : (await frontOfQueue(reader, name, limit)).holders;
   return { limit, tickets: holders.map(({ createRevision }) => createRevision) };
 }

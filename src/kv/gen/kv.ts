@@ -2892,7 +2892,7 @@ export const kvLockHoldersArgsCodec: Codec<KvLockHoldersArgs> = {
 
 /** struct kv_lock_holders_ok */
 export interface KvLockHoldersOk {
-  /** 0 if the queue does not begin with a place */
+  /** 0 if the lock is free or its limit is unknown */
   readonly limit: number;
   /** of the holders, in the order of the queue */
   readonly tickets: readonly KvRevision[];

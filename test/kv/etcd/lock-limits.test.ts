@@ -5,6 +5,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { eventually } from "../../support/eventually.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { HttpCaller, type Json } from "../../support/http-api.ts";
 import { type RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
 import { variants } from "../../support/variants.ts";
 import { assertStatus, Caller, granted, T } from "../../system/behaviour/caller.ts";
@@ -81,7 +83,8 @@ testWithEtcd("after a restore, one barrier keeps all slots closed for the grace 
   first.program.process.kill("SIGKILL");
   await etcd.restore(snapshot);
   await eventually("etcd accepts a write", () => etcd.ctl("put", "k", "v"));
-  const gateway = await etcd.gateway([PATIENT]);
+  const [port] = await freePorts(1);
+  const gateway = await etcd.gateway([PATIENT, `--http=${port}`, "--http-data"]);
   await gateway.says(/no lock is granted for 60 seconds/);
   const caller = new Caller(gateway.stub);
 
@@ -91,6 +94,25 @@ testWithEtcd("after a restore, one barrier keeps all slots closed for the grace 
   const waiters = await joinMany(caller, "pool", 3, 4);
   assert.equal(await whoHolds(caller, waiters), [false, false, false, false]);
   assertStatus(await caller.lock("pool"), "KV_INVALID", /limit of 3, .* limit of 1;/);
+
+  const http = await new HttpCaller(port!).ready();
+  const shown = async (name: string): Promise<unknown> => {
+    const { limit, queue } = (await http.ask(`GET locks/${name}`)).json;
+    return [limit, queue.map(({ held }: Json) => held)];
+  };
+  assert.equal(await shown("pool"), [3, [false, false, false, false, false]]);
+  assert.equal(await shown("saved"), [3, [false, false, false, false]]);
+  await caller.lock("plain");
+  assert.equal(await shown("plain"), [1, [true, false]]);
+  // A request that times out behind the barrier leaves the queue, although fewer entries than its limit are ahead.
+  const request = {
+    body: { limit: 3, ttlMs: 600_000, waitMs: 50 },
+    headers: { "idempotency-key": "times out" },
+  };
+  for (const attempt of ["first", "retry"]) {
+    assert.is((await http.ask("POST locks/web", request)).status, 409, attempt);
+    assert.equal(await shown("web"), [undefined, [true]], attempt);
+  }
 
   // End the grace period early, as its leases would after a minute.
   await revokeLeaseOf(etcd, T(granted(await caller.range("pool/")).pairs[0]!.key));

@@ -2779,7 +2779,7 @@ func WriteKvLockHoldersArgs(w *xdr.Writer, v KvLockHoldersArgs) {
 }
 
 type KvLockHoldersOk struct {
-	// 0 if the queue does not begin with a place
+	// 0 if the lock is free or its limit is unknown
 	Limit uint32
 	// of the holders, in the order of the queue
 	Tickets []KvRevision

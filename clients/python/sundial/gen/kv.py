@@ -2471,7 +2471,7 @@ def write_kv_lock_holders_args(w: xdr.Writer, v: KvLockHoldersArgs) -> None:
 
 @dataclass(slots=True)
 class KvLockHoldersOk:
-    # 0 if the queue does not begin with a place
+    # 0 if the lock is free or its limit is unknown
     limit: int
     # of the holders, in the order of the queue
     tickets: list[KvRevision]

@@ -115,8 +115,8 @@ async function holdOrLeave(
     if (!(error instanceof KvTakenError)) throw uncertainWith(leftover, error);
   }
   try {
-    const hasLeft = await retryWhileBusy(request, () => leaveIfBehindHolders(kv, entry.place, limit));
-    if (!hasLeft) return await renewHeld(kv, entry.place);
+    const outcome = await leaveUnlessHeld(request, entry.place, limit);
+    if (outcome !== "left") return outcome;
   } catch (error) {
     throw uncertainWith(leftover, error);
   }
@@ -131,23 +131,27 @@ async function waitAndRenew(kv: Store, entry: QueueEntry, wait: LockWait): Promi
 }
 
 /**
- * Leaves a lock's queue unless the entry holds the lock, and returns whether it left. A duplicate request shares the
- * entry, and may already have reported that it holds the lock.
+ * Leaves a lock's queue unless the entry holds the lock. A duplicate request shares the entry, and may report at any
+ * moment that it holds the lock. The deletion therefore requires that the entries which make it wait are still there.
+ * @returns the renewed entry if it holds the lock, or undefined if it is lost
  */
-async function leaveIfBehindHolders(kv: Store, place: Uint8Array, limit: number): Promise<boolean> {
+async function leaveUnlessHeld(
+  request: ApiRequest,
+  place: Uint8Array,
+  limit: number,
+): Promise<QueueEntry | "left" | undefined> {
+  const { kv } = request;
   const ahead = { start: startOfPlaces(lockOf(place)), end: place };
-  return (await kv.txn().if(ahead).hasAtLeast(limit).delete(place).else().commit()).branch === 0;
-}
-
-/**
- * Renews an entry among the first `limit` of its queue. On a gateway, it can still have to wait, behind an entry of an
- * older gateway or a barrier after a restore.
- * @throws KvTakenError if the entry does not hold the lock
- */
-async function renewHeld(kv: Store, place: Uint8Array): Promise<QueueEntry | undefined> {
-  const entry = await kv.renewPlace(place);
-  if (entry?.held === false) throw new KvTakenError(LOCK_HELD);
-  return entry;
+  let blockers = limit;
+  for (;;) {
+    const leave = () => kv.txn().if(ahead).hasAtLeast(blockers).delete(place).else().commit();
+    if ((await retryWhileBusy(request, leave)).branch === 0) return "left";
+    // On a gateway, fewer entries can block the lock, such as a barrier or an older gateway's entry, so ask the server.
+    // Count first: entries join only at the end, so its response stays true for as long as the count does.
+    blockers = await retryWhileBusy(request, () => kv.count(ahead));
+    const entry = await retryWhileBusy(request, () => kv.renewPlace(place));
+    if (entry === undefined || entry.held) return entry;
+  }
 }
 
 function taken({ idempotency }: ApiRequest, reason: string = LOCK_HELD): Problem {
@@ -229,7 +233,8 @@ async function queueJson(
   const places = entries.filter((entry) => entry.isLock && name.equals(lockOf(entry.key)));
   const queue = places.map(({ createRevision: ticket, value, lease }, at) => ({
     ticket,
-    held: at === 0 || holders.tickets.includes(ticket),
+    // A plain lock reports its first entry as the holder, even if that is a barrier after a restore of etcd.
+    held: limit === 1 ? at === 0 : holders.tickets.includes(ticket),
     ...(value.length <= shownBytes && jsonData("value", value)),
     leftMs: lease!.leftMs,
   }));

@@ -10,7 +10,7 @@ import type { KvLockHoldersOk } from "../../gen/kv.ts";
 export type Store = KeyStore & HistoryStore & WatchStore & LeaseStore & LockStore & SessionStore;
 
 interface KeyStore
-  extends Pick<KvClient, "put" | "list" | "entry" | "entries" | "history" | "txn" | "transact"> {
+  extends Pick<KvClient, "put" | "count" | "list" | "entry" | "entries" | "history" | "txn" | "transact"> {
   readonly access: Pick<KvClient["access"], "whoami">;
   read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead>;
 }
