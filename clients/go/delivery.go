@@ -51,6 +51,21 @@ type callOptions struct {
 	withoutLocks bool
 	// onFailure, if set, is called after each failed attempt.
 	onFailure func(error)
+	// route, if set, chooses the first server in place of the client's preference.
+	route *route
+}
+
+// route keeps a series of calls on a server of its own. The client's other calls are not affected.
+type route struct {
+	// server is tried first, and is then set to the server that has responded.
+	server *server
+}
+
+func (d *delivery) firstServer() *server {
+	if d.route != nil && slices.Contains(d.client.servers(), d.route.server) {
+		return d.route.server
+	}
+	return d.client.preferred.Load()
 }
 
 // delivery is the state of one call across its attempts.
@@ -97,7 +112,7 @@ func call[Args, Res any](
 	if c.config.PreferNearest && len(c.servers()) > 1 {
 		c.chooseNearest(ctx, time.Until(d.deadline)/2)
 	}
-	for server := c.preferred.Load(); !d.hasEnded(ctx); server = serverAfter(server, d.servers) {
+	for server := d.firstServer(); !d.hasEnded(ctx); server = serverAfter(server, d.servers) {
 		d.refreshServers()
 		if report != nil {
 			report.result.Attempts++
@@ -112,6 +127,9 @@ func call[Args, Res any](
 			progress.complete(due)
 			if d.attempts > 0 {
 				c.preferred.Store(server)
+			}
+			if d.route != nil {
+				d.route.server = server
 			}
 			return res, d.errorOf(a)
 		}

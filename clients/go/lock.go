@@ -73,11 +73,15 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 	joining := callOptions{giveUp: ctx.Done(), mustSettle: !options.NoWait}
 	var place []byte
 	var since time.Duration
+	var polls *route
+	if queue.hasLimit {
+		polls = &route{}
+	}
 	// It asks for the turn; or joins the queue, also after being away for so long that the place is lost.
 	step := func() (wire.KvLockRes, error) {
 		if since = now(); place != nil {
 			wait := min(20*time.Second, ttl/5*2)
-			return c.askTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5})
+			return c.pollTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5, route: polls})
 		}
 		if !options.NoWait {
 			if err := c.hooks.takeSlot(ctx, c.joins); err != nil {
@@ -201,6 +205,16 @@ func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
 // askTurn renews a place, and says whether it holds the lock.
 func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire.KvLockRes, error) {
 	return call(ctx, c, procLockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
+}
+
+// pollTurn is askTurn for a waiter, which has a route if its limit is above 1. Only an older gateway names a predecessor
+// to such a waiter, so the next poll tries another server (rule 6.18).
+func (c *Client) pollTurn(ctx context.Context, place []byte, l callOptions) (wire.KvLockRes, error) {
+	res, err := c.askTurn(ctx, place, l)
+	if err == nil && l.route != nil && len(res.Result.Ok.Behind) > 0 {
+		l.route.server = serverAfter(l.route.server, c.servers())
+	}
+	return res, err
 }
 
 func (c *Client) hold(queue lockQueue, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {

@@ -55,6 +55,14 @@ _TEMPORARY |= {status.name for status in _RETRY_STATUSES + _UNSETTLED}
 _random = random.SystemRandom()
 
 
+class Route:
+    """Keeps a series of calls on a server of its own. The client's other calls are not affected."""
+
+    def __init__(self, server: Endpoint) -> None:
+        #: The server to try first. Each call sets it to the server that has responded.
+        self.server = server
+
+
 async def call(
     operation: Operation,
     procedure: Procedure[Args, Res],
@@ -63,6 +71,7 @@ async def call(
     wait: float = 0,
     try_timeout: float = math.inf,
     args_without_wait: Args | None = None,
+    route: Route | None = None,
 ) -> Res:
     """Tries the servers in turn until one of them returns a result.
 
@@ -80,6 +89,7 @@ async def call(
             delivery = _Delivery(operation, procedure, data, wait, try_timeout)
             delivery.args_without_wait = args_without_wait
             delivery.report = report
+            delivery.route = route
             response = await delivery.run(loan)
         elif report is not None:
             report.note_attempt(loan.endpoint.address)
@@ -144,6 +154,7 @@ class _Delivery(Generic[Args, Res]):
         self.is_uncertain = False
         self.args_without_wait: Args | None = None
         self.report: CallReport | None = None
+        self.route: Route | None = None
 
     def _take_over(self, loan: Loan[Connection]) -> Endpoint | None:
         """Continues a call that began on the caller's thread. Returns the server that has its request, if any."""
@@ -166,7 +177,7 @@ class _Delivery(Generic[Args, Res]):
             first = None if loan is None else self._take_over(loan)
             if first is None and self._engine.nearest is not None:
                 await self._find_nearest(self._engine.nearest)
-            endpoint = first or self._engine.servers.preferred
+            endpoint = first or self._first_server()
             while True:
                 try:
                     return await self._call_server(endpoint)
@@ -185,6 +196,12 @@ class _Delivery(Generic[Args, Res]):
             raise
         finally:
             self._release_session()
+
+    def _first_server(self) -> Endpoint:
+        servers = self._engine.servers
+        if self.route is not None and self.route.server in servers.endpoints:
+            return self.route.server
+        return servers.preferred
 
     async def _next_server(self, failed: Endpoint) -> Endpoint:
         servers = self._engine.servers
@@ -241,6 +258,8 @@ class _Delivery(Generic[Args, Res]):
                 self._session = None
                 if lost.sequence > 1:
                     continue
+            if self.route is not None:
+                self.route.server = endpoint
             self._is_settled = True
             return response
 

@@ -24,6 +24,7 @@ import { KvTakenError, KvUnavailableError } from "../errors.ts";
 import { LOCK_WAIT_MS, LOCK_WAIT_PART } from "../policy.ts";
 import { noteCancelled } from "../watches/watch-lines.ts";
 import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
+import type { WaiterRoute } from "./waiter-route.ts";
 
 export type LockRequest = Omit<KvLockWithLimitArgs, "session" | "sequence">;
 
@@ -51,6 +52,7 @@ interface PlaceRenewal {
   readonly place: Uint8Array;
   readonly waitMs: number;
   readonly tryTimeoutMs: number;
+  readonly route?: WaiterRoute | undefined;
 }
 
 /** The pause between calls when a server does not wait, for example because it has too many waiters. */
@@ -145,6 +147,7 @@ export async function waitForTurn(
   core: ClientCore,
   { place, held }: Pick<KvLockOk, "place" | "held">,
   wait: LockWait,
+  route?: WaiterRoute,
 ): Promise<Held | undefined> {
   const { world, connections } = core;
   const { signal, endMs, ttlMs } = wait;
@@ -162,7 +165,7 @@ export async function waitForTurn(
         return await renewPlace(
           core,
           line.servers,
-          { place, waitMs, tryTimeoutMs: renewalTryMs(ttlMs) },
+          { place, waitMs, tryTimeoutMs: renewalTryMs(ttlMs), route },
           wait,
         );
       } catch (error) {
@@ -198,7 +201,7 @@ export async function waitForTurn(
 export async function renewPlace(
   core: ClientCore,
   servers: ServerList,
-  { place, waitMs, tryTimeoutMs }: PlaceRenewal,
+  { place, waitMs, tryTimeoutMs, route }: PlaceRenewal,
   options: KvCallOptions,
 ): Promise<KvLockOk | undefined> {
   const delivery = new Delivery(servers, {
@@ -212,8 +215,10 @@ export async function renewPlace(
     isWrite: false,
     options: IN_BACKGROUND,
   });
+  route?.direct(delivery);
   const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
-  if (result.status === KvStatus.KV_OK) return result.ok;
   if (result.status === KvStatus.KV_GONE) return undefined;
-  throw delivery.refusal(result);
+  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  route?.noteResponse(delivery, result.ok);
+  return result.ok;
 }

@@ -24,6 +24,7 @@ import {
 } from "./lock-queue.ts";
 import { KvLock, type KvLockOptions } from "./locks.ts";
 import type { LockClaim } from "./own-locks.ts";
+import { WaiterRoute } from "./waiter-route.ts";
 
 /** One call of `KvClient.lock`. However it ends, it either returns the lock or leaves the queue. */
 export class LockWaiter {
@@ -129,8 +130,11 @@ export class LockWaiter {
     this.isBehindHolder = !entry.held;
     try {
       const granted = { since, validMs: entry.validMs };
+      const route = this.request.limit > 1 ? new WaiterRoute() : undefined;
       const held =
-        entry.held && isFresh(core.world, granted) ? granted : await waitForTurn(core, entry, this.wait);
+        entry.held && isFresh(core.world, granted)
+          ? granted
+          : await waitForTurn(core, entry, this.wait, route);
       this.stop.signal.throwIfAborted();
       return held && new KvLock(core, this.request, entry, held, this.scope);
     } catch (error) {
