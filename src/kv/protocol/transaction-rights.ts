@@ -1,6 +1,6 @@
 import { type KvBranch, type KvCheck, KvField, KvOpKind, KvRelation, type KvTxnArgs } from "../gen/kv.ts";
 import type { KeySpan } from "./arguments.ts";
-import { isLockLimit, lockOf, looksLikePlace, queueOf, startOfPlaces } from "./lease.ts";
+import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "./lease.ts";
 import { touchedByTransaction } from "./transaction.ts";
 
 const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
@@ -29,7 +29,7 @@ export function rightsForTransaction(args: KvTxnArgs): { reads: KeySpan[]; write
   return touchedByTransaction({ ...args, branches });
 }
 
-/** Whether all that the branch does is to delete a lock's queue entry if enough entries are ahead of it to fill the lock. */
+/** Whether all that the branch does is to delete a lock's queue entry if another entry is ahead of it. */
 function leavesQueueUnlessFirst({ checks, ops }: KvBranch): boolean {
   if (checks.length !== 1 || ops.length !== 1) return false;
   const check = checks[0]!;
@@ -39,7 +39,7 @@ function leavesQueueUnlessFirst({ checks, ops }: KvBranch): boolean {
     looksLikePlace(place) &&
     check.field === KvField.KV_SPAN_COUNT &&
     check.relation === KvRelation.KV_AT_LEAST &&
-    isLockLimit(check.number) &&
+    check.number === 1 &&
     Buffer.compare(check.key, startOfPlaces(lockOf(place))) === 0 &&
     Buffer.compare(check.end, place) === 0
   );

@@ -76,6 +76,7 @@ async function take(request: ApiRequest): Promise<Reply> {
   const { kv, idempotency, name, body, timeoutMs } = request;
   const startMs = realClock.nowMs();
   const { ttlMs, waitMs, value, limit } = await request.compute(() => parseLockBody(body));
+  if (limit > 1 && waitMs > 0 && idempotency !== undefined) await requireReadableQueue(request);
   const signal = waitMs === 0 ? undefined : request.beginWait({ lockWaiters: 1 });
   const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0, limit };
   const entry = await kv.joinQueue(wanted, idempotency?.session).catch((error: unknown) => {
@@ -93,6 +94,19 @@ async function take(request: ApiRequest): Promise<Reply> {
   const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait, limit);
   if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken(request) : lost();
   return { status: 201, headers: { location: urlOf(held) }, json: entryJson(kv, held, startMs) };
+}
+
+/** Refuses a waiter that could not leave the queue again, because `leaveUnlessHeld` must count the entries ahead. */
+async function requireReadableQueue({ kv, name }: ApiRequest): Promise<void> {
+  try {
+    await kv.count({ ...placesOf(keyBytes(name)), limit: 1 });
+  } catch (error) {
+    if (problemOf(error)?.code !== "DENIED") throw error;
+    throw new Problem(
+      "DENIED",
+      "waiting with a limit and an Idempotency-Key needs permission to read the lock's queue; grant it, or omit the header",
+    );
+  }
 }
 
 /** Waits for the lock. After an error, the entry is removed or named in the response. Returns undefined if it is lost. */
@@ -148,7 +162,8 @@ async function leaveUnlessHeld(
     if ((await retryWhileBusy(request, leave)).branch === 0) return "left";
     // On a gateway, fewer entries can block the lock, such as a barrier or an older gateway's entry, so ask the server.
     // Count first: entries join only at the end, so its response stays true for as long as the count does.
-    blockers = await retryWhileBusy(request, () => kv.count(ahead));
+    // A plain lock needs no count, so its caller needs no read permission.
+    blockers = blockers === 1 ? 0 : await retryWhileBusy(request, () => kv.count(ahead));
     const entry = await retryWhileBusy(request, () => kv.renewPlace(place));
     if (entry === undefined || entry.held) return entry;
   }
