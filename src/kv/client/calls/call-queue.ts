@@ -4,7 +4,6 @@ import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError, type ServerFailure } from "../errors.ts";
 import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX, LATE_SHARE } from "../policy.ts";
 import { Tasks } from "./tasks.ts";
-import { WaitingList } from "./waiting-list.ts";
 
 /**
  * Whether a procedure's calls skip the client's call queue. Renewals must not be late, and long polls would occupy
@@ -28,12 +27,17 @@ export function queueTimeoutError(reason: string, failures: readonly ServerFailu
   return error;
 }
 
+/** The timer visits all queued calls, so it rests for a millisecond for each this many of them. */
+const CALLS_PER_TIMER_MS = 2_000;
+
 interface QueuedCall {
   readonly bytes: number;
   readonly timeoutMs: number;
   readonly queuedMs: number;
   readonly lastProgressMs: (() => number) | undefined;
-  readonly finish: (isAdmitted: boolean) => void;
+  /** Ends the wait. It is undefined once the call has left the queue. */
+  resolve: ((isAdmitted: boolean) => void) | undefined;
+  stopListening: (() => void) | undefined;
 }
 
 /**
@@ -46,14 +50,17 @@ export class CallQueue {
   /** The calls in flight. While calls are queued, there is at least one. */
   readonly admitted: Tasks = new Tasks();
   private readonly clock: Pick<ClientWorld, "nowMs" | "after">;
-  private readonly queued = new WaitingList<QueuedCall>();
-  /** The calls that have yielded. They are admitted when no other call waits. */
-  private readonly late = new WaitingList<QueuedCall>();
   private readonly callsLimit: number;
-  private bytes = 0;
-  /** The number of calls in both lists. */
+  /** The queued calls in order of arrival, between calls that have left. All share one timer, to keep a backlog cheap. */
+  private calls: QueuedCall[] = [];
+  /** The calls before this index have left. */
+  private oldest = 0;
+  /** The calls before this index have left or yielded. */
+  private oldestInTime = 0;
   private waiters = 0;
+  private bytes = 0;
   private isOverloaded = false;
+  private timer: { readonly dueMs: number; readonly cancel: () => void } | undefined;
 
   constructor(clock: Pick<ClientWorld, "nowMs" | "after">, callsLimit: number = CALLS_IN_FLIGHT_MAX) {
     this.callsLimit = callsLimit;
@@ -80,24 +87,21 @@ export class CallQueue {
   ): Promise<boolean> {
     if (signal?.aborted) return Promise.resolve(false);
     if (this.waiters === 0) this.isOverloaded = false;
+    if (this.calls.length > 2 * this.waiters) this.compact();
     this.waiters += 1;
+    const queuedMs = this.clock.nowMs();
+    this.checkWithin(timeoutMs, queuedMs);
     return new Promise((resolve) => {
-      const finish = (isAdmitted: boolean): void => {
-        if (!this.queued.delete(call)) this.late.delete(call);
-        this.waiters -= 1;
-        cancelTimer();
-        stopListening?.();
-        resolve(isAdmitted);
+      const call: QueuedCall = {
+        bytes,
+        timeoutMs,
+        queuedMs,
+        lastProgressMs,
+        resolve,
+        stopListening: undefined,
       };
-      const checkTime = (): void => {
-        const leftMs = lastProgressMs === undefined ? 0 : timeoutMs - this.waitedMs(call);
-        if (leftMs >= 1) cancelTimer = this.clock.after(leftMs, checkTime);
-        else this.timeOut(call);
-      };
-      const call = { bytes, timeoutMs, queuedMs: this.clock.nowMs(), lastProgressMs, finish };
-      let cancelTimer = this.clock.after(timeoutMs, checkTime);
-      const stopListening = signal && onAbort(signal, () => finish(false));
-      this.queued.add(call);
+      call.stopListening = signal && onAbort(signal, () => this.finish(call, false));
+      this.calls.push(call);
     });
   }
 
@@ -105,13 +109,11 @@ export class CallQueue {
     this.admitted.end();
     this.bytes -= bytes;
     while (this.waiters > 0 && !this.isFull) {
-      const mayYield = this.isOverloaded && this.queued.size > 0;
-      const call = this.queued.takeOldest() ?? this.late.takeOldest()!;
-      const waitedMs = this.waitedMs(call);
-      // Check the deadline before admitting the call, because in a busy process its timeout timer can fire late.
-      if (waitedMs >= call.timeoutMs) this.timeOut(call);
-      else if (mayYield && waitedMs > call.timeoutMs * LATE_SHARE) this.late.add(call);
-      else call.finish(this.tryAdmit(call.bytes));
+      const nowMs = this.clock.nowMs();
+      const call = (this.isOverloaded ? this.firstInTime(nowMs) : undefined) ?? this.first();
+      // Check the deadline before admitting the call, because in a busy process the timer can fire late.
+      if (waitedMs(call, nowMs) >= call.timeoutMs) this.timeOut(call);
+      else this.finish(call, this.tryAdmit(call.bytes));
     }
   }
 
@@ -121,7 +123,7 @@ export class CallQueue {
   }
 
   rejectAll(): void {
-    for (const call of [...this.late.takeAll(), ...this.queued.takeAll()]) call.finish(false);
+    for (const call of this.calls) this.finish(call, false);
   }
 
   get bytesInFlight(): number {
@@ -132,13 +134,69 @@ export class CallQueue {
     return this.admitted.count >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
   }
 
-  /** Returns how much of its timeout a call has used. */
-  private waitedMs({ queuedMs, lastProgressMs }: QueuedCall): number {
-    return this.clock.nowMs() - Math.max(queuedMs, lastProgressMs?.() ?? queuedMs);
+  private first(): QueuedCall {
+    while (!isWaiting(this.calls[this.oldest]!)) this.oldest += 1;
+    return this.calls[this.oldest]!;
+  }
+
+  private firstInTime(nowMs: number): QueuedCall | undefined {
+    for (; this.oldestInTime < this.calls.length; this.oldestInTime += 1) {
+      const call = this.calls[this.oldestInTime]!;
+      if (isWaiting(call) && waitedMs(call, nowMs) <= call.timeoutMs * LATE_SHARE) return call;
+    }
+    return undefined;
+  }
+
+  /** Makes the timer fire after `delayMs` or sooner. */
+  private checkWithin(delayMs: number, nowMs: number): void {
+    const dueMs = nowMs + delayMs;
+    if (this.timer !== undefined && this.timer.dueMs <= dueMs) return;
+    this.timer?.cancel();
+    this.timer = { dueMs, cancel: this.clock.after(delayMs, () => this.timeOutOverdue()) };
+  }
+
+  private timeOutOverdue(): void {
+    const nowMs = this.clock.nowMs();
+    let shortestMs = Number.POSITIVE_INFINITY;
+    this.timer = undefined;
+    for (const call of this.calls) {
+      if (!isWaiting(call)) continue;
+      const leftMs = call.timeoutMs - waitedMs(call, nowMs);
+      if (leftMs < 1) this.timeOut(call);
+      else shortestMs = Math.min(shortestMs, leftMs);
+    }
+    if (this.waiters > 0) this.checkWithin(Math.max(shortestMs, this.waiters / CALLS_PER_TIMER_MS), nowMs);
   }
 
   private timeOut(call: QueuedCall): void {
     this.noteTimeout();
-    call.finish(false);
+    this.finish(call, false);
   }
+
+  private finish(call: QueuedCall, isAdmitted: boolean): void {
+    if (call.resolve === undefined) return;
+    call.resolve(isAdmitted);
+    call.resolve = undefined;
+    call.stopListening?.();
+    this.waiters -= 1;
+    if (this.waiters > 0) return;
+    this.timer?.cancel();
+    this.timer = undefined;
+    this.compact();
+  }
+
+  private compact(): void {
+    this.calls = this.calls.filter(isWaiting);
+    this.oldest = 0;
+    this.oldestInTime = 0;
+  }
+}
+
+function isWaiting({ resolve }: QueuedCall): boolean {
+  return resolve !== undefined;
+}
+
+/** Returns how much of its timeout a call has used. */
+function waitedMs({ queuedMs, lastProgressMs }: QueuedCall, nowMs: number): number {
+  return nowMs - Math.max(queuedMs, lastProgressMs?.() ?? queuedMs);
 }

@@ -1,6 +1,6 @@
-import { WaitingList } from "../calls/waiting-list.ts";
 import type { ClientWorld } from "../client-world.ts";
 import type { Snapshot } from "./update-commit.ts";
+import { WaitingList } from "./waiting-list.ts";
 
 /** What an update gets together with the turn. */
 export interface Handover {

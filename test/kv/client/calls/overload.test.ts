@@ -27,6 +27,18 @@ simulated("late calls are still sent, in order, when no other call waits", async
   for (const [at, { keyVersion }] of (await Promise.all(puts)).entries()) assert.is(keyVersion, at + 1);
 });
 
+simulated("queued calls with different timeouts each end at their own time", async ({ kv }) => {
+  throttle(kv, { callsInFlight: 1, delayMs: 3_000 });
+  const admitted = kv.put("k", "v");
+  const startMs = kv.core.world.nowMs();
+  const endOf = async (timeoutMs: number): Promise<number> => {
+    assert.is(await codeOf(kv.get("k", { timeoutMs })), "UNAVAILABLE");
+    return Math.round((kv.core.world.nowMs() - startMs) / 100);
+  };
+  assert.equal(await Promise.all([3_000, 1_000, 2_000].map(endOf)), [27, 9, 18]);
+  await admitted;
+});
+
 simulated("a timeout in the queue captures no stack trace, and other errors still do", async ({ kv }) => {
   throttle(kv, { ...SLOW, callsInFlight: 1 });
   const admitted = kv.put("k", "v");
