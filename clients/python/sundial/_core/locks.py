@@ -212,7 +212,7 @@ class LockWaiter:
         if self._limit > 1 and self._route is None:
             self._route = Route(self._engine.servers.preferred)
         try:
-            self._entry = await _poll(operation, entry.place, wait, try_timeout, self._route)
+            self._entry = await _poll(operation, entry.place, wait, try_timeout, route=self._route)
         except UnavailableError as error:
             if not entry.held and operation.time_left <= 0 and operation.deadline <= self._wait_ends:
                 raise self._taken() from error
@@ -246,7 +246,7 @@ class LockWaiter:
 
 
 async def _poll(
-    operation: Operation, place: bytes, wait: float, try_timeout: float, route: Route | None = None
+    operation: Operation, place: bytes, wait: float, try_timeout: float, *, route: Route | None = None
 ) -> kv.KvLockOk | None:
     """Renews a queue entry, and waits for it to hold the lock. Returns None if the entry is gone."""
     args = kv.KvLockWaitArgs(place, math.ceil(wait * 1000))
