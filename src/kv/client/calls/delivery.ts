@@ -136,7 +136,6 @@ export class Delivery implements TimeoutExtender {
     return report.follow(this.deliver(recipient, procedure, args, report));
   }
 
-  /** This is no `async` function, because a backlog can hold many thousands of calls, and each would keep a frame. */
   private deliver<Args, Res extends StatusResult, Outcome>(
     recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
@@ -146,8 +145,20 @@ export class Delivery implements TimeoutExtender {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     const bytes = queue === undefined ? 0 : payloadBytes(args);
     const endWrite = this.limits.isWrite ? this.limits.writes?.begin() : undefined;
-    if (queue === undefined || queue.tryAdmit(bytes))
-      return this.tryServers(recipient, procedure, args, bytes, endWrite, report);
+    return queue === undefined || queue.tryAdmit(bytes)
+      ? this.tryServers(recipient, procedure, args, bytes, endWrite, report)
+      : this.queueThenTryServers(recipient, procedure, args, bytes, endWrite, report);
+  }
+
+  /** This is not an `async` function, because a backlog can hold many thousands of calls, and each would keep a frame. */
+  private queueThenTryServers<Args, Res extends StatusResult, Outcome>(
+    recipient: Recipient<Args, Res, Outcome>,
+    procedure: Procedure<Args, Res>,
+    args: Args,
+    bytes: number,
+    endWrite: (() => void) | undefined,
+    report: CallReport | undefined,
+  ): Promise<Outcome> {
     return this.waitInQueue(bytes).then((isAdmitted) => {
       const queuedMs = this.leaveQueue();
       if (report !== undefined) report.queuedMs = queuedMs;
