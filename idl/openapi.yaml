@@ -827,18 +827,18 @@ components:
       properties:
         name: { type: string }
         nameHex: { $ref: "#/components/schemas/Hex" }
-        limit: { type: integer, description: The maximum number of holders. Absent if no client is queued. }
+        limit: { type: integer, description: The maximum number of holders. Present only if it is above 1. }
         more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array
-          description: The holders, followed by the waiters.
+          description: The holders, followed by the waiters. Without a limit, the first entry holds the lock.
           items:
             type: object
             required: [ticket, leftMs]
             properties:
               {
                 ticket: { type: integer },
-                held: { type: boolean },
+                held: { type: boolean, description: Present only if the lock has a limit. },
                 leftMs: { type: integer },
                 value: { type: string },
                 valueHex: { $ref: "#/components/schemas/Hex" },

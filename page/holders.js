@@ -70,9 +70,9 @@ export async function drawLocks(signal) {
 /** Describes the entry at an index of a lock's queue. @param {any} lock @param {number} at */
 function positionIn({ queue, limit, more }, at) {
   const isCutOff = more && at === queue.length - 1;
-  if (queue[at].held)
-    return limit > 1 ? `holder ${at + 1} of ${limit}${isCutOff ? " (more follow)" : ""}` : "holder";
-  const holders = queue.findIndex((/** @type {any} */ place) => !place.held);
+  if (limit === undefined && at === 0) return "holder";
+  if (queue[at].held) return `holder ${at + 1} of ${limit}${isCutOff ? " (more follow)" : ""}`;
+  const holders = limit === undefined ? 1 : queue.findIndex((/** @type {any} */ place) => !place.held);
   return `waiter ${at - holders + 1}${isCutOff ? " (more are waiting)" : ""}`;
 }
 

@@ -103,7 +103,7 @@ testWithEtcd("after a restore, one barrier keeps all slots closed for the grace 
   assert.equal(await shown("pool"), [3, [false, false, false, false, false]]);
   assert.equal(await shown("saved"), [3, [false, false, false, false]]);
   await caller.lock("plain");
-  assert.equal(await shown("plain"), [1, [true, false]]);
+  assert.equal(await shown("plain"), [undefined, [undefined, undefined]]);
   // A request that times out behind the barrier leaves the queue, although fewer entries than its limit are ahead.
   const request = {
     body: { limit: 3, ttlMs: 600_000, waitMs: 50 },
@@ -111,7 +111,7 @@ testWithEtcd("after a restore, one barrier keeps all slots closed for the grace 
   };
   for (const attempt of ["first", "retry"]) {
     assert.is((await http.ask("POST locks/web", request)).status, 409, attempt);
-    assert.equal(await shown("web"), [undefined, [true]], attempt);
+    assert.equal(await shown("web"), [undefined, [undefined]], attempt);
   }
 
   // End the grace period early, as its leases would after a minute.

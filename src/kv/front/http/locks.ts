@@ -234,7 +234,10 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
   return { buildJson: () => json };
 }
 
-/** Describes a lock's queue as JSON: all holders, and the first waiters. */
+/**
+ * Describes a lock's queue as JSON: all holders, and the first waiters. A plain lock has neither `limit` nor `held`, so that
+ * clients which validate it against an earlier release's schema keep working.
+ */
 async function queueJson(
   kv: Store,
   name: Buffer,
@@ -246,14 +249,13 @@ async function queueJson(
   const range = { ...placesOf(name), values: true, limit: limit + WAITERS_SHOWN };
   const { entries, next } = (await kv.entries(range).next()).value!;
   const places = entries.filter((entry) => entry.isLock && name.equals(lockOf(entry.key)));
-  const queue = places.map(({ createRevision: ticket, value, lease }, at) => ({
+  const queue = places.map(({ createRevision: ticket, value, lease }) => ({
     ticket,
-    // A plain lock reports its first entry as the holder, even if that is a barrier after a restore of etcd.
-    held: limit === 1 ? at === 0 : holders.tickets.includes(ticket),
+    ...(limit > 1 && { held: holders.tickets.includes(ticket) }),
     ...(value.length <= shownBytes && jsonData("value", value)),
     leftMs: lease!.leftMs,
   }));
-  return { ...jsonData("name", name), ...(holders.limit > 0 && { limit }), queue, more: next !== undefined };
+  return { ...jsonData("name", name), ...(limit > 1 && { limit }), queue, more: next !== undefined };
 }
 
 async function list({ kv, query }: ApiRequest): Promise<Reply> {
