@@ -10,6 +10,8 @@ import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
 const KEY_COUNTS = [100_000, 1_000_000];
+/** On two cores, etcd slows down so much with more leases that they expire before all are written. */
+const PEER_KEYS_MAX = 100_000;
 const QUICK_KEY_COUNTS = [2_000];
 /** The time that is allowed for the load. It must be known in advance, because it determines the TTLs. */
 const LOAD_MS = 20_000;
@@ -45,17 +47,17 @@ export const leases: Part = {
       ? QUICK_KEY_COUNTS
       : KEY_COUNTS.filter((keys) => only?.includes(String(keys)) ?? true);
     let own: Figures | undefined;
-    let peer: Figures | undefined;
     for (const keys of counts) {
       progress(`leases, ${keys} keys: Sundial`);
       own = await measure(context, keys, own, await sundial.start(), (address) => [
         process.execPath,
         ...workerArgs("leases", [address]),
       ]);
-      if (hasEtcd) {
+      let peer: Figures | undefined;
+      if (hasEtcd && keys <= PEER_KEYS_MAX) {
         progress(`leases, ${keys} keys: ${etcd.name}`);
         const cluster = await etcd.start();
-        peer = await measure(context, keys, peer, cluster, (address) => cluster.worker(address, "leases"));
+        peer = await measure(context, keys, undefined, cluster, (address) => cluster.worker(address, "leases"));
       }
       for (const row of Object.keys(ROWS) as Row[])
         comparisons.push({
