@@ -57,7 +57,9 @@ export const leases: Part = {
       if (hasEtcd && keys <= PEER_KEYS_MAX) {
         progress(`leases, ${keys} keys: ${etcd.name}`);
         const cluster = await etcd.start();
-        peer = await measure(context, keys, undefined, cluster, (address) => cluster.worker(address, "leases"));
+        peer = await measure(context, keys, undefined, cluster, (address) =>
+          cluster.worker(address, "leases"),
+        );
       }
       for (const row of Object.keys(ROWS) as Row[])
         comparisons.push({
