@@ -15,13 +15,13 @@ import { type Comparison, judge } from "./harness/comparison.ts";
 import { cpuMicroseconds } from "./harness/machine.ts";
 import { formatTable } from "./harness/table.ts";
 import { runWork, startWork, type WorkClient, type WorkFigures } from "./harness/work.ts";
-import { kvWork, type Servers, serversOf } from "./harness/work-servers.ts";
+import type { Servers } from "./harness/work-servers.ts";
 import { buildWorkers, ROOT } from "./harness/workers.ts";
 import { fillsFor, selectWorkloads, type Workload, workOf } from "./harness/workloads.ts";
 import { Workspace } from "./harness/workspace.ts";
 import { otherBuild } from "./sundial/other-build.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
-import { SundialCluster } from "./sundial/sundial-cluster.ts";
+import { startBuild } from "./sundial/sundial-servers.ts";
 
 const TIMES = { warmUpMs: 0, measureMs: 500 };
 /** The builds warm up in turns too, because V8 shrinks the heap of a process that has to wait for long. */
@@ -47,6 +47,8 @@ interface OtherBuild {
 interface Outcome {
   /** The throughput of each burst. */
   readonly rates: readonly number[];
+  /** The p99 latency of each burst. */
+  readonly p99sMs: readonly number[];
   /** The CPU time per call of the servers and the client, including checkpoints between the bursts. */
   readonly cpuUs: number;
 }
@@ -84,12 +86,17 @@ async function runBursts(
 function outcomeOf(bursts: readonly WorkFigures[], serversUs: number): Outcome {
   const operations = bursts.reduce((sum, burst) => sum + burst.operations, 0);
   const clientUs = bursts.reduce((sum, burst) => sum + burst.operations * burst.clientUs, 0);
-  return { rates: bursts.map(({ rate }) => rate), cpuUs: (serversUs + clientUs) / operations };
+  return {
+    rates: bursts.map(({ rate }) => rate),
+    p99sMs: bursts.map(({ p99Ms }) => p99Ms),
+    cpuUs: (serversUs + clientUs) / operations,
+  };
 }
 
 function rowsOf({ name }: Workload, ours: Outcome, peer: Outcome, peerName: string): Comparison[] {
   return [
     { benchmark: name, unit: "1/s", peerName, sundial: ours.rates, peer: peer.rates },
+    { benchmark: "  p99 latency", unit: "ms", peerName, sundial: ours.p99sMs, peer: peer.p99sMs },
     { benchmark: "  CPU time per call", unit: "µs", peerName, sundial: [ours.cpuUs], peer: [peer.cpuUs] },
   ];
 }
@@ -101,10 +108,8 @@ async function compareTimes(
   rounds: number,
 ): Promise<void> {
   const builds: Servers[] = [];
-  for (const [at, root] of [ROOT, ...others.map((other) => other.root)].entries()) {
-    const cluster = await SundialCluster.start(workspace, root, `${at}-`);
-    builds.push(await serversOf(cluster, (addresses) => kvWork(root, addresses)));
-  }
+  for (const [at, root] of [ROOT, ...others.map((other) => other.root)].entries())
+    builds.push(await startBuild(workspace, root, `${at}-`));
   const rows: Comparison[] = [];
   for (const workload of workloads) {
     console.error(`... ${workload.name}`);

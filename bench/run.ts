@@ -28,6 +28,7 @@ import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
 import { overload } from "./overload.ts";
 import { pythonAsyncio } from "./python-asyncio.ts";
+import { rivals } from "./rivals.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
 import { runSeparatePart, SEPARATE_PARTS } from "./separate-parts.ts";
@@ -41,6 +42,7 @@ const PARTS: readonly Part[] = [
   rpc,
   servers,
   work,
+  rivals,
   jobs,
   overload,
   http,

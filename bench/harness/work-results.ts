@@ -1,4 +1,5 @@
 import type { Comparison, Target } from "./comparison.ts";
+import { percentile } from "./percentile.ts";
 import type { CallTiming, WorkFigures } from "./work.ts";
 import type { Workload } from "./workloads.ts";
 
@@ -29,17 +30,39 @@ export function compareWork(
   target: Target | undefined,
   name: string = workload.name,
 ): Comparison[] {
-  const ourRounds = ours.figures.get(workload)!;
-  const peerRounds = peer?.figures.get(workload) ?? [];
-  const bytes = new Set([...ourRounds, ...peerRounds].map(({ bytesEach }) => bytesEach));
-  if (bytes.size > 1) throw new Error(`${name}: the bytes of an operation differ: ${[...bytes].join(", ")}`);
   const throughput: Row = [name, "1/s", ({ rate }) => rate, target];
-  const rows: Row[] = [
+  return rowsOf(ours, peer, workload, [
     ...(workload.work.kind === "steady" ? latencyRows(name, target) : [throughput]),
     ["  processor time of the servers", "µs", ({ serversUs }) => serversUs],
     ["  processor time of the client", "µs", ({ clientUs }) => clientUs],
     ["  memory of a server, without files", "MiB", ({ memoryMib }) => memoryMib],
-  ];
+  ]);
+}
+
+/** Like `compareWork`, but returns only two rows. */
+export function compareThroughputAndP99(
+  ours: WorkResults,
+  peer: WorkResults | undefined,
+  workload: Workload,
+  target: Target | undefined,
+): Comparison[] {
+  return rowsOf(ours, peer, workload, [
+    [workload.name, "1/s", ({ rate }) => rate, target],
+    ["  p99 latency", "ms", ({ p99Ms }) => p99Ms],
+  ]);
+}
+
+function rowsOf(
+  ours: WorkResults,
+  peer: WorkResults | undefined,
+  workload: Workload,
+  rows: readonly Row[],
+): Comparison[] {
+  const ourRounds = ours.figures.get(workload)!;
+  const peerRounds = peer?.figures.get(workload) ?? [];
+  const bytes = new Set([...ourRounds, ...peerRounds].map(({ bytesEach }) => bytesEach));
+  if (bytes.size > 1)
+    throw new Error(`${workload.name}: the bytes of an operation differ: ${[...bytes].join(", ")}`);
   return rows.map(([benchmark, unit, pick, rowTarget]) => ({
     benchmark,
     unit,
@@ -65,8 +88,4 @@ function latencyRows(name: string, target: Target | undefined): Row[] {
     ...rows("  gets", (calls) => latencies(calls).filter((_, index) => index % 2 === 1)),
     ...rows("  late start in the client", (calls) => calls.map(({ startedMs }) => startedMs)),
   ];
-}
-
-function percentile(values: number[], rank: number): number {
-  return values.sort((a, b) => a - b)[Math.ceil((values.length * rank) / 100) - 1]!;
 }

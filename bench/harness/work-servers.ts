@@ -1,12 +1,22 @@
 import type { KvCluster } from "./kv-cluster.ts";
 import type { Work } from "./work.ts";
 import { workerArgs } from "./workers.ts";
+import type { Running, Workspace } from "./workspace.ts";
 
 /** Running servers, and the command line of the client that sends a `Work` to them. */
 export interface Servers {
   readonly client: (work: Work) => readonly string[];
   readonly pids: readonly number[];
   readonly stop: () => Promise<void>;
+}
+
+/** A peer of the part `rivals`. */
+export interface Rival {
+  readonly name: string;
+  /** Its version and settings. */
+  readonly measured: string;
+  /** Starts servers without data, and waits until they accept puts. */
+  readonly start: () => Promise<Servers>;
 }
 
 /** Returns the command line of a client that uses the `KvClient` of the build in `root`. */
@@ -26,5 +36,22 @@ export async function serversOf(
     client: ({ connections }) => client(connections === undefined ? leader : all),
     pids: cluster.pids,
     stop: () => cluster.stop(),
+  };
+}
+
+/** @param directory  the workspace's subdirectory with the servers' data, which `stop` removes */
+export function serversOfProcesses(
+  workspace: Workspace,
+  processes: readonly Running[],
+  directory: string,
+  client: readonly string[],
+): Servers {
+  return {
+    client: () => client,
+    pids: processes.map(({ pid }) => pid),
+    stop: async () => {
+      await Promise.all(processes.map((running) => running.stop("SIGKILL")));
+      workspace.removeSubdirectory(directory);
+    },
   };
 }

@@ -3,9 +3,13 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { cpuMicroseconds, ownMemoryBytes } from "./machine.ts";
+import { percentile } from "./percentile.ts";
 import type { Workspace } from "./workspace.ts";
 
-/** What one client process does. `workers/kv-work.ts` and `peers/etcd-load/work.go` take it as JSON. */
+/**
+ * What one client process does. `workers/kv-work.ts` and `peers/etcd-load/work.go` take it as JSON. The clients of the
+ * other peers implement only the kind `put`.
+ */
 export interface Work {
   /**
    *     fill   writes each key once; nothing is measured
@@ -48,6 +52,8 @@ export interface WorkDone {
   readonly seconds: number;
   /** Of all values that were written, read or seen. */
   readonly valueBytes: number;
+  /** The 99th percentile of the operations' latency. `steady` reports `calls` instead. */
+  readonly p99Ms?: number;
   /** Only for `steady`. */
   readonly calls?: readonly CallTiming[];
 }
@@ -55,6 +61,7 @@ export interface WorkDone {
 export interface WorkFigures {
   readonly operations: number;
   readonly rate: number;
+  readonly p99Ms: number;
   readonly bytesEach: number;
   /** Processor time for one operation, in microseconds. */
   readonly serversUs: number;
@@ -100,10 +107,16 @@ export async function startWork(
       const serversBeforeUs = cpuMicroseconds(serverPids);
       const clientBeforeUs = cpuMicroseconds([child.pid!]);
       child.stdin.write("\n");
-      const { operations, seconds, valueBytes, calls = [] } = JSON.parse(await nextLine()) as WorkDone;
+      const { operations, seconds, valueBytes, p99Ms, calls = [] } = JSON.parse(await nextLine()) as WorkDone;
       return {
         operations,
         rate: operations / seconds,
+        p99Ms:
+          p99Ms ??
+          percentile(
+            calls.map(({ finishedMs }) => finishedMs),
+            99,
+          ),
         bytesEach: valueBytes / operations,
         serversUs: (cpuMicroseconds(serverPids) - serversBeforeUs) / operations,
         clientUs: (cpuMicroseconds([child.pid!]) - clientBeforeUs) / operations,

@@ -3,7 +3,9 @@ import { EventEmitter, once } from "node:events";
 import { pathToFileURL } from "node:url";
 import type * as Sundial from "../../src/kv/index.ts";
 import type { Work, WorkDone } from "../harness/work.ts";
+import { runClosedLoop } from "./closed-loop.ts";
 import { runOpenLoop } from "./open-loop.ts";
+import { keyOf } from "./work-protocol.ts";
 
 const RANGE_PAIRS = 1000;
 const LOADED_KEYS = 100;
@@ -106,7 +108,7 @@ export class WorkRunner {
   }
 
   private keyOf(number: number): string {
-    return this.work.prefix + String(number).padStart(8, "0");
+    return keyOf(this.work, number);
   }
 
   private wrote(count: number): void {
@@ -180,15 +182,10 @@ export class WorkRunner {
   private async run(goesOn: () => boolean, kind: Work["kind"] = this.work.kind): Promise<WorkDone> {
     const operation = this.operationOf(kind);
     const beganMs = performance.now();
-    let operations = 0;
     this.valueBytes = 0;
-    await Promise.all(
-      this.revisions.map(async (_, client) => {
-        for (; goesOn(); operations++) await operation(client);
-      }),
-    );
+    const calls = await runClosedLoop(this.work.clients, goesOn, operation);
     while (this.seen.some((count) => count < this.written)) await once(this.watchers, "caughtUp");
-    return { operations, seconds: (performance.now() - beganMs) / 1000, valueBytes: this.valueBytes };
+    return { ...calls, seconds: (performance.now() - beganMs) / 1000, valueBytes: this.valueBytes };
   }
 
   private async runSteadily(durationMs: number): Promise<WorkDone> {

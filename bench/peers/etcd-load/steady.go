@@ -44,5 +44,5 @@ func (w *work) runSteadily(ctx context.Context, ms int) workDone {
 		}(i)
 	}
 	all.Wait()
-	return workDone{int64(ms), float64(ms) / 1000, w.valueBytes.Load(), calls}
+	return workDone{Operations: int64(ms), Seconds: float64(ms) / 1000, ValueBytes: w.valueBytes.Load(), Calls: calls}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,7 @@ type workDone struct {
 	Operations int64        `json:"operations"`
 	Seconds    float64      `json:"seconds"`
 	ValueBytes int64        `json:"valueBytes"`
+	P99Ms      float64      `json:"p99Ms,omitempty"`
 	Calls      []callTiming `json:"calls,omitempty"`
 }
 
@@ -152,15 +154,17 @@ func (w *work) compact(ctx context.Context) {
 
 func (w *work) run(ctx context.Context, goesOn func() bool) workDone {
 	began := time.Now()
-	var operations atomic.Int64
+	latencies := make([][]float64, w.Clients)
 	var all sync.WaitGroup
 	w.valueBytes.Store(0)
 	for client := 0; client < w.Clients; client++ {
 		all.Add(1)
 		go func(client int) {
 			defer all.Done()
-			for ; goesOn(); operations.Add(1) {
+			for goesOn() {
+				started := time.Now()
 				must(0, w.operate(ctx, client))
+				latencies[client] = append(latencies[client], time.Since(started).Seconds()*1000)
 			}
 		}(client)
 	}
@@ -168,7 +172,23 @@ func (w *work) run(ctx context.Context, goesOn func() bool) workDone {
 	for w.seen.Load() < w.written.Load()*int64(w.Watchers) {
 		<-w.caughtUp
 	}
-	return workDone{operations.Load(), time.Since(began).Seconds(), w.valueBytes.Load(), nil}
+	done := workDone{Seconds: time.Since(began).Seconds(), ValueBytes: w.valueBytes.Load()}
+	var latenciesMs []float64
+	for _, ofClient := range latencies {
+		latenciesMs = append(latenciesMs, ofClient...)
+	}
+	done.Operations = int64(len(latenciesMs))
+	done.P99Ms = p99(latenciesMs)
+	return done
+}
+
+// p99 returns the 99th percentile by the nearest-rank method, or 0 if there are no values.
+func p99(values []float64) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	sort.Float64s(values)
+	return values[(len(values)*99+99)/100-1]
 }
 
 func (w *work) runFor(ctx context.Context, ms int) workDone {
