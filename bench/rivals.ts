@@ -9,6 +9,8 @@ import { FRESH, selectWorkloads, type Workload, workOf } from "./harness/workloa
 import type { Workspace } from "./harness/workspace.ts";
 import { bareNode } from "./peers/bare-node/bare-node.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
+import { prepareNats } from "./peers/nats/nats.ts";
+import { prepareZooKeeper } from "./peers/zookeeper/zookeeper.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 import { startBuild } from "./sundial/sundial-servers.ts";
 
@@ -32,6 +34,8 @@ interface Peer {
 /** The keys are the names that `--without` accepts. */
 const PEERS: Readonly<Record<string, Peer>> = {
   etcd: { prepare: prepareEtcdRival, targets: AHEAD },
+  zookeeper: { prepare: prepareZooKeeper, targets: AHEAD },
+  nats: { prepare: prepareNats, targets: AHEAD },
   bare: { prepare: bareNode, targets: { "put-1": 0.8, "put-large": 0.7 } },
 };
 

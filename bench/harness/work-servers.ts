@@ -1,7 +1,10 @@
 import type { KvCluster } from "./kv-cluster.ts";
+import { poll } from "./poll.ts";
 import type { Work } from "./work.ts";
 import { workerArgs } from "./workers.ts";
 import type { Running, Workspace } from "./workspace.ts";
+
+const START_TIMEOUT_MS = 60_000;
 
 /** Running servers, and the command line of the client that sends a `Work` to them. */
 export interface Servers {
@@ -37,6 +40,24 @@ export async function serversOf(
     pids: cluster.pids,
     stop: () => cluster.stop(),
   };
+}
+
+/**
+ * Polls until new servers are ready.
+ * @throws Error with the servers' output if they are not ready in time
+ */
+export async function pollServers<T>(
+  what: string,
+  processes: readonly Running[],
+  ask: () => Promise<T | undefined> | T | undefined,
+): Promise<T> {
+  try {
+    return await poll(what, START_TIMEOUT_MS, ask);
+  } catch (error) {
+    const { message, cause = "" } = error as Error;
+    const outputs = processes.map((running) => `${running.name}:\n${running.output()}`);
+    throw new Error([message, cause, ...outputs].join("\n"));
+  }
 }
 
 /** @param directory  the workspace's subdirectory with the servers' data, which `stop` removes */

@@ -1,12 +1,10 @@
 import { join } from "node:path";
 import { freePorts } from "../../harness/free-port.ts";
 import { SERVERS } from "../../harness/kv-cluster.ts";
-import { poll } from "../../harness/poll.ts";
-import { type Rival, type Servers, serversOfProcesses } from "../../harness/work-servers.ts";
+import { pollServers, type Rival, type Servers, serversOfProcesses } from "../../harness/work-servers.ts";
 import { compiledPath } from "../../harness/workers.ts";
 import type { Running, Workspace } from "../../harness/workspace.ts";
 
-const START_TIMEOUT_MS = 30_000;
 const DIRECTORY = "bare-node";
 
 /** The limit for a replicated store in Node.js. `buildWorkers` compiles its programs. */
@@ -29,9 +27,9 @@ async function start(workspace: Workspace): Promise<Servers> {
     const program = compiledPath("peers/bare-node/server");
     const running = workspace.start("bare Node", process.execPath, [program, file, ...args]);
     processes.push(running);
-    await poll(
+    await pollServers(
       "bare Node: a server",
-      START_TIMEOUT_MS,
+      [running],
       () => running.output().includes("listening") || undefined,
     );
   }

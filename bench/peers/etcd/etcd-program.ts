@@ -1,14 +1,11 @@
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runProgram } from "../../harness/run-program.ts";
-import { findTool } from "../../harness/tool.ts";
+import { buildGo, cachedProgram } from "../../harness/go-program.ts";
 import { ROOT } from "../../harness/workers.ts";
 import type { Workspace } from "../../harness/workspace.ts";
 
 const SOURCES = join(ROOT, "bench", "peers", "etcd-server");
 const MODULE = "go.etcd.io/etcd/server/v3";
-const CACHE = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "sundial", "etcd");
 const GO_MOD = readFileSync(join(SOURCES, "go.mod"), "utf8");
 
 /** The version that the benchmarks compare with. */
@@ -24,16 +21,15 @@ export async function etcdProgram(
   wanted: string = process.env["SUNDIAL_ETCD"] || PINNED_ETCD,
 ): Promise<string> {
   if (!/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(wanted)) return wanted;
-  const program = join(CACHE, `etcd-${wanted}`);
-  if (existsSync(program)) return program;
-  const isPinned = wanted === PINNED_ETCD;
-  const cwd = isPinned ? SOURCES : moduleFor(workspace, wanted);
-  const unfinished = `${program}.${process.pid}`;
-  mkdirSync(CACHE, { recursive: true });
-  const args = ["build", isPinned ? "-mod=readonly" : "-mod=mod", "-buildvcs=false", "-o", unfinished, "."];
-  await runProgram(workspace, findTool("go") ?? "go", args, { cwd });
-  renameSync(unfinished, program);
-  return program;
+  return cachedProgram(`etcd/etcd-${wanted}`, (output) =>
+    buildGo(
+      workspace,
+      output,
+      wanted === PINNED_ETCD
+        ? { module: SOURCES }
+        : { module: moduleFor(workspace, wanted), mayResolve: true },
+    ),
+  );
 }
 
 /** Creates a module that builds another version, with the dependencies that this version declares. */
