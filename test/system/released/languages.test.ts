@@ -63,6 +63,14 @@ async function requireSharedRegistration(client: Driver): Promise<void> {
   await client.says("register web/2 us 600000 → -", "register web/2 us 600000 → -", "get web/2 → us");
 }
 
+/** Uses the limit of a lock, `stopping` and the call hook, which 1.1.0 added. */
+async function requireLimitAndHook(client: Driver): Promise<void> {
+  await client.says("report-calls → -", "put hooked v → #");
+  assert.match(await client.ask("calls"), /\bput,OK,/);
+  await client.says("lock-with-limit pool 2 → #", "lock-with-limit pool 2 → #", "held → true");
+  await client.says("stopping → false", "lock-with-limit pool 2 no-wait → error TAKEN");
+}
+
 async function requireWorking(
   release: Release,
   command: readonly string[],
@@ -85,6 +93,7 @@ async function requireWorking(
       await client.says("release → -", "held → false", "delete a → true");
       await cluster.client().compact(3);
       await client.says("get a 1 → error COMPACTED");
+      if (release.has(join("drivers", "call_recorder.py"))) await requireLimitAndHook(client);
       if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client, release);
     } finally {
       client.signal("SIGKILL");

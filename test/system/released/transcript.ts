@@ -16,7 +16,7 @@ export interface Exchange {
 const RUN_COMMANDS = join(ROOT, "test", "system", "released", "run-commands.mjs");
 
 /** Their numbers depend on the moment, and a later version may say more. */
-const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert"]);
+const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert", "clients"]);
 
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?/g;
 
@@ -135,5 +135,7 @@ function comparable([command]: readonly string[], printed: string): string {
   if (command === "export") return text.replace(/^\{.*$/gm, comparableExportLine);
   if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
   if (!REPORTS.has(command!)) return text;
-  return text.replace(/(?<!localhost:|\d)\d+(\.\d+)?/g, "0").replace(/ {2,}/g, " ");
+  // A client's address is that of `localhost`, which depends on the machine.
+  const report = command === "clients" ? text.replace(/(?<="address":")[^"]+/g, "<address>") : text;
+  return report.replace(/(?<!localhost:|\d)\d+(\.\d+)?/g, "0").replace(/ {2,}/g, " ");
 }

@@ -9,6 +9,8 @@ import {
   type ProcessHoldings,
 } from "../../../../src/kv/front/monitor/families.ts";
 import { Meters } from "../../../../src/kv/front/monitor/meters.ts";
+import { resourceFamilies } from "../../../../src/kv/front/monitor/resource-families.ts";
+import type { ResourceReading } from "../../../../src/kv/front/monitor/resource-watch.ts";
 import * as generated from "../../../../src/kv/gen/kv.ts";
 import { Unanswered } from "../../../../src/oncrpc/procedure.ts";
 import { callContext } from "../../../support/call-context.ts";
@@ -18,6 +20,7 @@ import type { Target } from "./released-rules.ts";
 export interface InjectedFault {
   readonly alarms?: number;
   readonly holdings?: Partial<ProcessHoldings & DataHoldings>;
+  readonly resources?: readonly ResourceReading[];
   readonly measure?: (meters: Meters) => void;
 }
 
@@ -41,6 +44,9 @@ export const INJECTED_FAULTS: Readonly<Record<string, InjectedFault>> = {
   SundialSlowDisk: { measure: (meters) => meters.logSyncs.observe(2_000) },
   SundialBusy: { holdings: { busyMs: 59_000 } },
   SundialKeyMemorySoonUsed: { holdings: { keyMemoryBytes: 90 } },
+  SundialResourceSoonUsed: {
+    resources: [{ name: "leases", used: 90, limit: 100, refusing: false, holder: null, refusals: 0 }],
+  },
   SundialAuditLinesDropped: {
     measure: (meters) => {
       meters.droppedAuditLines += 1;
@@ -62,12 +68,17 @@ export function alarmFault(label: string): InjectedFault {
 
 /** @param healthy  the status of a running server */
 export async function targetWith(fault: InjectedFault, healthy: generated.KvStatusRes): Promise<Target> {
-  const metrics = async ({ alarms = 0, holdings, measure }: InjectedFault): Promise<string> => {
+  const metrics = async ({
+    alarms = 0,
+    holdings,
+    resources = [],
+    measure,
+  }: InjectedFault): Promise<string> => {
     const meters = new Meters(new ProcessClock(new SimulatedClock(), 0));
     measure?.(meters);
     const status = { ...healthy, status: { ...healthy.status, alarms } };
     const families = familiesOf({ meters, status, settings: [], holdings: { ...HEALTHY, ...holdings } });
-    return (await expose(families, false)).text;
+    return (await expose([...families, ...resourceFamilies(resources)], false)).text;
   };
   return { before: await metrics({}), text: await metrics(fault) };
 }

@@ -37,6 +37,7 @@ snapshot status backup.sundial --output=json
 snapshot status nothing
 status
 status --output=json
+clients --output=json
 member add localhost:9004 --learner
 member list
 member list --output=json
