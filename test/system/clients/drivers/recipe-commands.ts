@@ -32,7 +32,6 @@ function pause(): Promise<void> {
 function increment(kv: KvClient, key: string, beforePut?: (run: number) => unknown): Promise<number> {
   let run = 0;
   return kv.update(async (tx) => {
-    runs += 1;
     run += 1;
     const sum = Number((await tx.get(key))?.value ?? 0) + 1;
     await beforePut?.(run);
@@ -164,6 +163,7 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
     runs = 0;
     let mostRuns = 0;
     const work = (run: number): Promise<void> => {
+      runs += 1;
       mostRuns = Math.max(mostRuns, run);
       return sleep(Number(runMs));
     };
