@@ -68,7 +68,7 @@ async function requireLimitAndHook(client: Driver): Promise<void> {
   await client.says("report-calls → -", "put hooked v → #");
   assert.match(await client.ask("calls"), /\bput,OK,/);
   await client.says("lock-with-limit pool 2 → #", "lock-with-limit pool 2 → #", "held → true");
-  await client.says("stopping → false", "lock-with-limit pool 2 no-wait → error TAKEN");
+  await client.says("stopping → false", "lock-with-limit pool 2 no-wait → error CONFLICT");
 }
 
 async function requireWorking(
