@@ -1,4 +1,4 @@
-// Preloaded into each Node.js process of the soak test. V8 can postpone a full collection for longer than the run lasts,
+// Preloaded into each Node.js client of the soak test. V8 can postpone a full collection for longer than the run lasts,
 // and the uncollected garbage would look like a leak. The process needs --expose-gc.
 const INTERVAL_MS = 10_000;
 

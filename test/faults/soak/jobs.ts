@@ -1,17 +1,16 @@
 /** The long-lived jobs of a soak test. Each client runs them in its scenario driver, which is a process of its own. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { DEFAULT_TTL_MS } from "../../../src/kv/client/policy.ts";
 import type { KvClient } from "../../../src/kv/index.ts";
 import { ROOT } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { goCommand, lackOfGo, lackOfPython } from "../../support/languages.ts";
 import { Driver } from "../../system/clients/driver.ts";
 import { pythonDriver } from "../../system/clients/python-driver.ts";
-import { MEASURED_NODE_FLAGS } from "./resources.ts";
+import { CLIENT_NODE_FLAGS } from "./resources.ts";
 
 const DRIVERS = join(ROOT, "test/system/clients/drivers");
-/** Above the default, because other programs on the same machine can stall all servers for several seconds. */
-const TTL_MS = 20_000;
 const PAUSE_MS = 500;
 /** Longer than the timeout of a call, so that a failed call is reported with its own error. */
 const ROUND_PATIENCE_MS = 180_000;
@@ -22,7 +21,7 @@ const ELECTION = `${HELD}leader`;
 
 /** Returns the command of each client's driver, by name. A language that is not installed is left out. */
 export async function driverCommands(): Promise<Map<string, string[]>> {
-  const typescript = [process.execPath, ...MEASURED_NODE_FLAGS, "--import=tsx", join(DRIVERS, "driver.ts")];
+  const typescript = [process.execPath, ...CLIENT_NODE_FLAGS, "--import=tsx", join(DRIVERS, "driver.ts")];
   const commands = new Map([["TypeScript", typescript]]);
   if (lackOfPython() === undefined) {
     commands.set("Python", await pythonDriver("blocking"));
@@ -49,13 +48,13 @@ class Program {
   async start(): Promise<void> {
     const { name } = this;
     await this.expect(
-      `register ${HELD}${name}/service address ${TTL_MS} → -`,
-      `lock ${HELD}${name}/lock ${TTL_MS} holder → #`,
-      `lease ${TTL_MS} → -`,
+      `register ${HELD}${name}/service address ${DEFAULT_TTL_MS} → -`,
+      `lock ${HELD}${name}/lock ${DEFAULT_TTL_MS} holder → #`,
+      `lease ${DEFAULT_TTL_MS} → -`,
       `leased ${HELD}${name}/leased → #`,
       `cache counted/${name}/ → -`,
       `watch watched/${name}/ → -`,
-      `start lead ${ELECTION} ${TTL_MS} → -`,
+      `start lead ${ELECTION} ${DEFAULT_TTL_MS} → -`,
     );
     await this.expectBatch("next", /^ready@\S+$/);
   }

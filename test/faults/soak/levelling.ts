@@ -31,6 +31,6 @@ export function judgeLevelling(samples: readonly number[], allowedGrowth: number
 }
 
 /** The lower quartile. A leak raises it, but the peaks before a cleanup and the dips during a restart do not move it. */
-function levelOf(samples: readonly number[]): number {
+export function levelOf(samples: readonly number[]): number {
   return [...samples].sort((a, b) => a - b)[Math.floor(samples.length / 4)]!;
 }

@@ -10,9 +10,6 @@ const PAUSE_MS = 50;
 const VALUE_BYTES_MAX = 8_000;
 /** The share of writes that replace a key with a new one, so that the servers must purge deleted keys. */
 const RENAMING_SHARE = 0.2;
-/** The share of writes that are followed by the put of an expiring key, so that leases come and go. */
-const EXPIRING_SHARE = 0.05;
-const EXPIRING_TTL_MS = 5_000;
 /** A writer waits for the watch when it is this many writes ahead, which reveals a watch that has gone silent. */
 const WATCH_LAG_MAX = 100;
 
@@ -81,8 +78,6 @@ export class Load {
         : await this.kv.put(key, value);
     writer.slots[slot] = { key, value, revision };
     writer.acknowledged = number;
-    if (this.random() < EXPIRING_SHARE)
-      await this.kv.put(`expiring/${writer.id}/${number}`, "", { ttlMs: EXPIRING_TTL_MS });
   }
 
   private async verify({ key, value, revision }: Written): Promise<void> {

@@ -60,10 +60,10 @@ try {
     growing.length === 0
       ? "passed: no job ended, no write or change was lost, and no resource grew by more than is allowed"
       : `FAILED: these did not level off: ${growing.join("; ")}`;
-  console.log([`\n${table}\n`, conditions(), ...work, verdict].join("\n"));
+  console.log([`\n${resources.timeline()}\n\n${table}\n`, conditions(), ...work, verdict].join("\n"));
   process.exit(growing.length === 0 ? 0 : EXIT_FAILED);
 } catch (error) {
-  if (resources.hasEnoughSamples) console.log(`\n${resources.judge().table}`);
+  if (resources.hasEnoughSamples) console.log(`\n${resources.timeline()}\n\n${resources.judge().table}`);
   console.log(`\n${conditions()}\nFAILED: ${(error as Error).message}`);
   process.exit(EXIT_FAILED);
 }

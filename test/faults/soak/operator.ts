@@ -30,7 +30,7 @@ export interface OperatorParts {
   readonly onProgress: (text: string) => void;
 }
 
-/** Restarts servers, makes backups and renews the certificates. */
+/** Moves the leadership, restarts servers, makes backups and renews the certificates. */
 export class Operator {
   /** How often each step was completed, by its description. */
   readonly done: Map<string, number> = new Map();
@@ -38,6 +38,7 @@ export class Operator {
   private readonly backups = scratchDirectory();
   /** The steps that remain of the current round. Each round has every step once, in random order. */
   private remaining: (() => Promise<void>)[] = [];
+  private completedRounds = 0;
 
   constructor(parts: OperatorParts) {
     this.parts = parts;
@@ -57,6 +58,9 @@ export class Operator {
     await Promise.all([this.takeStepsUntil(renewalMs, stepMs), renewing]);
     await this.checkRenewal();
     await this.takeStepsUntil(endMs, stepMs);
+    // However slow the machine is, a run has one whole round, and so moves the leadership in both directions.
+    while (this.completedRounds === 0) await this.takeStep();
+    await this.makeLeader(this.parts.steady);
   }
 
   /** Waits until `kv_client status --check` finds no problem. */
@@ -65,13 +69,17 @@ export class Operator {
   }
 
   private async takeStepsUntil(endMs: number, stepMs: number): Promise<void> {
-    while (Date.now() + stepMs <= endMs) {
-      if (this.remaining.length === 0) this.remaining = this.allSteps();
-      const [step] = this.remaining.splice(Math.floor(this.parts.random() * this.remaining.length), 1);
-      // The jobs must recover before the next step, or a busy machine could leave them without a working server.
-      await Promise.all([step!().then(() => this.parts.jobs.waitForRound()), sleep(stepMs)]);
-    }
+    while (Date.now() + stepMs <= endMs) await Promise.all([this.takeStep(), sleep(stepMs)]);
     await sleepUntil(endMs);
+  }
+
+  private async takeStep(): Promise<void> {
+    if (this.remaining.length === 0) this.remaining = this.allSteps();
+    const [step] = this.remaining.splice(Math.floor(this.parts.random() * this.remaining.length), 1);
+    await step!();
+    // The jobs must recover before the next step, or a busy machine could leave them without a working server.
+    await this.parts.jobs.waitForRound();
+    if (this.remaining.length === 0) this.completedRounds += 1;
   }
 
   private allSteps(): (() => Promise<void>)[] {
@@ -88,8 +96,9 @@ export class Operator {
     const { cluster, steady, random } = this.parts;
     const others = cluster.others(steady);
     const server = others[Math.floor(random() * others.length)]!;
-    // The steady server leads while a follower restarts, so its measurements cover both roles.
-    await this.makeLeader(role === "leader" ? server : steady);
+    // The steady server leads while a follower restarts, and hands over before a leader restarts.
+    await this.makeLeader(steady);
+    if (role === "leader") await this.makeLeader(server);
     const { code } = await server.kill(signal);
     if (signal === "SIGTERM" && code !== 0)
       throw new Error(`server ${server.id} exited with ${code} on SIGTERM`);
@@ -98,6 +107,8 @@ export class Operator {
     // Reading the log is much cheaper than `leader`, which makes a TLS handshake with each server whenever it polls.
     await server.line(/following server|elected leader/);
     await cluster.leader();
+    // The steady server often wins the election. It must also follow for a while after it has led.
+    if (role === "leader") await this.makeLeader(others.find((other) => other !== server)!);
     this.count(`${signal} of a ${role}`);
   }
 

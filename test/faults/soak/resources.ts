@@ -1,20 +1,25 @@
-/** Measures memory, descriptors and disk use during a soak test, and presents them as a table. */
+/** Measures memory, descriptors and disk use during a soak test, and presents them as tables. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { judgeLevelling, SAMPLES_MIN } from "./levelling.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { judgeLevelling, levelOf, SAMPLES_MIN } from "./levelling.ts";
 
 const MIB = 1 << 20;
 /** In an hour, this finds a leak of about 100 bytes per write. */
 const MEMORY_GROWTH_MIB = 8;
+/** In an hour, this finds a leak of about 35 bytes per expired key. */
+const HEAP_GROWTH_MIB = 4;
 /** In an hour, this finds a leak of one descriptor per restart of another server. */
 const DESCRIPTOR_GROWTH = 6;
 /** The log grows and shrinks in segments of 16 MiB, so two thirds of a run can differ by one segment. */
 const DISK_GROWTH_MIB = 24;
+const TIMELINE_ROWS = 12;
 
 /** The flags that make the memory of a Node.js process show what it retains. V8 otherwise enlarges its heap for minutes. */
-export const MEASURED_NODE_FLAGS: readonly string[] = [
-  "--max-semi-space-size=4",
-  "--expose-gc",
+const MEASURED_NODE_FLAGS: readonly string[] = ["--max-semi-space-size=4", "--expose-gc"];
+
+export const CLIENT_NODE_FLAGS: readonly string[] = [
+  ...MEASURED_NODE_FLAGS,
   `--import=${new URL("./collect-garbage.mjs", import.meta.url)}`,
 ];
 
@@ -25,13 +30,46 @@ interface Gauge {
   readonly samples: number[];
 }
 
+/** The contents of a file that `report-memory.mjs` writes. */
+interface MemoryReport {
+  /** The live objects. */
+  readonly heapBytes: number;
+  /** The resident memory of the heap, including its free space. */
+  readonly heapPagesBytes: number;
+  /** The contents of `/proc/PID/status` at the same moment. */
+  readonly status: string;
+}
+
 export class Resources {
   private readonly gauges: Gauge[] = [];
+  /** The gauges whose course over time is shown. */
+  private readonly serverMemory: Gauge[] = [];
+  private readonly sampleTimesMs: number[] = [];
+  private readonly memoryReports = scratchDirectory();
 
-  /** Measures a process that runs until the end of the test. */
-  addProcess(name: string, pid: number): void {
-    this.add(`${name}: memory, MiB`, MEMORY_GROWTH_MIB, () => privateBytes(pid) / MIB);
-    this.add(`${name}: descriptors`, DESCRIPTOR_GROWTH, () => readdirSync(`/proc/${pid}/fd`).length);
+  /** The flags with which a server reports its memory to `addServer`. */
+  get serverNodeFlags(): string[] {
+    const reporter = new URL("./report-memory.mjs", import.meta.url);
+    reporter.searchParams.set("directory", this.memoryReports);
+    return [...MEASURED_NODE_FLAGS, `--import=${reporter}`];
+  }
+
+  /** Measures a server that runs until the end of the test. */
+  addServer(name: string, pid: number): void {
+    const report = (): MemoryReport =>
+      JSON.parse(readFileSync(join(this.memoryReports, `${pid}.json`), "utf8"));
+    this.serverMemory.push(
+      this.add(`${name}: live heap, MiB`, HEAP_GROWTH_MIB, () => report().heapBytes / MIB),
+      this.add(`${name}: native memory, MiB`, MEMORY_GROWTH_MIB, () => nativeBytes(report()) / MIB),
+    );
+    this.addDescriptors(name, pid);
+  }
+
+  /** Measures a client that runs until the end of the test. */
+  addClient(name: string, pid: number): void {
+    const status = (): string => readFileSync(`/proc/${pid}/status`, "utf8");
+    this.add(`${name}: memory, MiB`, MEMORY_GROWTH_MIB, () => privateBytes(status()) / MIB);
+    this.addDescriptors(name, pid);
   }
 
   addDirectory(name: string, directory: string): void {
@@ -40,6 +78,7 @@ export class Resources {
 
   sample(): void {
     for (const { read, samples } of this.gauges) samples.push(read());
+    this.sampleTimesMs.push(performance.now());
   }
 
   get hasEnoughSamples(): boolean {
@@ -56,25 +95,66 @@ export class Resources {
     for (const { name, samples, allowedGrowth } of this.gauges) {
       const { levels, growth, hasLevelledOff } = judgeLevelling(samples, allowedGrowth);
       const numbers = [...levels, Math.max(...samples), growth, allowedGrowth];
-      const cells = numbers.map((number) => Math.round(number * 10) / 10);
-      lines.push(`| ${[name, ...cells, hasLevelledOff ? "level" : "GROWS"].join(" | ")} |`);
+      lines.push(tableRow([name, ...numbers.map(rounded), hasLevelledOff ? "level" : "GROWS"]));
       if (!hasLevelledOff) growing.push(name);
     }
     return { table: lines.join("\n"), growing };
   }
 
-  private add(name: string, allowedGrowth: number, read: () => number): void {
-    this.gauges.push({ name, allowedGrowth, read, samples: [] });
+  /** Returns a Markdown table of the server's memory, with the level in each of several equal parts of the run. */
+  timeline(): string {
+    const { serverMemory, sampleTimesMs } = this;
+    const lines = [
+      tableRow(["until minute", ...serverMemory.map(({ name }) => name)]),
+      `|--:|${"--:|".repeat(serverMemory.length)}`,
+    ];
+    const startOf = (row: number): number => Math.floor((row * sampleTimesMs.length) / TIMELINE_ROWS);
+    for (let row = 0; row < TIMELINE_ROWS; row++) {
+      const end = startOf(row + 1);
+      const minute = (sampleTimesMs[end - 1]! - sampleTimesMs[0]!) / 60_000;
+      const levels = serverMemory.map(({ samples }) => levelOf(samples.slice(startOf(row), end)));
+      lines.push(tableRow([minute, ...levels].map(rounded)));
+    }
+    return lines.join("\n");
+  }
+
+  /** The server's latest memory, as text. */
+  get latestServerMemory(): string {
+    return this.serverMemory.map(({ name, read }) => `${name} ${rounded(read())}`).join("; ");
+  }
+
+  private addDescriptors(name: string, pid: number): void {
+    this.add(`${name}: descriptors`, DESCRIPTOR_GROWTH, () => readdirSync(`/proc/${pid}/fd`).length);
+  }
+
+  private add(name: string, allowedGrowth: number, read: () => number): Gauge {
+    const gauge: Gauge = { name, allowedGrowth, read, samples: [] };
+    this.gauges.push(gauge);
+    return gauge;
   }
 }
 
-/** The memory that a process has allocated, without mapped files such as `store.mdb`, which the kernel can reclaim. */
-function privateBytes(pid: number): number {
-  const fields = [
-    ...readFileSync(`/proc/${pid}/status`, "utf8").matchAll(/^(?:RssAnon|VmSwap):\s+(\d+) kB$/gm),
-  ];
-  if (fields.length === 0) throw new Error(`process ${pid} has ended`);
+function rounded(number: number): number {
+  return Math.round(number * 10) / 10;
+}
+
+function tableRow(cells: readonly (string | number)[]): string {
+  return `| ${cells.join(" | ")} |`;
+}
+
+/**
+ * The memory that a process has allocated, without mapped files such as `store.mdb`, which the kernel can reclaim.
+ * @param status  the contents of `/proc/PID/status`
+ */
+function privateBytes(status: string): number {
+  const fields = [...status.matchAll(/^(?:RssAnon|VmSwap):\s+(\d+) kB$/gm)];
+  if (fields.length === 0) throw new Error(`process ${/^Pid:\s+(\d+)/m.exec(status)?.[1]} has ended`);
   return fields.reduce((sum, [, kib]) => sum + Number(kib) * 1024, 0);
+}
+
+/** The memory outside the JavaScript heap: buffers, TLS, LMDB and the allocator's own free space. */
+function nativeBytes({ status, heapPagesBytes }: MemoryReport): number {
+  return privateBytes(status) - heapPagesBytes;
 }
 
 function diskBytes(directory: string): number {

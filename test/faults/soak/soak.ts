@@ -1,19 +1,21 @@
-/** Connects the parts of a soak test: the cluster, the load, the jobs, the operator and the measurements. */
+/** Connects the parts of a soak test: the cluster, the load, the expiring keys, the jobs, the operator and the measurements. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type KvClient, KvRefusedError, certificates as tlsTransport } from "../../../src/kv/index.ts";
 import { type RealCluster, withServers } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { Certificates } from "./certificates.ts";
+import { ExpiringKeys } from "./expiring-keys.ts";
 import { driverCommands, Jobs } from "./jobs.ts";
+import { requireLeadershipMoves } from "./leadership.ts";
 import { Load } from "./load.ts";
 import { Operator } from "./operator.ts";
-import { MEASURED_NODE_FLAGS, type Resources } from "./resources.ts";
+import type { Resources } from "./resources.ts";
 
 /** The load writes this much history in about a minute. */
 const HISTORY_BYTES = 16 << 20;
 /** The time that the servers and the jobs may need to start on a busy machine. The certificates are created before that. */
-const START_MS = 60_000;
+const START_MS = 90_000;
 const FILLING_VALUE_BYTES = 512 << 10;
 const SAMPLE_MS = 1_000;
 
@@ -31,7 +33,7 @@ export async function soak(options: SoakOptions): Promise<string[]> {
   const certificates = await Certificates.create(START_MS + (options.minutes * 60_000) / 2);
   const flags = [`--certs=${certificates.server}`];
   let work: string[] = [];
-  await withServers({ flags, nodeFlags: MEASURED_NODE_FLAGS }, async (cluster) => {
+  await withServers({ flags, nodeFlags: options.resources.serverNodeFlags }, async (cluster) => {
     for (const server of cluster.servers) {
       server.certs = certificates.client;
       server.start();
@@ -40,12 +42,17 @@ export async function soak(options: SoakOptions): Promise<string[]> {
     const kv = cluster.client({ transport: tlsTransport(certificates.client) });
     await kv.changeSettings({ historyBytes: HISTORY_BYTES });
     await fillHistory(kv);
+    const expiring = new ExpiringKeys(kv);
+    await expiring.fill();
     // A client stays with a server that works. The load therefore starts on the first server, which stays up. The jobs get
     // only the other addresses, so that they fail over for the whole run.
     const jobs = new Jobs(commands, cluster.addresses.slice(1), certificates.client, kv);
     process.once("exit", () => jobs.stop());
     await jobs.start();
-    work = await exercise({ cluster, steady: cluster.servers[0]!, kv, certificates, jobs }, options);
+    work = await exercise(
+      { cluster, steady: cluster.servers[0]!, kv, certificates, expiring, jobs },
+      options,
+    );
   });
   return work;
 }
@@ -55,15 +62,20 @@ interface Setting {
   readonly steady: RealServer;
   readonly kv: KvClient;
   readonly certificates: Certificates;
+  readonly expiring: ExpiringKeys;
   readonly jobs: Jobs;
 }
 
 async function exercise(setting: Setting, options: SoakOptions): Promise<string[]> {
-  const { kv, jobs } = setting;
+  const { steady, kv, expiring, jobs } = setting;
   const { minutes, seed, resources, onProgress } = options;
   addGauges(resources, setting);
   const load = new Load(kv, seededRandom(seed + 1));
-  const operator = new Operator({ ...setting, random: seededRandom(seed), onProgress });
+  const operator = new Operator({
+    ...setting,
+    random: seededRandom(seed),
+    onProgress: (step) => onProgress(`${step}; ${resources.latestServerMemory}`),
+  });
   let isOver = false;
   const operate = async (): Promise<void> => {
     await operator.run(Date.now() + minutes * 60_000);
@@ -75,24 +87,27 @@ async function exercise(setting: Setting, options: SoakOptions): Promise<string[
       await sleep(SAMPLE_MS);
     }
   };
-  await Promise.all([operate(), measure(), load.run(() => isOver), jobs.run(() => isOver)]);
+  await Promise.all([operate(), measure(), ...[load, expiring, jobs].map((part) => part.run(() => isOver))]);
   await jobs.electEach();
   await operator.checkStatus();
   await requireCompaction(kv);
+  const moves = requireLeadershipMoves(steady.stderr);
   const rounds = jobs.programs.map(({ name, rounds }) => `${name} ${rounds}`);
   const steps = [...operator.done].map(([step, count]) => `${step} ${count}`).sort();
   return [
     `writes, each read back and watched: ${load.writes}`,
+    `keys with a TTL: at least ${expiring.fewest} at any time, ${expiring.replaced} expired and replaced`,
+    `moves of the leadership: ${moves.to} to server ${steady.id}, which was never restarted, and ${moves.from} from it`,
     `rounds of the jobs: ${rounds.join(", ")}`,
     `operations: ${steps.join(", ")}`,
   ];
 }
 
 function addGauges(resources: Resources, { cluster, steady, jobs }: Setting): void {
-  resources.addProcess(`server ${steady.id}`, steady.pid);
+  resources.addServer(`server ${steady.id}`, steady.pid);
   for (const { id, dataDir } of cluster.servers) resources.addDirectory(`server ${id}`, dataDir);
-  resources.addProcess("load", process.pid);
-  for (const { name, driver } of jobs.programs) resources.addProcess(`${name} jobs`, driver.pid);
+  resources.addClient("load", process.pid);
+  for (const { name, driver } of jobs.programs) resources.addClient(`${name} jobs`, driver.pid);
 }
 
 /** Brings the history, the log and its cache to their limits. On a busy machine, the load would need most of a short run for that. */
