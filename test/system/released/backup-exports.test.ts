@@ -16,11 +16,13 @@ for (const release of RELEASED)
         .trimEnd()
         .split("\n")
         .map((line) => JSON.parse(line));
-      const { leases = [], queue = [] } = truth.holdings ?? {};
+      const { leases = [], queue = [], limitedLock } = truth.holdings ?? {};
+      const isLockEntry = (key: string): boolean =>
+        queue.includes(key) || (limitedLock !== undefined && key.startsWith(`${limitedLock}/`));
       const expected = pairsAt(truth, truth.revision).map(([key, { value }]) => [
         toBytes(key).toString("hex"),
         toBytes(value).toString("hex"),
-        queue.includes(key) ? "lock" : leases.find(({ keys }) => keys.includes(key))?.ttlMs,
+        isLockEntry(key) ? "lock" : leases.find(({ keys }) => keys.includes(key))?.ttlMs,
       ]);
       assert.equal(
         exported.map(({ keyHex, valueHex, ttlMs, isLock }) => [keyHex, valueHex, isLock ? "lock" : ttlMs]),

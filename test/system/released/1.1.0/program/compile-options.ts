@@ -16,8 +16,12 @@ export function useMethodPrefixes(): void {
 }
 
 export function useServerTargets(): void {
-  for (const target of ["python", "go"] as const) {
-    assert.match(compile(SHOP, { target, server: true }), /\bShopV1Handlers\b/);
-    assert.doesNotMatch(compile(SHOP, { target }), /\bShopV1Handlers\b/);
+  const services = [
+    ["python", /\bshop_v1_service\(/],
+    ["go", /ShopV1Service\(/],
+  ] as const;
+  for (const [target, service] of services) {
+    assert.match(compile(SHOP, { target, server: true }), service);
+    assert.doesNotMatch(compile(SHOP, { target }), service);
   }
 }
