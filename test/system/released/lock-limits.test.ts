@@ -11,9 +11,10 @@ import { failureOfClass } from "../../support/failure.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { variants } from "../../support/variants.ts";
 import { assertStatus, Caller, granted, T } from "../behaviour/caller.ts";
 import { holdersOf, join, joinMany, whoHolds } from "../behaviour/limited-locks.ts";
-import { BASELINE, Release, SAMPLED_RELEASES } from "./release.ts";
+import { BASELINE, Release } from "./release.ts";
 
 const LONG = { ttlMs: 600_000 };
 const POOL = { ...LONG, limit: 2 };
@@ -132,7 +133,10 @@ test("in a job under a lock with a limit, no release that knows the job's locks 
   });
 });
 
-for (const release of SAMPLED_RELEASES.filter(({ version }) => version !== "0.1.0"))
+/** The releases that have locks, but no limits. */
+const WITHOUT_LIMITS = ["1.0.0", "0.5.0", "0.4.0", "0.3.0", "0.2.0"];
+
+for (const release of variants(WITHOUT_LIMITS).map((version) => new Release(version)))
   testWithEtcd(
     `an entry that a gateway of ${release.version} adds holds the lock alone`,
     {},

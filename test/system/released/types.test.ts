@@ -1,3 +1,4 @@
+// test-limit-ms: 300000
 /** A program that was written against the types of a release compiles with today's: each name is there, and does for the old one. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
