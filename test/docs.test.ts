@@ -1,11 +1,12 @@
 /** What the docs point to is there. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { headlinePages } from "../bench/headlines/pages.ts";
 import { LIBRARIES } from "../tools/manifest.ts";
 import { ROOT } from "./support/child-programs.ts";
+import { brokenLinks } from "./support/markdown-links.ts";
 import { filesUnder } from "./support/source-files.ts";
 
 const PAGES: readonly string[] = [
@@ -16,42 +17,19 @@ const PAGES: readonly string[] = [
     .map((name) => `docs/${name}`),
 ];
 
-/** As GitHub makes them of headings. */
-function anchorsOf(text: string): Set<string> {
-  const headings = [...text.replace(/^```.*?^```$/gms, "").matchAll(/^#+ (.*)$/gm)];
-  return new Set(
-    headings.map(([, heading]) =>
-      heading!
-        .toLowerCase()
-        .replace(/[^\p{L}\p{N}\s_-]/gu, "")
-        .replaceAll(" ", "-"),
-    ),
-  );
-}
-
-function problemOf(page: string, target: string): string | undefined {
-  const [path, anchor] = target.split("#");
-  const file = path === "" ? join(ROOT, page) : join(ROOT, dirname(page), path!);
-  if (!existsSync(file)) return `${page}: there is no ${target}`;
-  if (anchor === undefined || statSync(file).isDirectory()) return undefined;
-  return anchorsOf(readFileSync(file, "utf8")).has(anchor)
-    ? undefined
-    : `${page}: ${target} has no such heading`;
-}
-
 test("links in the docs lead to files and headings that are there", () => {
-  const links = PAGES.flatMap((page) =>
-    [
-      ...readFileSync(join(ROOT, page), "utf8")
-        .replace(/^```.*?^```$/gms, "")
-        .matchAll(/\]\(([^)\s]+)\)/g),
-    ]
-      .map(([, target]) => target!)
-      .filter((target) => !/^\w+:/.test(target))
-      .map((target) => ({ page, target })),
+  assert.equal(brokenLinks(ROOT, PAGES), []);
+});
+
+test("the source files and tests that the manual names are there", () => {
+  const named = PAGES.filter((page) => page.startsWith("docs/")).flatMap(
+    (page) => readFileSync(join(ROOT, page), "utf8").match(/(?<=`)(?:src|test)\/[\w./-]+(?=`)/g) ?? [],
   );
-  assert.ok(links.length > 50);
-  assert.equal(links.map(({ page, target }) => problemOf(page, target)).filter(Boolean), []);
+  assert.ok(named.length > 20);
+  assert.equal(
+    named.filter((path) => !existsSync(join(ROOT, path))),
+    [],
+  );
 });
 
 test("the index lists every page of the manual", () => {

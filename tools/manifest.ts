@@ -6,6 +6,8 @@ import { fileURLToPath } from "node:url";
 interface Manifest {
   readonly name: string;
   readonly version: string;
+  /** The repository's web page. It is absent until a release is made with `--repository`. */
+  readonly homepage?: string;
   readonly files: readonly string[];
   readonly bin: Readonly<Record<string, string>>;
   readonly man: readonly string[];

@@ -42,6 +42,9 @@ const IMPORT =
 interface Manifest {
   readonly version: string;
   readonly license: string;
+  readonly repository?: object;
+  readonly homepage?: string;
+  readonly bugs?: object;
   readonly type: string;
   readonly main: string;
   readonly types: string;
@@ -81,7 +84,7 @@ function closureOf(entries: readonly string[]): Closure {
 function manifestOf(part: PartialPackage, packages: ReadonlySet<string>): object {
   const whole: Manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   const { version, license, type, engines, main, types, dependencies, exports } = whole;
-  const { peerDependencies, peerDependenciesMeta } = whole;
+  const { repository, homepage, bugs, peerDependencies, peerDependenciesMeta } = whole;
   const needed = [...packages].filter((name) => !Object.hasOwn(peerDependencies, name)).sort();
   const hasMain = part.modules.includes(MAIN_MODULE);
   const submodules = part.modules.filter((name) => name !== MAIN_MODULE);
@@ -91,6 +94,9 @@ function manifestOf(part: PartialPackage, packages: ReadonlySet<string>): object
     version,
     description: part.description,
     keywords: part.keywords,
+    repository,
+    homepage,
+    bugs,
     license,
     type,
     engines,

@@ -49,6 +49,7 @@ function libraryDependencies(root: string): string {
 
 function controlFile(root: string, version: string, architecture: string): string {
   const sizeKib = Number.parseInt(execFileSync("du", ["-sk", root], { encoding: "utf8" }), 10);
+  const homepage = MANIFEST.homepage === undefined ? "" : `Homepage: ${MANIFEST.homepage}\n`;
   return `Package: ${MANIFEST.name}
 Version: ${version}
 Architecture: ${architecture}
@@ -57,7 +58,7 @@ Installed-Size: ${sizeKib}
 Depends: ${libraryDependencies(root)}, init-system-helpers, passwd
 Section: database
 Priority: optional
-Description: replicated key-value store that speaks Sun RPC
+${homepage}Description: replicated key-value store that speaks Sun RPC
  Sundial is a strongly consistent store with transactions, watches, leases and
  locks. This package contains the server, the command line client and the RPC
  tools, with a private copy of Node.js ${process.versions.node}.

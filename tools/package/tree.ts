@@ -17,6 +17,23 @@ const COMPLETIONS: Readonly<Record<string, string>> = {
   fish: "share/fish/vendor_completions.d/kv_client.fish",
 };
 
+/**
+ * The manual and everything that it links to. All of them appear in `share/doc`, because a browser resolves `..` in a link
+ * without following symbolic links.
+ */
+const DOCUMENTS: readonly string[] = [
+  "docs",
+  "bench",
+  "examples",
+  "idl",
+  "ops",
+  "README.md",
+  "CHANGELOG.md",
+  "CONTRIBUTING.md",
+  "SECURITY.md",
+  "LICENSE",
+];
+
 export function requireSelfContainedNode(): void {
   const isShared = Object.entries(process.config.variables).some(
     ([name, value]) => name.startsWith("node_shared") && String(value) === "true",
@@ -68,6 +85,8 @@ export function buildTree(tree: string): void {
   writeFile(join(documentation, "copyright"), licencesOf(application));
   writeFile(join(documentation, "changelog.gz"), gzipSync(readFileSync(join(ROOT, "CHANGELOG.md"))));
   symlinkSync(relative(documentation, join(application, "docs")), join(documentation, "manual"));
+  for (const name of DOCUMENTS)
+    symlinkSync(relative(documentation, join(application, name)), join(documentation, name));
   for (const page of MANIFEST.man)
     writeFile(join(tree, "share", `${page}.gz`), gzipSync(readFileSync(join(ROOT, page))));
   for (const [shell, path] of Object.entries(COMPLETIONS)) {

@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { MANIFEST, ROOT } from "../manifest.ts";
 import { releasedChangelog } from "./changelog.ts";
 import { requireReleaseMachine } from "./prerequisites.ts";
+import { parseRepositoryUrl, setRepository } from "./repository.ts";
 import { checkGoModule, checkVersion, setVersion } from "./version.ts";
 import {
   BUILT_FOLDERS,
@@ -28,7 +29,8 @@ function runScript(description: string, ...args: string[]): void {
   runStep(description, process.execPath, "--import=tsx", ...args);
 }
 
-function release(version: string): void {
+function release(version: string, options: { readonly repository?: string }): void {
+  const repository = options.repository === undefined ? undefined : parseRepositoryUrl(options.repository);
   checkVersion(version, committedVersion(ROOT));
   requireUntagged(ROOT, version);
   checkGoModule(readFileSync(join(ROOT, "clients/go/go.mod"), "utf8"), version);
@@ -37,11 +39,13 @@ function release(version: string): void {
   requireReleaseMachine();
 
   setVersion(ROOT, version);
+  if (repository !== undefined) setRepository(ROOT, repository);
   writeFileSync(join(ROOT, CHANGELOG), changelog);
   // The compiler does not remove the output of deleted source files.
   for (const folder of BUILT_FOLDERS) rmSync(join(ROOT, folder), { recursive: true, force: true });
   runStep("Compiling", "npm", "run", "--silent", "build");
   runScript("Building the packages", "tools/release/build.ts", OUTPUT);
+  runScript("Checking the links and the metadata", "test/system/package/contents.ts");
   runScript("Installing the npm packages, the wheel and the Go module", "test/system/package/release.ts");
   runScript("Installing the archive and the .deb in a minimal Debian", "test/system/package/debian.check.ts");
   console.log(`\nRelease ${version} is in ${OUTPUT}. Nothing was committed or published.`);
@@ -51,6 +55,7 @@ function release(version: string): void {
 await new Command("npm run release --")
   .description("Sets the version, builds all packages into release/, and tests them. It publishes nothing.")
   .argument("<version>", "the new version, such as 1.2.3")
+  .option("--repository <url>", "the https URL of the repository, to write into the metadata of all packages")
   .action(release)
   .parseAsync()
   .catch((error: Error) => {

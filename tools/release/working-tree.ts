@@ -1,7 +1,8 @@
-/** The packages are made from the working tree, so it must contain nothing but the commit and the new version. */
+/** The packages are made from the working tree, so it must contain nothing but the commit, the new version and the repository's URL. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { withoutRepository } from "./repository.ts";
 import { VERSIONED_FILES, withVersion } from "./version.ts";
 
 export const CHANGELOG = "CHANGELOG.md";
@@ -31,19 +32,19 @@ export function requireUntagged(root: string, version: string): void {
     throw new Error(`another commit is already tagged as ${tag}; choose a higher version`);
 }
 
-function differsOnlyInVersion(root: string, path: string): boolean {
+function differsOnlyInMetadata(root: string, path: string): boolean {
   if (!VERSIONED_FILES.includes(path)) return false;
   const current = withVersion(path, readFileSync(join(root, path), "utf8"), committedVersion(root));
-  return current === git(root, "show", `HEAD:${path}`);
+  return withoutRepository(path, current) === withoutRepository(path, git(root, "show", `HEAD:${path}`));
 }
 
 /**
  * @param packed  the `files` of package.json. Even files that git ignores would be packed from these folders.
- * @throws Error if anything but the changelog and the version differs from the last commit
+ * @throws Error if anything but the changelog, the version and the repository's URL differs from the last commit
  */
 export function requireCommitted(root: string, packed: readonly string[]): void {
   const changed = pathsFrom(root, "diff", "--name-only", "HEAD").filter(
-    (path) => path !== CHANGELOG && !differsOnlyInVersion(root, path),
+    (path) => path !== CHANGELOG && !differsOnlyInMetadata(root, path),
   );
   const pathspecs = packed
     .filter((pattern) => !BUILT_FOLDERS.includes(pattern))

@@ -5,6 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MANIFEST, ROOT } from "../../../tools/manifest.ts";
 import { writeFile } from "../../../tools/package/files.ts";
+import { setRepository } from "../../../tools/release/repository.ts";
 import { setVersion, VERSIONED_FILES } from "../../../tools/release/version.ts";
 import { committedVersion, requireCommitted, requireUntagged } from "../../../tools/release/working-tree.ts";
 import { testThatNeeds } from "../../support/needs.ts";
@@ -40,6 +41,7 @@ testThatNeeds(
   () => {
     const { root, check } = repository();
     setVersion(root, "10.20.30");
+    setRepository(root, "https://code.example/owner/sundial");
     appendFileSync(join(root, "CHANGELOG.md"), "More.\n");
     for (const path of ["dist/a.js", "man/a.1", "debug.log", "clients/python/sundial/__pycache__/a.pyc"])
       writeFile(join(root, path), "");
@@ -51,10 +53,16 @@ testThatNeeds(
 testThatNeeds(LACK_OF_GIT, "other changes and stray files are listed, even if git ignores them", () => {
   const { root, check } = repository();
   appendFileSync(join(root, "ops/kubernetes.yaml"), "# More.\n");
+  setRepository(root, "https://code.example/owner/sundial");
+  appendFileSync(join(root, "clients/python/pyproject.toml"), "# More.\n");
   const stray = ["notes.txt", "examples/debug.log", "examples/kv_data/server-1/x"];
   for (const path of stray) writeFile(join(root, path), "");
   assert.throws(check, ({ message }: Error) => {
-    assert.equal(message.split("\n").slice(1), ["ops/kubernetes.yaml", ...stray]);
+    assert.equal(message.split("\n").slice(1), [
+      "clients/python/pyproject.toml",
+      "ops/kubernetes.yaml",
+      ...stray,
+    ]);
     return true;
   });
 });
