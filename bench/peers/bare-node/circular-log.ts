@@ -1,6 +1,10 @@
-import { fdatasync, fsyncSync, openSync, writeFileSync, writev } from "node:fs";
+import { fdatasync, fsyncSync, openSync, writeSync, writev, writevSync } from "node:fs";
 
 const FILE_BYTES = 64 * 2 ** 20;
+/** As in Sundial, a small write stays on the main thread, which is quicker than a trip to the thread pool. */
+const SYNCHRONOUS_WRITE_BYTES = 65_536;
+/** As in Sundial, the zeros are written in small pieces. Each sync walks a unit of the cache that is as large. */
+const ZEROS = new Uint8Array(2 ** 17);
 
 /** A file that is overwritten in a circle. It is filled with zeros first, so that a sync changes no metadata. */
 export class CircularLog {
@@ -15,7 +19,7 @@ export class CircularLog {
   constructor(path: string, onSynced: (appends: number) => void) {
     this.fd = openSync(path, "w");
     this.onSynced = onSynced;
-    writeFileSync(this.fd, Buffer.alloc(FILE_BYTES));
+    for (let at = 0; at < FILE_BYTES; at += ZEROS.length) writeSync(this.fd, ZEROS);
     fsyncSync(this.fd);
   }
 
@@ -32,7 +36,7 @@ export class CircularLog {
     this.waiting = [];
     this.isWriting = true;
     if (this.position + bytes > FILE_BYTES) this.position = 0;
-    writev(this.fd, waiting, this.position, (writeError, writtenBytes) => {
+    const sync = (writeError: Error | null, writtenBytes: number): void => {
       if (writtenBytes !== bytes) throw writeError ?? new Error(`wrote ${writtenBytes} of ${bytes} bytes`);
       this.position += bytes;
       fdatasync(this.fd, (syncError) => {
@@ -41,6 +45,8 @@ export class CircularLog {
         if (this.waiting.length > 0) this.write();
         this.onSynced(appends);
       });
-    });
+    };
+    if (bytes <= SYNCHRONOUS_WRITE_BYTES) sync(null, writevSync(this.fd, waiting, this.position));
+    else writev(this.fd, waiting, this.position, sync);
   }
 }
