@@ -104,6 +104,12 @@ export const SAMPLES_UNTIL_QUIET = 120;
 export const QUIET_HEAP_GROWTH_PERCENT = 30;
 /** The same for a busy server. With V8's default, it would collect every second, which costs a twentieth of its CPU time. */
 export const BUSY_HEAP_GROWTH_PERCENT = 200;
+/** The growth of buffers after which a minor collection frees them. With less, more buffers would outlive two collections. */
+export const YOUNG_BUFFER_BYTES: number = 8 << 20;
+/** The interval at which quickly growing buffers are measured. */
+export const BUFFER_CHECK_MS = 10;
+/** The measuring stops after this many intervals without a collection. */
+export const BUFFER_CHECKS_UNTIL_QUIET = 100;
 
 // Backups and status
 

@@ -17,6 +17,7 @@ import { sayLine } from "../operator-output.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
 import { onStop } from "../signals.ts";
 import { Audit } from "./audit.ts";
+import { collectBuffersEarly } from "./buffer-collection.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
 import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
@@ -89,6 +90,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
   const reservedFiles = api?.connectionsLimit ?? 0;
+  await collectBuffersEarly();
   const heapGrowth = await limitHeapGrowth();
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
   audit?.attach(server.port);
