@@ -9,7 +9,10 @@
  *         xdr_log_frame_body(&xdrs, &body);
  *
  * What follows the last frame is zero, or a frame that was not finished when the server ended: its
- * checksum is wrong then. The next segment continues with the next sequence number, and with the next entry, unless
+ * checksum is wrong then. If the file was an earlier segment before, the last frame is followed by a frame header
+ * with a length of 0, and then by old bytes. The frames among those have lower sequence numbers.
+ *
+ * The next segment continues with the next sequence number, and with the next entry, unless
  * it restarts the log: then no entry of the segments before it counts any more. All CRC-32s are those of zlib,
  * PNG and Ethernet (polynomial 0x04C11DB7, reflected).
  */

@@ -213,8 +213,12 @@ export const FIRST_SEGMENT_BYTES: number = 1 << 20;
 export const DEFAULT_TAIL_LIMIT_BYTES: number = 16 << 20;
 /** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
 export const HELD_BYTES_MAX: number = 16 << 20;
-/** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
+/** The log is trimmed only when this many entries or a whole segment can be dropped, or disk space is short. */
 export const DISCARD_STEP_ENTRIES = 4_096;
+/** The most files of discarded segments that are kept for reuse. One checkpoint can free several segments. */
+export const KEPT_SEGMENTS_MAX = 4;
+/** They are deleted after this many polls in which none was reused. A slowly growing log can afford its zeros. */
+export const KEPT_SEGMENT_POLLS = 20;
 /**
  * While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. Otherwise that server might
  * need another snapshot at once.

@@ -37,6 +37,8 @@ export class RareWatch {
     const { log, machine, beganAnew } = this.state;
     const { sightings } = this;
     if (log.recovered.tornBytes > 0) sightings.saw("an unfinished record is cut off at the start");
+    if (log["segments"].current.isReused)
+      sightings.saw("a restart finds the end of the log in a reused file");
     if (machine.appliedIndex > 0 && log.lastIndex > machine.appliedIndex)
       sightings.saw("a restart finds entries behind the last checkpoint");
     if (machine.store.imageRevision > 0) sightings.saw("a start finds an image of the keys");
@@ -103,8 +105,8 @@ export class RareWatch {
       return entries;
     };
     const discardThrough = log.discardThrough.bind(log);
-    log.discardThrough = async (index) => {
-      await discardThrough(index);
+    log.discardThrough = async (index, keepsFiles) => {
+      await discardThrough(index, keepsFiles);
       if (log.firstIndex > this.firstIndex) sightings.saw("the log is discarded up to a checkpoint");
       this.firstIndex = log.firstIndex;
     };

@@ -16,6 +16,7 @@ export const RARE = [
   "a follower gets entries from the leader's disk",
   "the log is discarded up to a checkpoint",
   "an unfinished record is cut off at the start",
+  "a restart finds the end of the log in a reused file",
   "a restart finds entries behind the last checkpoint",
   "a start finds an image of the keys",
   "a restart finds a snapshot that the log has not followed",

@@ -9,8 +9,9 @@
 import { crc32 } from "node:zlib";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
 import { type Codec, decodeXdr, encodeXdr, uhyperNumberCodec, XdrError } from "../../../xdr/index.ts";
-import { LOG_FORMAT, LOG_MAGIC_SIZE, logSegmentHeaderCodec } from "../../gen/log.ts";
+import { LOG_FORMAT, LOG_MAGIC_SIZE, logFrameHeaderCodec, logSegmentHeaderCodec } from "../../gen/log.ts";
 import { LogDamagedError } from "./errors.ts";
+import { RangeChecksums } from "./range-checksums.ts";
 
 export const HEADER_BYTES = 88;
 export const FRAME_HEADER_BYTES = 16;
@@ -49,6 +50,17 @@ export function checksumSeed(logId: number): number {
 /** Computes the checksum of a whole frame, skipping its checksum field. */
 export function frameChecksum(frame: Uint8Array, seed: number): number {
   return crc32(frame.subarray(CHECKSUM_BYTES), seed);
+}
+
+/**
+ * Returns the header of an empty frame, which marks the end of the log in a reused file. Without it, the file's old
+ * contents would look like an unfinished write.
+ * @param sequence  the number of the next frame, which overwrites the mark
+ */
+export function endMark(sequence: number, seed: number): Uint8Array {
+  const mark = encodeXdr(logFrameHeaderCodec, { checksum: 0, length: 0, sequence });
+  asBuffer(mark).writeUInt32BE(frameChecksum(mark, seed));
+  return mark;
 }
 
 export function encodeHeader(header: SegmentHeader): Uint8Array {
@@ -137,6 +149,9 @@ export function claimedEnd(segment: Buffer, at: number): number | undefined {
  * The first whole frame at or after `from` with a sequence number of at least `sequence`. Such a frame
  * after a bad one shows that the bad one was written in full once: frames are written one at a time, each
  * after the one before it was durable.
+ *
+ * Many places in old or torn frames can look like the header of a long frame. Their checksums are therefore
+ * derived from shared prefixes, which keeps the search linear.
  */
 export function findLaterFrame(
   segment: Buffer,
@@ -146,10 +161,13 @@ export function findLaterFrame(
 ): number | undefined {
   const highestPossible = sequence + segment.length / FRAME_HEADER_BYTES;
   const end = endBeforeZeros(segment, from);
+  const checksums = new RangeChecksums(segment);
   for (let at = from; at < end && at + FRAME_HEADER_BYTES <= segment.length; at += 4) {
     const found = sequenceAt(segment, at);
     if (found < sequence || found > highestPossible) continue;
-    if (frameAt(segment, at, seed) !== undefined) return at;
+    const frameEnd = claimedEnd(segment, at);
+    if (frameEnd === undefined) continue;
+    if (checksums.of(at + CHECKSUM_BYTES, frameEnd, seed) === segment.readUInt32BE(at)) return at;
   }
   return undefined;
 }

@@ -2,7 +2,7 @@ import type { EntryRun } from "../../../raft/entry-run.ts";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
 import type { XdrWriter } from "../../../xdr/index.ts";
 import { LOG_FRAME_ENTRIES_MAX, logHardStateCodec } from "../../gen/log.ts";
-import { FRAME_HEADER_BYTES, frameChecksum, HARD_STATE_BYTES } from "./format.ts";
+import { endMark, FRAME_HEADER_BYTES, frameChecksum, HARD_STATE_BYTES } from "./format.ts";
 
 const LENGTH_AT = 4;
 const COUNT_AT = FRAME_HEADER_BYTES + 16;
@@ -88,5 +88,11 @@ export class FrameBuilder {
     const frame = writer.view();
     writer.patchUint32(0, frameChecksum(frame, seed));
     return frame;
+  }
+
+  /** Returns the bytes of the finished frame followed by an end mark, as a view. Call it only once. */
+  withEndMark(seed: number): Uint8Array {
+    this.writer.encoded(endMark(this.sequence + 1, seed));
+    return this.writer.view();
   }
 }

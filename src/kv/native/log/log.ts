@@ -14,6 +14,7 @@ import { violated } from "../../platform/invariant.ts";
 import type { Disk } from "../../platform/ports.ts";
 import { DEFAULT_SEGMENT_BYTES, DEFAULT_TAIL_LIMIT_BYTES } from "../policy.ts";
 import { changesTermOrVote, type LogBatch, requireForward, requirePlace, requireRun } from "./batch.ts";
+import { DiscardedSegments } from "./discarded-segments.ts";
 import type { EntryTable } from "./entry-table.ts";
 import type { EntryTail } from "./entry-tail.ts";
 import { EntriesGoneError, LogGoneError } from "./errors.ts";
@@ -41,13 +42,13 @@ export class Log {
   /** Called once, with the first error of a write or a sync. It is never tried again: the owner ends the process. */
   onFailure: (error: unknown) => void = () => {};
 
-  private readonly disk: Disk;
   private readonly segmentBytes: number;
   private readonly entryLimitBytes: number;
   private readonly terms: TermTable;
   private readonly table: EntryTable;
   private readonly tail: EntryTail;
   private readonly segments: SegmentList;
+  private readonly discarded: DiscardedSegments;
   private readonly spare: SpareSegment;
   private readonly segmentWriter: SegmentWriter;
   private readonly writer: GroupCommit;
@@ -55,8 +56,6 @@ export class Log {
 
   private durable: LogIndex;
   private discarding: Promise<void> = Promise.resolve();
-  /** The names of discarded segments whose files still exist, oldest first. */
-  private readonly undeleted: string[] = [];
   /** Counts how often entries were replaced. */
   private truncations = 0;
   private found: RecoveredLog;
@@ -85,12 +84,11 @@ export class Log {
     await disk.syncDirectory();
     const log = new Log(disk, options, segmentBytes, state);
     // Delete the segments before the first entry. A crash just after the log was reset can leave such segments behind.
-    await log.discardSegments(log.firstIndex - 1);
+    await log.discardSegments(log.firstIndex - 1, false);
     return log;
   }
 
   private constructor(disk: Disk, options: LogOptions, segmentBytes: number, state: RecoveredState) {
-    this.disk = disk;
     this.id = state.logId;
     this.segmentBytes = segmentBytes;
     this.entryLimitBytes = Math.min(LOG_ENTRY_MAX, largestEntryIn(segmentBytes));
@@ -99,10 +97,10 @@ export class Log {
     this.tail = state.tail;
     this.durable = state.table.lastIndex;
     this.segments = new SegmentList(state.segments);
-    this.spare = new SpareSegment(disk, segmentBytes, options.freeBytes, {
-      changed: () => this.spareChanged(),
-      failed: (error) => this.fail(error),
-    });
+    const failed = (error: unknown): void => this.fail(error);
+    const spareEvents = { changed: () => this.spareChanged(), failed };
+    this.discarded = new DiscardedSegments(disk, failed);
+    this.spare = new SpareSegment(disk, segmentBytes, options.freeBytes, spareEvents, this.discarded);
     this.segmentWriter = new SegmentWriter(disk, this.segments, this.spare, state.logId);
     const seed = checksumSeed(state.logId);
     const frameLimitBytes = options.frameLimitBytes ?? segmentBytes / FRAME_PART;
@@ -283,10 +281,18 @@ export class Log {
     if (!this.writer.isTermDurable) throw new Error("the log was closed before the term was written");
   }
 
-  /** Removes the segments that hold only entries up to `index`, which must be durable elsewhere. */
-  discardThrough(index: LogIndex): Promise<void> {
+  /** Whether `discardThrough` would remove a segment. */
+  hasSegmentThrough(index: LogIndex): boolean {
+    return this.segments.canDiscardOldest(index);
+  }
+
+  /**
+   * Removes the segments that hold only entries up to `index`, which must be durable elsewhere.
+   * @param keepsFiles  whether the disk has room to keep a few files briefly, for reuse. Default: all are deleted.
+   */
+  discardThrough(index: LogIndex, keepsFiles: boolean = false): Promise<void> {
     this.discarding = this.discarding
-      .then(() => this.discardSegments(index))
+      .then(() => this.discardSegments(index, keepsFiles))
       .catch((error: unknown) => this.fail(error));
     return this.discarding;
   }
@@ -296,9 +302,10 @@ export class Log {
     this.tail.discardBefore(Math.min(index, this.durable) + 1);
   }
 
-  /** Retries what a full disk has prevented: deleting old segments, and preparing the next. Call it periodically. */
+  /** Deletes the files that were not reused, and retries what a full disk has prevented. Call it at each poll. */
   retry(): void {
-    if (this.undeleted.length > 0) void this.discardThrough(this.firstIndex - 1);
+    this.discarded.poll();
+    if (this.discarded.hasSurplus) void this.discardThrough(this.firstIndex - 1, true);
     if (this.full) this.spare.retry();
   }
 
@@ -308,6 +315,7 @@ export class Log {
     if (this.full) await this.spare.close();
     if (this.failure === null) await this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
     await this.spare.close();
+    if (this.failure === null && !this.discarded.isEmpty) void this.discardThrough(this.firstIndex - 1);
     await this.discarding;
     for (const segment of this.segments.all()) await closeSegment(segment);
   }
@@ -388,31 +396,17 @@ export class Log {
     return this.entriesFrom(from, to, limitBytes);
   }
 
-  private async discardSegments(index: LogIndex): Promise<void> {
-    while (this.segments.canDiscardOldest(index)) {
-      const segment = this.segments.takeOldest();
-      this.forgetBefore(this.segments.oldest.firstIndex);
+  private async discardSegments(index: LogIndex, keepsFiles: boolean): Promise<void> {
+    const { segments, discarded } = this;
+    while (segments.canDiscardOldest(index)) {
+      const segment = segments.takeOldest();
+      this.forgetBefore(segments.oldest.firstIndex);
       await closeSegment(segment);
-      this.undeleted.push(segment.name);
+      discarded.add(segment.name);
     }
-    await this.deleteDiscarded();
-  }
-
-  /** Deletes the files of discarded segments. A full copy-on-write file system can refuse that until `retry`. */
-  private async deleteDiscarded(): Promise<void> {
-    if (this.undeleted.length === 0) return;
-    while (this.undeleted.length > 0) {
-      try {
-        await this.disk.remove(this.undeleted[0]!);
-      } catch (error) {
-        if (shortageOf(error) === undefined) throw error;
-        return;
-      }
-      this.undeleted.shift();
-      // Segments are removed one at a time, oldest first. Otherwise a crash could leave a hole in the log.
-      await this.disk.syncDirectory();
-    }
-    if (this.full) this.spare.prepare();
+    if (discarded.isEmpty) return;
+    if (!keepsFiles) discarded.giveUp();
+    if ((await discarded.deleteSurplus()) && this.full) this.spare.prepare();
   }
 
   private forgetBefore(index: LogIndex): void {

@@ -6,6 +6,8 @@
  * segment, that is not whole. That is erased. Everything else that does not check is damage, and stops the
  * server before anything on the disk is changed.
  *
+ * A reused file has old frames after the last one. Their sequence numbers are lower than any that can still come.
+ *
  * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
  * those that it is told to write: a frame begins in the sector in which the one before it ends.
  *
@@ -34,6 +36,7 @@ import {
   decodeHeader,
   encodeHeader,
   endBeforeZeros,
+  endMark,
   type Frame,
   findLaterFrame,
   frameAt,
@@ -308,13 +311,14 @@ class Recovery {
     if (last.header.isFollowed)
       throw this.damaged(segmentName(last.number + 1), 0, "this segment of the log is missing");
     const from = this.end.usedBytes;
-    const dirtyEnd = endBeforeZeros(this.bytes, from);
     const later = findLaterFrame(this.bytes, from, this.nextSequence, this.seed);
     if (later !== undefined) {
       const problem = `record ${this.nextSequence} is damaged: an intact later record follows at byte ${later}`;
       throw this.damaged(last.name, from, problem);
     }
-    this.end = { ...this.end, tornBytes: dirtyEnd - from };
+    const mark = endMark(this.nextSequence, this.seed).subarray(0, last.capacityBytes - from);
+    last.isReused = this.bytes.subarray(from, from + mark.length).equals(mark);
+    if (!last.isReused) this.end = { ...this.end, tornBytes: endBeforeZeros(this.bytes, from) - from };
   }
 
   /**

@@ -12,13 +12,20 @@ export interface Segment {
   readonly capacityBytes: number;
   /** Where the next frame goes. */
   usedBytes: number;
+  /** Whether the rest of the file holds the frames of an earlier segment instead of zeros. */
+  isReused: boolean;
   /** The entries at and after this index, up to where the next segment begins, are in this one. */
   firstIndex: LogIndex;
   /** Reads under way; the file is closed only when they are done. */
   readonly reads: Set<Promise<unknown>>;
 }
 
-export function newSegment(file: DiskFile, header: SegmentHeader, usedBytes: number): Segment {
+export function newSegment(
+  file: DiskFile,
+  header: SegmentHeader,
+  usedBytes: number,
+  isReused: boolean = false,
+): Segment {
   const { segment: number, fileBytes: capacityBytes, prevIndex } = header;
   const name = segmentName(number);
   return {
@@ -28,6 +35,7 @@ export function newSegment(file: DiskFile, header: SegmentHeader, usedBytes: num
     header,
     capacityBytes,
     usedBytes,
+    isReused,
     firstIndex: prevIndex + 1,
     reads: new Set(),
   };

@@ -1,7 +1,7 @@
 import type { HardState } from "../../../raft/types.ts";
 import { violated } from "../../platform/invariant.ts";
 import type { Disk } from "../../platform/ports.ts";
-import { encodeHeader, HEADER_BYTES, type SegmentHeader, segmentName } from "./format.ts";
+import { checksumSeed, encodeHeader, HEADER_BYTES, type SegmentHeader, segmentName } from "./format.ts";
 import type { FrameBuilder } from "./frame-builder.ts";
 import { markFollowed, newSegment, type SegmentList } from "./segment-list.ts";
 import { SPARE_NAME, type SpareSegment } from "./spare-segment.ts";
@@ -12,12 +12,14 @@ export class SegmentWriter {
   private readonly segments: SegmentList;
   private readonly spare: SpareSegment;
   private readonly logId: number;
+  private readonly seed: number;
 
   constructor(disk: Disk, segments: SegmentList, spare: SpareSegment, logId: number) {
     this.disk = disk;
     this.segments = segments;
     this.spare = spare;
     this.logId = logId;
+    this.seed = checksumSeed(logId);
   }
 
   /** Room after the last frame of the current segment. */
@@ -50,10 +52,16 @@ export class SegmentWriter {
     return !frame.beginsAnew && sizeBytes <= this.freeBytes;
   }
 
+  /** Returns the frame with as much of an end mark as fits into the file. */
+  private marked(frame: FrameBuilder, roomBytes: number): Uint8Array {
+    return frame.withEndMark(this.seed).subarray(0, roomBytes);
+  }
+
   private async append(bytes: Uint8Array, frame: FrameBuilder): Promise<number> {
     const segment = this.segments.current;
     const at = segment.usedBytes;
-    await this.spare.writeWhenPossible(() => segment.file.write(at, bytes));
+    const written = segment.isReused ? this.marked(frame, this.freeBytes) : bytes;
+    await this.spare.writeWhenPossible(() => segment.file.write(at, written));
     await segment.file.sync();
     segment.usedBytes = at + bytes.length;
     if (!frame.isWithoutEntries) this.segments.noteEntriesFrom(frame.firstIndex);
@@ -68,7 +76,8 @@ export class SegmentWriter {
     const { capacityBytes } = this.spare;
     if (HEADER_BYTES + bytes.length > capacityBytes)
       violated("a log frame fits into one segment", { frameBytes: bytes.length, capacityBytes });
-    const file = this.spare.take();
+    const { file, isReused } = this.spare.take();
+    const written = isReused ? this.marked(frame, capacityBytes - HEADER_BYTES) : bytes;
     const number = this.segments.current.number + 1;
     const header: SegmentHeader = {
       logId: this.logId,
@@ -82,13 +91,13 @@ export class SegmentWriter {
       isFollowed: false,
     };
     await this.spare.writeWhenPossible(() => file.write(0, encodeHeader(header)));
-    await this.spare.writeWhenPossible(() => file.write(HEADER_BYTES, bytes));
+    await this.spare.writeWhenPossible(() => file.write(HEADER_BYTES, written));
     await file.sync();
     await this.spare.writeWhenPossible(() => this.disk.rename(SPARE_NAME, segmentName(number)));
     await this.disk.syncDirectory();
     await markFollowed(this.segments.current, (write) => this.spare.writeWhenPossible(write));
     if (frame.beginsAnew) this.segments.noteEntriesFrom(frame.firstIndex);
-    this.segments.add(newSegment(file, header, HEADER_BYTES + bytes.length));
+    this.segments.add(newSegment(file, header, HEADER_BYTES + bytes.length, isReused));
     this.spare.prepare();
     return HEADER_BYTES;
   }

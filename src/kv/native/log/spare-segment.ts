@@ -1,5 +1,6 @@
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
+import type { DiscardedSegments } from "./discarded-segments.ts";
 
 /** The file name of the next segment until it is used. */
 export const SPARE_NAME = "next.tmp";
@@ -23,6 +24,12 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 /** Returns the disk's free space, or undefined if it is unknown. */
 export type FreeBytes = () => Promise<number | undefined>;
 
+export interface SpareFile {
+  readonly file: DiskFile;
+  /** Whether the file holds an earlier segment instead of zeros. */
+  readonly isReused: boolean;
+}
+
 export interface SpareSegmentEvents {
   /**
    * Called when the preallocated next segment becomes ready or cannot be created, and when a write stalls or resumes.
@@ -34,7 +41,8 @@ export interface SpareSegmentEvents {
 
 /**
  * The file that becomes the next segment, made ready before it is needed: all its blocks are written, so that
- * using it later neither runs out of space nor changes any metadata that an fdatasync would have to write.
+ * using it later neither runs out of space nor changes any metadata that an fdatasync would have to write. It is the
+ * file of a discarded segment if there is one, and otherwise a new file of zeros.
  *
  * States: none → preparing → ready → (taken) none; preparing → full when the disk is, back by `prepare`;
  * any → closed.
@@ -47,9 +55,10 @@ export class SpareSegment {
   readonly capacityBytes: number;
   private readonly freeBytes: FreeBytes | undefined;
   private readonly events: SpareSegmentEvents;
+  private readonly discarded: DiscardedSegments | undefined;
   /** The disk space that the spare holds, also while it is being prepared. */
   allocatedBytes = 0;
-  private file: DiskFile | undefined;
+  private prepared: SpareFile | undefined;
   private preparing: Promise<void> | undefined;
   private lack: Shortage | null = null;
   /** The number of attempts during this shortage that wrote part of the file before they failed. */
@@ -67,11 +76,13 @@ export class SpareSegment {
     capacityBytes: number,
     freeBytes: FreeBytes | undefined,
     events: SpareSegmentEvents,
+    discarded?: DiscardedSegments,
   ) {
     this.disk = disk;
     this.capacityBytes = capacityBytes;
     this.freeBytes = freeBytes;
     this.events = events;
+    this.discarded = discarded;
   }
 
   /** The resource whose lack blocks the next segment or a write, or null if nothing is blocked. */
@@ -117,9 +128,9 @@ export class SpareSegment {
     // Create no spare file while a write waits for space. That write may go to a new segment that still has the spare's
     // file name.
     if (this.blocked) return;
-    if (this.file !== undefined || this.preparing !== undefined || this.closed) return;
+    if (this.prepared !== undefined || this.preparing !== undefined || this.closed) return;
     this.preparing = this.make().then(
-      (file) => this.done(file),
+      (prepared) => this.done(prepared),
       (error: unknown) => this.failed(error),
     );
   }
@@ -132,7 +143,7 @@ export class SpareSegment {
 
   /** Resolves with true once the spare file is ready, or with false if the spare was closed. */
   async ready(): Promise<boolean> {
-    while (this.file === undefined && !this.closed) {
+    while (this.prepared === undefined && !this.closed) {
       await new Promise<void>((resolve) => {
         this.waiter = resolve;
       });
@@ -141,11 +152,11 @@ export class SpareSegment {
   }
 
   /** The prepared file, which must be ready. The caller renames it. */
-  take(): DiskFile {
-    const file = this.file!;
+  take(): SpareFile {
+    const prepared = this.prepared!;
     this.allocatedBytes = 0;
-    this.file = undefined;
-    return file;
+    this.prepared = undefined;
+    return prepared;
   }
 
   async close(): Promise<void> {
@@ -154,13 +165,20 @@ export class SpareSegment {
     this.tryAgain?.();
     await this.preparing;
     // Take the file before closing it: during shutdown, a full disk may close the spare concurrently.
-    const { file } = this;
-    this.file = undefined;
-    await file?.close();
+    const { prepared } = this;
+    this.prepared = undefined;
+    await prepared?.file.close();
   }
 
-  private async make(): Promise<DiskFile> {
+  private async make(): Promise<SpareFile> {
     await this.removeLeftover();
+    const reused = await this.discarded?.reuseAs(SPARE_NAME, this.capacityBytes);
+    if (reused === undefined) return { file: await this.create(), isReused: false };
+    this.allocatedBytes = this.capacityBytes;
+    return { file: reused, isReused: true };
+  }
+
+  private async create(): Promise<DiskFile> {
     if (this.lack === "space") await this.requireFreeSpace();
     const file = await this.disk.create(SPARE_NAME);
     let at = 0;
@@ -202,9 +220,9 @@ export class SpareSegment {
     this.wastedAttempts += 1;
   }
 
-  private done(file: DiskFile): void {
+  private done(prepared: SpareFile): void {
     this.preparing = undefined;
-    this.file = file;
+    this.prepared = prepared;
     this.lack = null;
     this.wastedAttempts = 0;
     this.retriesToSkip = 0;

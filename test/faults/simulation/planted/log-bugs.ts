@@ -78,9 +78,21 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "checklist 8: segments are removed without syncing the directory in between",
-    file: "src/kv/native/log/log.ts",
+    file: "src/kv/native/log/discarded-segments.ts",
     find: "      await this.disk.syncDirectory();\n",
     replace: "",
+  },
+  {
+    name: "a later discarded segment is reused before an earlier one, which leaves a hole in the log",
+    file: "src/kv/native/log/discarded-segments.ts",
+    find: "    this.names.push(name);",
+    replace: "    this.names.unshift(name);",
+  },
+  {
+    name: "checklist 7: the old frames of a reused segment are taken for later ones",
+    file: "src/kv/native/log/format.ts",
+    find: "if (found < sequence || found > highestPossible) continue;",
+    replace: "if (found > highestPossible) continue;",
   },
   {
     name: "checklist 8: the name of the identity file is not synced",

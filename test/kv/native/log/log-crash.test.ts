@@ -181,7 +181,7 @@ class Life {
   private discard(): void {
     const { commitIndex } = this.states.at(-1)!.hardState;
     // Never behind a place where it is to begin anew: nothing was brought to a store there.
-    void this.log.discardThrough(Math.min(commitIndex, this.log.durableIndex));
+    void this.log.discardThrough(Math.min(commitIndex, this.log.durableIndex), this.world.random() < 0.8);
   }
 }
 

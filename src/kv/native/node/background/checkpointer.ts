@@ -237,7 +237,8 @@ export class Checkpointer {
     const limit = Math.min(this.checkpointIndex, membership.retainedIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : DISCARD_STEP_ENTRIES;
+    const isTight = log.full || this.lack !== null || room?.isTight === true;
+    const stepEntries = isTight || log.hasSegmentThrough(unneeded) ? 1 : DISCARD_STEP_ENTRIES;
     if (unneeded < this.discardedIndex + stepEntries && excess <= this.discardedIndex) return;
     this.discardedIndex = Math.max(unneeded, excess);
     const { savedIndex } = machine.store;
@@ -247,7 +248,7 @@ export class Checkpointer {
         savedIndex,
       });
     raft.discardThrough(this.discardedIndex);
-    void log.discardThrough(this.discardedIndex);
+    void log.discardThrough(this.discardedIndex, !isTight);
   }
 
   /**
