@@ -19,7 +19,7 @@ import {
   type VoteResponse,
 } from "../../../raft/index.ts";
 import type { Raft } from "../../../raft/raft.ts";
-import type { Term } from "../../../raft/types.ts";
+import type { LogIndex, Term } from "../../../raft/types.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
@@ -120,7 +120,8 @@ interface Responder {
  *
  * A turn collects inputs: calls, responses, ticks and completed disk writes. At its end, `pump` proposes the clients'
  * writes, takes the Ready, starts a log write, sends messages, applies entries and responds. Requests that arrive
- * together therefore share one disk write and one message to each peer, without a batching timer.
+ * together therefore share one disk write and one message to each peer, without a batching timer. Two steps of a lone
+ * write do not wait for the end of the turn: an idle follower's log write, and the leader's response.
  */
 export class Node {
   private readonly parts: NodeParts;
@@ -142,6 +143,7 @@ export class Node {
   private seenRole: Role = "follower";
   private seenLeader: ServerId = 0;
   private leaving = false;
+  private readonly attemptPump = (): void => this.attempt(() => this.pump());
 
   constructor(parts: NodeParts) {
     this.parts = parts;
@@ -195,7 +197,20 @@ export class Node {
   wake(): void {
     if (this.pumpIsDue || this.isStopped) return;
     this.pumpIsDue = true;
-    this.parts.clock.endOfTurn(() => this.attempt(() => this.pump()));
+    this.parts.clock.endOfTurn(this.attemptPump);
+  }
+
+  /** Schedules `pump` without waiting for the rest of the turn. Use it only if that would not enlarge a batch. */
+  private wakeNow(): void {
+    if (this.pumpIsDue) return;
+    this.pumpIsDue = true;
+    void Promise.resolve().then(this.attemptPump);
+  }
+
+  /** Whether the commit index has just reached the end of the log, so that no other write can share the responses. */
+  private hasCommittedAllSince(commitIndex: LogIndex): boolean {
+    const { raft } = this.parts;
+    return raft.commitIndex > commitIndex && raft.commitIndex === raft.lastIndex;
   }
 
   /** Handles a vote or append request. Resolves with the response once the state that it reports is on disk. */
@@ -216,9 +231,16 @@ export class Node {
   receive(message: Message): void {
     this.ticker.catchUp();
     if (this.isStopped) return;
-    this.attempt(() => this.parts.raft.receive(message));
-    this.parts.detector.noteMessage(message.from);
-    this.wake();
+    const { raft, log, detector } = this.parts;
+    const { commitIndex } = raft;
+    this.attempt(() => raft.receive(message));
+    detector.noteMessage(message.from);
+    const isUrgent =
+      message.kind === "appendRequest"
+        ? message.entries.length > 0 && log.durableIndex === log.lastIndex
+        : this.hasCommittedAllSince(commitIndex);
+    if (isUrgent) this.wakeNow();
+    else this.wake();
   }
 
   /** Reports to the consensus core that a request to `server` has failed. */
@@ -303,9 +325,11 @@ export class Node {
 
   private persisted(batchId: number): void {
     if (this.isStopped) return;
+    const { commitIndex } = this.parts.raft;
     this.parts.raft.persisted(batchId);
     this.outbox.persisted(batchId);
     this.requestCommitIndex();
+    if (this.hasCommittedAllSince(commitIndex)) this.wakeNow();
     // A follower that applies entries only once per tick need not wake the main loop, since its acknowledgements are
     // already sent.
     if (!this.isDeferring) this.wake();
