@@ -64,6 +64,8 @@ class Bench {
   retained: number = Number.POSITIVE_INFINITY;
   /** Up to where configurations are on the disk besides the log. */
   readonly membership = { retainedIndex: Number.POSITIVE_INFINITY };
+  readonly room = { isTight: false };
+  readonly disk: SimulatedDisk;
   private batchId = 0;
 
   static async start(logRetainBytes: number = Number.POSITIVE_INFINITY): Promise<Bench> {
@@ -72,12 +74,19 @@ class Bench {
     const disk = new SimulatedDisk({ random: seededRandom(1), later: hanging.later });
     const options = { random: randomPort(seededRandom(2)), segmentBytes: SEGMENT_BYTES };
     const log = await clock.complete(Log.open(disk.mount(), options), 1_000, "the log is open");
-    return new Bench(clock, hanging, log, logRetainBytes);
+    return new Bench(clock, hanging, disk, log, logRetainBytes);
   }
 
   isBeingRead = false;
 
-  private constructor(clock: SimulatedClock, hanging: Hanging, log: Log, logRetainBytes: number) {
+  private constructor(
+    clock: SimulatedClock,
+    hanging: Hanging,
+    disk: SimulatedDisk,
+    log: Log,
+    logRetainBytes: number,
+  ) {
+    this.disk = disk;
     this.clock = clock;
     this.hanging = hanging;
     this.log = log;
@@ -91,6 +100,7 @@ class Bench {
       clock: new ProcessClock(clock, 123),
       membership: this.membership,
       logRetainBytes,
+      room: this.room,
       source: { retainedIndex: () => this.retained },
       isBeingRead: () => this.isBeingRead,
       onFailure: (error) => this.failures.push(error),
@@ -267,13 +277,27 @@ test("the log is discarded only up to what is in a durable checkpoint, and on th
   assert.ok(bench.log.firstIndex > 1 && bench.log.firstIndex <= DISCARD_STEP + 6);
 });
 
-test("the log is not discarded for a few entries", async () => {
+test("the log is not discarded for a few entries, unless that frees a segment", async () => {
   const bench = await Bench.start();
   await bench.write(DISCARD_STEP - 1);
-  await bench.pass(DUE_MS + 200, DISCARD_STEP - 1);
+  const lastOfFirstSegment = bench.log.lastIndexBeyond(0);
+  await bench.pass(DUE_MS + 200, lastOfFirstSegment - 1);
   assert.is(bench.checkpointIndex, DISCARD_STEP - 1);
-  await bench.pass(200, DISCARD_STEP - 1);
+  await bench.pass(200, lastOfFirstSegment - 1);
   assert.equal(bench.discarded, []);
+  await bench.pass(200, lastOfFirstSegment);
+  assert.equal(bench.discarded, [lastOfFirstSegment]);
+});
+
+test("the file of a discarded segment is kept for reuse, unless the disk has little room", async () => {
+  for (const isTight of [false, true]) {
+    const bench = await Bench.start();
+    bench.room.isTight = isTight;
+    await bench.write(DISCARD_STEP);
+    await bench.pass(DUE_MS + 400, DISCARD_STEP);
+    assert.is(bench.log.segmentCount, 1);
+    assert.is(bench.disk.names.includes("0000000000000001.log"), !isTight);
+  }
 });
 
 test("a full disk: the alarm is up, it is tried again soon, and what had changed is in the one that succeeds", async () => {
