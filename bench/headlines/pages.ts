@@ -3,11 +3,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatNumber } from "../harness/table.ts";
 import { chartOf } from "./chart.ts";
+import { rivalsTable } from "./rivals.ts";
 import { type Group, type Headline, headlinesOf } from "./rows.ts";
 
 const FIGURES = "docs/reference/figures.md";
 const CHART = "docs/reference/figures.svg";
 const FIRST_TABLE = /(?:^\|.*\n)+/m;
+const RIVALS_TABLE = /^\| Sundial's throughput.*\n(?:^\|.*\n)*/m;
 
 function tableOf(groups: readonly Group<Headline>[]): string {
   const lines = groups.flatMap(({ title, unit, isHigherBetter, rows }) => [
@@ -21,9 +23,12 @@ function tableOf(groups: readonly Group<Headline>[]): string {
 
 /** Returns the contents that each file should have, by its path in the repository. */
 export function headlinePages(root: string): Record<string, string> {
-  const groups = headlinesOf(readFileSync(join(root, "bench/store-figures.md"), "utf8"));
+  const recorded = readFileSync(join(root, "bench/store-figures.md"), "utf8");
+  const groups = headlinesOf(recorded);
   return {
-    [FIGURES]: readFileSync(join(root, FIGURES), "utf8").replace(FIRST_TABLE, tableOf(groups)),
+    [FIGURES]: readFileSync(join(root, FIGURES), "utf8")
+      .replace(FIRST_TABLE, tableOf(groups))
+      .replace(RIVALS_TABLE, rivalsTable(recorded)),
     [CHART]: chartOf(groups),
   };
 }

@@ -8,6 +8,7 @@ import {
   type Reader,
   rowsOfSection,
 } from "../../../bench/headlines/recorded.ts";
+import { rivalsTable } from "../../../bench/headlines/rivals.ts";
 
 const PAGE = `# Figures
 
@@ -16,6 +17,14 @@ const PAGE = `# Figures
 | benchmark | unit | Sundial | peer | ratio |
 | --- | --- | --: | --: | --: |
 | put | 1/s | 38,777 | etcd 3.7 8,423 | 5.52x |
+
+## rivals
+
+| benchmark | unit | Sundial | peer | ratio |
+| --- | --- | --: | --: | --: |
+| put | 1/s | 1,000 | NATS 2.15 2,000 | 0.500x |
+|   p99 latency | ms | 3.00 | NATS 2.15 1.00 | 3.00x |
+| put | 1/s | 1,000 | bare Node 4,000 | 0.250x |
 
 ## fairness
 
@@ -38,6 +47,15 @@ test("results are read from each kind of table", () => {
   assert.equal(read("lost-server", outage("leader")), { sundial: "400", etcd: "1,600", ratio: 0.25 });
   assert.throws(() => read("work", comparison("get")), /no row "get"/);
   assert.throws(() => read("jobs", comparison("put")), /no section "jobs"/);
+});
+
+test("the table of rivals has a column for each peer", () => {
+  assert.equal(rivalsTable(PAGE).split("\n"), [
+    "| Sundial's throughput, relative to | NATS 2.15 | bare Node |",
+    "|---|--:|--:|",
+    "| put | 0.500x | 0.250x |",
+    "",
+  ]);
 });
 
 test("a bar points to the winner, and equal factors have equal lengths", () => {

@@ -1,0 +1,23 @@
+/** The table of docs/reference/figures.md that compares puts with several other systems. */
+import { rowsOfSection } from "./recorded.ts";
+
+/**
+ * Returns a table with a row for each workload and a column for each peer, which holds the ratio of the throughputs.
+ * @param page  the text of bench/store-figures.md
+ */
+export function rivalsTable(page: string): string {
+  const results = rowsOfSection(page, "rivals")
+    .filter(([, unit]) => unit === "1/s")
+    .map(([workload, , , peer, ratio]) => ({ workload, peer: peer!.replace(/ \S+$/, ""), ratio }));
+  const peers = [...new Set(results.map(({ peer }) => peer))];
+  const ratioOf = (workload: string | undefined, peer: string): string =>
+    results.find((result) => result.workload === workload && result.peer === peer)?.ratio ?? "";
+  const lines = [...new Set(results.map(({ workload }) => workload))].map(
+    (workload) => `| ${workload} | ${peers.map((peer) => ratioOf(workload, peer)).join(" | ")} |`,
+  );
+  const head = [
+    `| Sundial's throughput, relative to | ${peers.join(" | ")} |`,
+    `|---|${"--:|".repeat(peers.length)}`,
+  ];
+  return [...head, ...lines, ""].join("\n");
+}
