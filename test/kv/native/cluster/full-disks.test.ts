@@ -21,7 +21,7 @@ async function putMany(cluster: SimulatedCluster, valueBytes: number): Promise<b
 }
 
 function delayNewSegments(cluster: SimulatedCluster, server: SimulatedServer, delayMs: number): void {
-  const disk = server.log["disk"];
+  const disk = server.log["discarded"]["disk"];
   const create = disk.create.bind(disk);
   disk.create = async (name) => {
     await new Promise<void>((resolve) => cluster.clock.after(delayMs, resolve));
