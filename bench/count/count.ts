@@ -14,7 +14,7 @@ import { type CountTotals, planOf } from "./plan.ts";
 import { ScriptSteps } from "./steps.ts";
 
 /** Optimised code allocates less, but when V8 optimises a function depends on timing. These flags leave it out. */
-const V8_FLAGS = ["--max-opt=1", "--predictable", "--random-seed=1", "--no-flush-bytecode"];
+const V8_FLAGS = ["--max-opt=1", "--predictable", "--random-seed=1", "--no-flush-bytecode", "--expose-gc"];
 /** All file operations must pass through the one thread that `LockStep` controls. */
 const ENVIRONMENT = { UV_THREADPOOL_SIZE: "1", UV_USE_IO_URING: "0", NODE_OPTIONS: "" };
 
