@@ -14,7 +14,7 @@ test("an edit updates its page, also outside the manual", () => {
   for (const [source, page] of [
     ["docs/architecture.md", "docs/architecture.md"],
     ["CHANGELOG.md", "CHANGELOG.md"],
-    ["site/package.json", "site/package.json.md"],
+    ["idl/kv.x", "idl/kv.x.md"],
   ] as const) {
     assert.ok(watched.includes(join(ROOT, source)), source);
     const current = readPage(page);
