@@ -172,6 +172,17 @@ export function findLaterFrame(
   return undefined;
 }
 
+/**
+ * Returns the size of the unfinished frame at `from`. If its header is intact, the old bytes of a reused file do not
+ * count.
+ */
+export function tornBytesAt(segment: Buffer, from: number, sequence: number): number {
+  const dirtyEnd = endBeforeZeros(segment, from);
+  const frameEnd = claimedEnd(segment, from);
+  const hasHeader = frameEnd !== undefined && sequenceAt(segment, from) === sequence;
+  return (hasHeader ? Math.min(frameEnd, dirtyEnd) : dirtyEnd) - from;
+}
+
 const ZEROS = new Uint8Array(16_384);
 
 /** Where the zeros at the end of a segment begin, but not before `from`. */

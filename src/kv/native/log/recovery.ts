@@ -43,6 +43,7 @@ import {
   HEADER_BYTES,
   type SegmentHeader,
   segmentName,
+  tornBytesAt,
 } from "./format.ts";
 import { markFollowed, newSegment, type Segment } from "./segment-list.ts";
 import { SPARE_NAME, writeZeros } from "./spare-segment.ts";
@@ -318,7 +319,8 @@ class Recovery {
     }
     const mark = endMark(this.nextSequence, this.seed).subarray(0, last.capacityBytes - from);
     last.isReused = this.bytes.subarray(from, from + mark.length).equals(mark);
-    if (!last.isReused) this.end = { ...this.end, tornBytes: endBeforeZeros(this.bytes, from) - from };
+    if (!last.isReused)
+      this.end = { ...this.end, tornBytes: tornBytesAt(this.bytes, from, this.nextSequence) };
   }
 
   /**
@@ -345,10 +347,11 @@ class Recovery {
     await segment.file.sync();
   }
 
-  /** Overwrites an unfinished frame with zeros, and writes blocks that are missing. */
+  /** Overwrites everything after the last frame with zeros, and writes blocks that are missing. */
   private async clearEnd(segment: Segment): Promise<void> {
-    const { usedBytes, tornBytes } = this.end;
-    await writeZeros(segment.file, usedBytes, usedBytes + tornBytes);
+    const { usedBytes } = this.end;
+    await writeZeros(segment.file, usedBytes, endBeforeZeros(this.bytes, usedBytes));
+    segment.isReused = false;
     await writeZeros(segment.file, Math.max(this.bytes.length, usedBytes), segment.capacityBytes);
     await segment.file.sync();
   }

@@ -115,6 +115,36 @@ test("an intact old frame in the place of a lost end mark is not taken for a new
   assert.not.ok(disk.contentOf(last).subarray(end).some(Boolean));
 });
 
+test("the size of a torn frame does not include the old bytes, but they are erased with it", async () => {
+  const { disk, driver, last } = await reusedLog();
+  await append(driver);
+  const content = disk.contentOf(last);
+  const start = HEADER_BYTES + FRAME_BYTES;
+  content[start + 100]! ^= 1;
+  disk.overwrite(last, content);
+  assert.is((await openLog(disk)).recovered.tornBytes, FRAME_BYTES);
+  assert.not.ok(disk.contentOf(last).subarray(start).some(Boolean));
+});
+
+test("a closed log ends in zeros, as older releases expect, unless it was only read", async () => {
+  const { disk, last } = await reusedLog();
+  disk.endProcess();
+  const found = disk.contentOf(last);
+  await (await openLog(disk)).close();
+  assert.ok(disk.contentOf(last).equals(found));
+  const driver = await openDriver(disk);
+  await append(driver);
+  await driver.log.close();
+  disk.losePower();
+  assert.not.ok(
+    disk
+      .contentOf(last)
+      .subarray(HEADER_BYTES + 2 * FRAME_BYTES)
+      .some(Boolean),
+  );
+  assert.is((await openLog(disk)).lastIndex, driver.log.lastIndex);
+});
+
 test("a lost write in a reused segment is damage, although it brings an end mark back", async () => {
   const { disk, driver, last } = await reusedLog();
   const before = disk.contentOf(last);
