@@ -18,6 +18,7 @@ import {
   CHECKPOINT_STEADY_MS,
   DISCARD_STEP_ENTRIES,
   LOG_GROWTH,
+  LONG_LOG_SEGMENTS,
 } from "../../policy.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
@@ -238,7 +239,8 @@ export class Checkpointer {
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
     const isTight = log.full || this.lack !== null || room?.isTight === true;
-    const stepEntries = isTight || log.hasSegmentThrough(unneeded) ? 1 : DISCARD_STEP_ENTRIES;
+    const freesFile = log.segmentCount >= LONG_LOG_SEGMENTS && log.hasSegmentThrough(unneeded);
+    const stepEntries = isTight || freesFile ? 1 : DISCARD_STEP_ENTRIES;
     if (unneeded < this.discardedIndex + stepEntries && excess <= this.discardedIndex) return;
     this.discardedIndex = Math.max(unneeded, excess);
     const { savedIndex } = machine.store;

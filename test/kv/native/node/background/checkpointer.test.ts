@@ -6,6 +6,7 @@ import * as assert from "uvu/assert";
 import { KV_PUT, KvWhen, kvPutArgsCodec } from "../../../../../src/kv/gen/kv.ts";
 import { Log } from "../../../../../src/kv/native/log/log.ts";
 import { Checkpointer } from "../../../../../src/kv/native/node/background/checkpointer.ts";
+import { LONG_LOG_SEGMENTS } from "../../../../../src/kv/native/policy.ts";
 import { encodeCommand, stampCommand } from "../../../../../src/kv/native/state/command.ts";
 import { openStateMachine } from "../../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../../src/kv/native/state/state-machine.ts";
@@ -277,13 +278,21 @@ test("the log is discarded only up to what is in a durable checkpoint, and on th
   assert.ok(bench.log.firstIndex > 1 && bench.log.firstIndex <= DISCARD_STEP + 6);
 });
 
-test("the log is not discarded for a few entries, unless that frees a segment", async () => {
+test("the log is not discarded for a few entries", async () => {
+  const bench = await Bench.start();
+  await bench.write(DISCARD_STEP - 1);
+  await bench.pass(DUE_MS + 200, DISCARD_STEP - 1);
+  assert.is(bench.checkpointIndex, DISCARD_STEP - 1);
+  await bench.pass(200, DISCARD_STEP - 1);
+  assert.equal(bench.discarded, []);
+});
+
+test("a long log is discarded as soon as that frees a segment", async () => {
   const bench = await Bench.start();
   await bench.write(DISCARD_STEP - 1);
   const lastOfFirstSegment = bench.log.lastIndexBeyond(0);
-  await bench.pass(DUE_MS + 200, lastOfFirstSegment - 1);
-  assert.is(bench.checkpointIndex, DISCARD_STEP - 1);
-  await bench.pass(200, lastOfFirstSegment - 1);
+  while (bench.log.segmentCount < LONG_LOG_SEGMENTS) await bench.write(DISCARD_STEP / 4);
+  await bench.pass(DUE_MS + 400, lastOfFirstSegment - 1);
   assert.equal(bench.discarded, []);
   await bench.pass(200, lastOfFirstSegment);
   assert.equal(bench.discarded, [lastOfFirstSegment]);
