@@ -23,8 +23,8 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 1: the first frame of a segment is written without fdatasync",
     file: "src/kv/native/log/segment-writer.ts",
-    find: "    await file.sync();\n",
-    replace: "",
+    find: "written));\n    await file.sync();\n",
+    replace: "written));\n",
   },
   {
     name: "checklist 1: what was appended during a write counts as written with it",
