@@ -15,7 +15,10 @@ export function watchForEmptySlots(): void {
     const { clock, machine } = this["parts"];
     const { place } = waiter;
     let hadRoom = false;
+    let isWaiting = true;
     const look = (): void => {
+      // A timer that became due while the process was paused still runs after it has been cancelled.
+      if (!isWaiting) return;
       const ahead = machine.store.count({ start: startOfPlaces(lockOf(place)), end: place });
       const limit = limitAt(machine, place) ?? 0;
       if (hadRoom && ahead < limit) violated("no slot stays empty while somebody waits", { ahead, limit });
@@ -23,6 +26,9 @@ export function watchForEmptySlots(): void {
       cancel = clock.after(LOOK_MS, look);
     };
     let cancel = clock.after(LOOK_MS, look);
-    return wait.call(this, waiter, ...rest).finally(() => cancel());
+    return wait.call(this, waiter, ...rest).finally(() => {
+      isWaiting = false;
+      cancel();
+    });
   };
 }
