@@ -213,10 +213,8 @@ export const FIRST_SEGMENT_BYTES: number = 1 << 20;
 export const DEFAULT_TAIL_LIMIT_BYTES: number = 16 << 20;
 /** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
 export const HELD_BYTES_MAX: number = 16 << 20;
-/** The log is trimmed only when this many entries can be dropped, unless it is long or disk space is short. */
+/** The log is trimmed only when this many entries can be dropped, unless a file can be reused or disk space is short. */
 export const DISCARD_STEP_ENTRIES = 4_096;
-/** A log with this many segments is trimmed as soon as that frees one, whose file can then be reused. */
-export const LONG_LOG_SEGMENTS = 4;
 /** The most files of discarded segments that are kept for reuse. One checkpoint can free several segments. */
 export const KEPT_SEGMENTS_MAX = 4;
 /** They are deleted after this many polls in which none was reused. A slowly growing log can afford its zeros. */
@@ -227,10 +225,6 @@ export const KEPT_SEGMENT_POLLS = 20;
  */
 export const LOG_GROWTH = 4;
 
-assertPolicy(
-  LONG_LOG_SEGMENTS <= KEPT_SEGMENTS_MAX,
-  "the files that trimming a long log frees can all be kept",
-);
 assertPolicy(FIRST_SEGMENT_BYTES <= DEFAULT_SEGMENT_BYTES, "the first segment is the smallest");
 assertPolicy(
   2 * RAFT_LIMITS.inflightBytesLimit <= Math.min(DEFAULT_TAIL_LIMIT_BYTES, HELD_BYTES_MAX),

@@ -18,7 +18,6 @@ import {
   CHECKPOINT_STEADY_MS,
   DISCARD_STEP_ENTRIES,
   LOG_GROWTH,
-  LONG_LOG_SEGMENTS,
 } from "../../policy.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
@@ -239,7 +238,9 @@ export class Checkpointer {
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
     const isTight = log.full || this.lack !== null || room?.isTight === true;
-    const freesFile = log.segmentCount >= LONG_LOG_SEGMENTS && log.hasSegmentThrough(unneeded);
+    // A segment is freed early so that its file can be reused. A complete log is not trimmed for that reason, because a
+    // salvage can rebuild a lost store from it.
+    const freesFile = log.firstIndex > 1 && log.hasSegmentThrough(unneeded);
     const stepEntries = isTight || freesFile ? 1 : DISCARD_STEP_ENTRIES;
     if (unneeded < this.discardedIndex + stepEntries && excess <= this.discardedIndex) return;
     this.discardedIndex = Math.max(unneeded, excess);

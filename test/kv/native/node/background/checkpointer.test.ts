@@ -6,7 +6,6 @@ import * as assert from "uvu/assert";
 import { KV_PUT, KvWhen, kvPutArgsCodec } from "../../../../../src/kv/gen/kv.ts";
 import { Log } from "../../../../../src/kv/native/log/log.ts";
 import { Checkpointer } from "../../../../../src/kv/native/node/background/checkpointer.ts";
-import { LONG_LOG_SEGMENTS } from "../../../../../src/kv/native/policy.ts";
 import { encodeCommand, stampCommand } from "../../../../../src/kv/native/state/command.ts";
 import { openStateMachine } from "../../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../../src/kv/native/state/state-machine.ts";
@@ -287,15 +286,26 @@ test("the log is not discarded for a few entries", async () => {
   assert.equal(bench.discarded, []);
 });
 
-test("a long log is discarded as soon as that frees a segment", async () => {
+test("a complete log is not discarded just to free a segment, so a salvage can rebuild the store", async () => {
   const bench = await Bench.start();
   await bench.write(DISCARD_STEP - 1);
-  const lastOfFirstSegment = bench.log.lastIndexBeyond(0);
-  while (bench.log.segmentCount < LONG_LOG_SEGMENTS) await bench.write(DISCARD_STEP / 4);
-  await bench.pass(DUE_MS + 400, lastOfFirstSegment - 1);
+  while (bench.log.segmentCount < 8) await bench.write(DISCARD_STEP / 4);
+  await bench.pass(DUE_MS + 400, DISCARD_STEP - 1);
+  assert.ok(bench.checkpointIndex >= DISCARD_STEP - 1 && bench.log.hasSegmentThrough(DISCARD_STEP - 1));
   assert.equal(bench.discarded, []);
-  await bench.pass(200, lastOfFirstSegment);
-  assert.equal(bench.discarded, [lastOfFirstSegment]);
+});
+
+test("once its start is gone, the log is discarded as soon as that frees a segment", async () => {
+  const bench = await Bench.start();
+  await bench.write(DISCARD_STEP);
+  await bench.pass(DUE_MS + 400, DISCARD_STEP);
+  while (bench.log.segmentCount < 2) await bench.write(DISCARD_STEP / 16);
+  const lastOfSegment = bench.log.lastIndexBeyond(0);
+  assert.ok(lastOfSegment < 2 * DISCARD_STEP);
+  await bench.pass(DUE_MS + 400, lastOfSegment - 1);
+  assert.equal(bench.discarded, [DISCARD_STEP]);
+  await bench.pass(200, lastOfSegment);
+  assert.equal(bench.discarded, [DISCARD_STEP, lastOfSegment]);
 });
 
 test("the file of a discarded segment is kept for reuse, unless the disk has little room", async () => {
