@@ -11,7 +11,6 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { clients } from "./clients.ts";
 import { codec } from "./codec.ts";
-import { embedded } from "./embedded.ts";
 import { failover } from "./failover.ts";
 import { judge, type Result } from "./harness/comparison.ts";
 import { describeMachine } from "./harness/machine.ts";
@@ -51,7 +50,6 @@ const PARTS: readonly Part[] = [
   clients,
   pythonAsyncio,
   startup,
-  embedded,
   failover,
   scale,
   leases,

@@ -1,6 +1,6 @@
 /**
- * The smallest memory limit that three servers survive: `npx tsx bench/size/memory-limit.ts [MIB…]`, after
- * `npm run build`. Each limit takes about a minute, and the first failure ends the run.
+ * The smallest memory limit that three servers survive: `npm run bench -- memory-limit [MIB…]`. Each limit takes
+ * about a minute, and the first failure ends the run.
  */
 import { join } from "node:path";
 import { SERVERS, VALUE_BYTES } from "../harness/kv-cluster.ts";

@@ -39,13 +39,6 @@ export class EtcdCluster implements KvCluster {
   }
 
   static async start(workspace: Workspace, etcd: string, loadProgram: string): Promise<EtcdCluster> {
-    const cluster = await EtcdCluster.launch(workspace, etcd, loadProgram);
-    await cluster.leader();
-    return cluster;
-  }
-
-  /** Starts the servers without waiting for a leader. */
-  static async launch(workspace: Workspace, etcd: string, loadProgram: string): Promise<EtcdCluster> {
     const ports = await freePorts(2 * SERVERS);
     const names = Array.from({ length: SERVERS }, (_, i) => `etcd-${i + 1}`);
     const peerUrls = ports.slice(SERVERS).map((port) => `http://127.0.0.1:${port}`);
@@ -65,7 +58,9 @@ export class EtcdCluster implements KvCluster {
       const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
       return { name, endpoint: `127.0.0.1:${ports[i]}`, args, running: workspace.start(name, etcd, args) };
     });
-    return new EtcdCluster(workspace, etcd, loadProgram, members);
+    const cluster = new EtcdCluster(workspace, etcd, loadProgram, members);
+    await cluster.leader();
+    return cluster;
   }
 
   get addresses(): string {
