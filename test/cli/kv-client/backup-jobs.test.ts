@@ -1,11 +1,10 @@
 /** kv_client snapshot backup: one job does not delete or hide the backups of another. */
-import { chmodSync, chownSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, relative } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { readHeader } from "../../../src/cli/kv-client/backup/backup-file.ts";
-import { spaceAdvice } from "../../../src/cli/kv-client/backup/rotation.ts";
 import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/snapshot-file/header.ts";
+import { ROOT, run } from "../../support/child-programs.ts";
 import { type LocalServer, withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -95,8 +94,7 @@ test("the advice for a full disk names the files that do not count towards --kee
     writeFileSync(pathOf(changed), "notes");
     renameSync(pathOf(renamed), pathOf("upgrade.sundial"));
     chmodSync(pathOf(denied), 0);
-    const about = (await readHeader(pathOf(small)))!;
-    const advice = await withoutRoot(directory.path, () => spaceAdvice(directory.path, { about }));
+    const advice = await adviceWithoutPrivileges(directory.path, pathOf(small));
     assert.match(advice, `${denied} is kept, because this user has no permission to read it; make this user`);
     assert.match(advice, `${changed} is kept, because it is unreadable or has been changed`);
     assert.match(advice, `backups without history do not count towards --keep: ${pathOf(small)};`);
@@ -104,18 +102,17 @@ test("the advice for a full disk names the files that do not count towards --kee
     assert.not.match(advice, counted!);
   }));
 
-/** Runs `action` as a user to whom file permissions apply, and who owns the directory. */
-async function withoutRoot<T>(directory: string, action: () => Promise<T>): Promise<T> {
-  if (process.geteuid!() !== 0) return action();
-  const nobody = 65_534;
-  for (const name of [".", ...readdirSync(directory)]) chownSync(join(directory, name), nobody, nobody);
-  chmodSync(dirname(directory), 0o711);
-  process.seteuid!(nobody);
-  try {
-    return await action();
-  } finally {
-    process.seteuid!(0);
-  }
+/** Returns the advice for a backup like `sample`, from a process to which file permissions apply even as root. */
+async function adviceWithoutPrivileges(directory: string, sample: string): Promise<string> {
+  const program = `
+    import { readHeader } from "./src/cli/kv-client/backup/backup-file.ts";
+    import { spaceAdvice } from "./src/cli/kv-client/backup/rotation.ts";
+    const [directory, sample] = process.argv.slice(1);
+    console.log(await spaceAdvice(directory, { about: await readHeader(sample) }));`;
+  const drop = process.geteuid!() === 0 ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] : [];
+  const node = [process.execPath, "--import=tsx", "--input-type=module", "-e", program];
+  const { stdout, stderr } = await run([...drop, ...node, directory, sample], { cwd: ROOT });
+  return stdout + stderr;
 }
 
 test("a run without --keep keeps as many backups as the earlier runs", () =>
