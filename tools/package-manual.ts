@@ -1,6 +1,7 @@
 /** Adapts the manual's pages to a package that contains only some of them. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { MANIFEST } from "./manifest.ts";
 
 /** Matches a code block, which must stay unchanged, or a link with a relative path. */
 const CODE_OR_LINK = /^```.*?^```$|\[([^[\]]+)\]\(([\w./-]+)(#[\w-]+)?\)/gms;
@@ -18,14 +19,23 @@ export function mapLinks(text: string, newPathOf: (path: string) => string | und
   });
 }
 
-/** Removes the links to files that the package in `directory` lacks, and copies `firstPage` to its README. */
-export function finishManual(directory: string, firstPage: string): void {
+/**
+ * Points the links to files that the package in `directory` lacks at the release's tag in the repository, or removes them if
+ * the repository has no URL. It then copies `firstPage` to the package's README.
+ */
+export function finishManual(
+  directory: string,
+  firstPage: string,
+  { homepage, version }: Pick<typeof MANIFEST, "homepage" | "version"> = MANIFEST,
+): void {
   for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
     if (!name.endsWith(".md")) continue;
-    const page = join(directory, name);
-    editFile(page, (text) =>
-      mapLinks(text, (path) => (existsSync(join(dirname(page), path)) ? path : undefined)),
-    );
+    const newPathOf = (path: string): string | undefined => {
+      const file = join(dirname(name), path);
+      if (existsSync(join(directory, file))) return path;
+      return homepage === undefined ? undefined : `${homepage}/blob/v${version}/${file}`;
+    };
+    editFile(join(directory, name), (text) => mapLinks(text, newPathOf));
   }
   const text = readFileSync(join(directory, firstPage), "utf8");
   const readme = mapLinks(text, (path) => join(dirname(firstPage), path));

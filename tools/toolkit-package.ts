@@ -30,7 +30,7 @@ const TUTORIAL = "docs/toolkit/tutorial.md";
 
 function writeDocuments(directory: string): void {
   editFile(join(directory, "examples/README.md"), (text) =>
-    text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),
+    text.replace(/## (Common jobs|With the store)\n[\s\S]*?(?=## )/g, ""),
   );
   editFile(join(directory, "docs/toolkit/nfs.md"), (text) => text.replace(/To read the store's .*\n\n/, ""));
   editFile(join(directory, TUTORIAL), (text) =>
