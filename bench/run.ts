@@ -23,7 +23,6 @@ import { jobs } from "./jobs.ts";
 import { json } from "./json.ts";
 import { leases } from "./leases.ts";
 import { log } from "./log.ts";
-import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
 import { overload } from "./overload.ts";
 import { pythonAsyncio } from "./python-asyncio.ts";
@@ -46,7 +45,6 @@ const PARTS: readonly Part[] = [
   overload,
   http,
   log,
-  moving,
   clients,
   pythonAsyncio,
   startup,
