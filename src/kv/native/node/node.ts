@@ -93,7 +93,7 @@ export interface NodeParts {
   readonly reserve: Pick<DiskReserve, "poll">;
   readonly handover: Pick<Handover, "poll" | "successor">;
   readonly logTime: LogTime;
-  readonly stamper: Pick<Stamper, "poll" | "startIfNew">;
+  readonly stamper: Pick<Stamper, "poll" | "applied">;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
   readonly peers: Pick<Peers, "send" | "isBlocked" | "longestRoundTripMs" | "areReceivingBulk">;
@@ -406,7 +406,7 @@ export class Node {
   private noticeApplied(): void {
     const { raft, machine, reads, waiters, logTime } = this.parts;
     if (this.seenRole === "leader" && logTime.follow(machine, raft.term)) this.wake();
-    this.parts.stamper.startIfNew();
+    this.parts.stamper.applied();
     waiters.applied();
     reads.applied(machine.appliedIndex);
   }

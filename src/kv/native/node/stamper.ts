@@ -26,6 +26,8 @@ export class Stamper {
   private readonly parts: StamperParts;
   /** When this server, as the leader, found that the cluster had never had a write. */
   private newSinceMs: number | undefined;
+  /** Whether `holdsWrites` has held writes back because the cluster's level was unknown. */
+  private awaitsLevel = false;
   /** The revision of the last correction that needs no further report. */
   private reportedRevision: number | undefined;
 
@@ -39,9 +41,22 @@ export class Stamper {
     return this.parts.wallClock.nowMs();
   }
 
-  /** Whether the leader must hold writes back, because a new cluster is about to record them. */
-  get isStarting(): boolean {
-    return this.newSinceMs !== undefined && this.parts.clock.nowMs() < this.newSinceMs + START_WAIT_MS;
+  /**
+   * Returns whether a leader below `STAMP_LEVEL` must hold writes back, because they may need stamps. A new cluster is about
+   * to reach that level, and a new leader's log may have reached it in entries that are not applied yet.
+   */
+  holdsWrites(): boolean {
+    const { raft, machine, levels, clock } = this.parts;
+    this.awaitsLevel = machine.appliedTerm !== raft.term && !levels.hasOlderMember(STAMP_LEVEL);
+    if (this.awaitsLevel) return true;
+    return this.newSinceMs !== undefined && clock.nowMs() < this.newSinceMs + START_WAIT_MS;
+  }
+
+  /** Call it after applying entries. */
+  applied(): void {
+    if (this.awaitsLevel) this.parts.wake();
+    this.awaitsLevel = false;
+    this.startIfNew();
   }
 
   /** Whether the next write would correct the times that a wrong clock has given to earlier changes. */
@@ -58,8 +73,8 @@ export class Stamper {
     this.startIfNew();
   }
 
-  /** Raises the feature level of a cluster that has had no write. Call it on the leader after applying entries. */
-  startIfNew(): void {
+  /** Raises the feature level of a cluster that has had no write, if this server is its leader. */
+  private startIfNew(): void {
     const { raft, machine, levels, clock, wake } = this.parts;
     if (this.newSinceMs === undefined && machine.hasTime) return;
     if (raft.role !== "leader" || machine.appliedTerm !== raft.term) return;

@@ -50,7 +50,7 @@ export interface WriteQueueOptions {
   /** The source of the commands' timestamps. No write is proposed until the log time is known. */
   readonly logTime: Pick<LogTime, "nowMs">;
   /** The source of the commands' wall-clock times. */
-  readonly stamper: Pick<Stamper, "nowMs" | "isStarting">;
+  readonly stamper: Pick<Stamper, "nowMs" | "holdsWrites">;
   /** Reads from history the results that were not collected when a transaction was applied. Never rejects. */
   readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
   readonly health: Pick<ServerHealth, "lackFor" | "writableBytes">;
@@ -376,8 +376,9 @@ export class WriteQueue {
       return;
     }
     const nowMs = logTime.nowMs();
-    if (nowMs === undefined || this.overdueIndex !== 0 || stamper.isStarting) return;
+    if (nowMs === undefined || this.overdueIndex !== 0) return;
     if (this.hasStamps) this.addMissingStamps();
+    else if (stamper.holdsWrites()) return;
     const { batch, batchBytes, rest } = this.nextBatch();
     if (batch.length === 0) return;
     const pendingRoom = log.pendingRoomFor(batchBytes, batch.length);

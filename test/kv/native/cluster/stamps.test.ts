@@ -268,4 +268,31 @@ test("an upgraded cluster records times only after the setting, which needs all 
   assert.equal([page!.entries.length, page!.isCutOff], [1, true]);
 });
 
+test("a new leader that has not yet applied the feature level still records the time of a write", async () => {
+  const bench = await Bench.start({ level: STAMP_LEVEL - 1 });
+  const { cluster } = bench;
+  await bench.put("old");
+  for (const server of cluster.servers) {
+    server.level = FEATURE_LEVEL;
+    await bench.restart(server);
+    await cluster.converge();
+  }
+  const successor = cluster.followers()[0]!;
+  const kv = bench.clientOf(cluster.leader!);
+  successor.node["node"].pauseApplying();
+  await bench.run(kv.cluster.recordStamps());
+  await bench.run(kv.put("stamped", "v"));
+  await cluster.advance(MINUTE_MS);
+
+  cluster.leader!.raft.transferLeadership(successor.id);
+  await cluster.until(() => successor.raft.role === "leader", "the successor leads");
+  const put = bench.clientOf(successor).put("k", "v");
+  await cluster.advance(100);
+  assert.ok(successor.machine.featureLevel < STAMP_LEVEL);
+  successor.node["node"].resumeApplying();
+  await bench.run(put);
+  const errorMs = (await bench.timesAt(successor)).at(-1)! - bench.nowMs;
+  assert.ok(Math.abs(errorMs) < 1_000, `the time is wrong by ${errorMs} ms`);
+});
+
 test.run();

@@ -64,7 +64,7 @@ export class WriteQueueBench {
       },
       levels: this.levels,
       logTime: { nowMs: () => this.logTimeMs },
-      stamper: { nowMs: () => 0, isStarting: false },
+      stamper: { nowMs: () => 0, holdsWrites: () => false },
       replay: async (_argBytes, repeated) => repeated,
       health: { lackFor: () => this.lack, writableBytes: Number.POSITIVE_INFINITY },
       followers: { quorumRefusal: undefined },
