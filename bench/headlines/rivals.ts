@@ -3,11 +3,12 @@ import { rowsOfSection } from "./recorded.ts";
 
 /**
  * Returns a table with a row for each workload and a column for each peer, which holds the ratio of the throughputs.
+ * It omits etcd, whose figures are in the headline table.
  * @param page  the text of bench/store-figures.md
  */
 export function rivalsTable(page: string): string {
   const results = rowsOfSection(page, "rivals")
-    .filter(([, unit]) => unit === "1/s")
+    .filter(([, unit, , peer]) => unit === "1/s" && !peer!.startsWith("etcd"))
     .map(([workload, , , peer, ratio]) => ({ workload, peer: peer!.replace(/ \S+$/, ""), ratio }));
   const peers = [...new Set(results.map(({ peer }) => peer))];
   const ratioOf = (workload: string | undefined, peer: string): string =>

@@ -22,6 +22,7 @@ const PAGE = `# Figures
 
 | benchmark | unit | Sundial | peer | ratio |
 | --- | --- | --: | --: | --: |
+| put | 1/s | 1,000 | etcd 3.7 500 | 2.00x |
 | put | 1/s | 1,000 | NATS 2.15 2,000 | 0.500x |
 |   p99 latency | ms | 3.00 | NATS 2.15 1.00 | 3.00x |
 | put | 1/s | 1,000 | bare Node 4,000 | 0.250x |
