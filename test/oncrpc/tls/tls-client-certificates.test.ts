@@ -114,7 +114,8 @@ testThatNeeds(LACK, "RFC 5280 §4.1.2.6: a certificate with an empty subject is 
     const me = trusted().issue({ commonName: "", altNames: "critical,DNS:web.example" });
     assert.equal(await echo.client(me).call(ECHO, A), A);
     const { subject, subjectAltName } = sessions[0]!.peerCertificate!;
-    assert.equal([subject, subjectAltName], [undefined, "DNS:web.example"]);
+    // The empty subject is undefined or an empty string, depending on the build of Node.js.
+    assert.equal([subject ?? "", subjectAltName], ["", "DNS:web.example"]);
   }),
 );
 
