@@ -12,7 +12,6 @@ export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
   ["lost-server", "lost-server/main.ts"],
   ["tls", "tls.ts"],
   ["compaction", "size/compaction.ts"],
-  ["history", "size/history.ts"],
   ["memory-limit", "size/memory-limit.ts"],
   ["entries", "entries.ts"],
   ["gateway-costs", "gateway-costs.ts"],

@@ -9,7 +9,6 @@ export interface Load {
   readonly total: number;
   readonly target: "leader" | "all";
   readonly keyBytes?: number;
-  readonly valueBytes?: number;
 }
 
 /** The same for every load. Puts go through the keys in turn, gets take them at random. */

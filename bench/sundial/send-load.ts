@@ -20,7 +20,7 @@ export async function sendLoad(
     clients: load.clients,
     connections: load.connections,
     total: load.total,
-    "value-size": load.valueBytes ?? VALUE_BYTES,
+    "value-size": VALUE_BYTES,
     "key-space": KEY_SPACE,
     ...(load.keyBytes !== undefined && { "key-size": load.keyBytes }),
   };

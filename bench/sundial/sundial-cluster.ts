@@ -1,4 +1,3 @@
-import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { KvConsistency, type KvPair, KvStatus, KvV1Client, KvWhen } from "../../src/kv/gen/kv.ts";
 import { RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
@@ -133,23 +132,9 @@ export class SundialCluster implements KvCluster {
     return this.members.map(({ dataDir }) => dataDir);
   }
 
-  /** The size of all files of each server. A file may be removed while they are counted. */
-  diskBytes(): number[] {
-    return this.dataDirs.map((directory) =>
-      readdirSync(directory, { recursive: true, encoding: "utf8" })
-        .map((path) => statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0)
-        .reduce((sum, size) => sum + size, 0),
-    );
-  }
-
   /** Memory of each server's own now, without the pages of its files. */
   memoryBytes(): number[] {
     return this.members.map(({ running }) => ownMemoryBytes(running.pid));
-  }
-
-  /** Whether a server answers clients. */
-  async isServing(server: number): Promise<boolean> {
-    return (await this.leaderKnownTo(server).catch(() => 0)) !== 0;
   }
 
   leader(): Promise<number> {
