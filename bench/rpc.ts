@@ -78,7 +78,7 @@ export const rpc: Part = {
       return { comparisons: [], measured: [], missing: [`libtirpc: apt install ${packages.join(" ")}`] };
     }
     const { workspace, quick } = context;
-    const durations = quick ? QUICK : FULL;
+    const durations = quick ? QUICK : { ...FULL, rounds: context.rounds ?? FULL.rounds };
     const programs = await buildCPrograms(workspace);
     await buildWorkers(workspace);
     const startNode = (name: string, worker: string): Promise<Server> =>
