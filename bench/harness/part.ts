@@ -1,7 +1,10 @@
 import type { Comparison } from "./comparison.ts";
 import type { Workspace } from "./workspace.ts";
 
-/** The command-line options of the parts `work` and `rivals`. `failover` and `overload` also take `only` and `rounds`. */
+/**
+ * The command-line options of the parts `work` and `rivals`. `failover` and `overload` also take `only` and `rounds`, and
+ * `rpc` takes `rounds`.
+ */
 export interface WorkOptions {
   /** The names of workloads or groups. Default: all. */
   readonly only?: readonly string[] | undefined;

@@ -21,9 +21,9 @@ const GROUPS: readonly Group<Source>[] = [
     isHigherBetter: true,
     rows: [
       ["Puts, one at a time", "work", comparison("put, 1 at a time")],
-      ["The same, in the first 3 s", "work", comparison("first seconds: put, 1 at a time")],
+      ["The same, in the first 3 s", "spread", comparison("first seconds: put, 1 at a time")],
       ["Puts, 1,000 at a time", "work", comparison("put, 1000 at a time")],
-      ["The same, to all servers", "work", comparison("put to all servers, 1000 at a time")],
+      ["The same, to all servers", "spread", comparison("put to all servers, 1000 at a time")],
       ["Puts of 64 KiB, 8 at a time", "work", comparison("put of 64 KiB, 8 at a time")],
       ["Gets, 64 at a time", "work", comparison("get, 64 at a time")],
       ["Transactions, 64 at a time", "work", comparison("check and three puts, 64 at a time")],
