@@ -28,41 +28,9 @@ export interface TaskDifference {
   readonly today: string;
 }
 
-/** The start of a list of usage errors. Its last command line now fails because of -a, since -C is accepted. */
-const usageErrorsNaming = (flag: string): string =>
-  `const cases: [args: string[], error: string][] = [
-      [[], \`rpcgen-ts: no FILE is given (- is standard input)\${HELP}\\n\`],
-      [["--nonsense"], \`rpcgen-ts: unknown option '--nonsense'\${HELP}\\n\`],
-      [
-        ["-C", "-a", "good.x"],
-        'rpcgen-ts: ${flag} is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/reference/libtirpc.md of the package sundial-kv\\n',`;
-
-export const TEST_EDITS: readonly TestEdit[] = [
-  {
-    cites: "source of a launcher",
-    file: "test/cli/rpcgen-ts/program.test.ts",
-    released: String.raw`/from "\.\.\/dist\/cli\/`,
-    today: String.raw`/import\("\.\.\/dist\/cli\/`,
-  },
-  {
-    cites: "wording of a message",
-    file: "test/cli/rpcgen-ts/program.test.ts",
-    released: usageErrorsNaming("-C"),
-    today: usageErrorsNaming("-a"),
-  },
-  {
-    cites: "call that failed and now works",
-    file: "test/cli/rpcgen-ts/program.test.ts",
-    released: `assert.match((await rpcgen([...args, "--server"])).error, "--server is for TypeScript");`,
-    today: "",
-  },
-];
+export const TEST_EDITS: readonly TestEdit[] = [];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
 
 /** The helpers in `test/support` that have a new name. A test that differs only in these names is still the released test. */
-export const RENAMED_HELPERS: Readonly<Record<string, string>> = {
-  DAY: "SEED",
-  firstSeedOfTheDay: "firstSeed",
-  inTurn: "variants",
-};
+export const RENAMED_HELPERS: Readonly<Record<string, string>> = {};
