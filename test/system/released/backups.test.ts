@@ -1,5 +1,5 @@
 /** Today's programs restore the dated backups of each release, and continue their rotation. */
-import { cpSync, readdirSync } from "node:fs";
+import { cpSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -14,7 +14,12 @@ const lack = enterNamespaces();
 
 for (const release of RELEASED.filter((one) => one.has("backups"))) {
   const truth = release.truth("alone");
-  const [older, newer] = readdirSync(release.backups).sort() as [string, string];
+  // The names do not show the order of two backups of the same second, but the later one has more changes.
+  const sizeOf = (name: string): number => statSync(join(release.backups, name)).size;
+  const [older, newer] = readdirSync(release.backups).sort((a, b) => sizeOf(a) - sizeOf(b)) as [
+    string,
+    string,
+  ];
 
   testThatNeeds(lack, `each rotated backup of ${release.version} is restored whole`, async () => {
     // The recorder made the same number of changes before and after the older backup.
