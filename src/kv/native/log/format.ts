@@ -89,7 +89,9 @@ export function decodeHeader(bytes: Uint8Array, path: string, segment: number): 
   if (crc32(body) !== asBuffer(bytes).readUInt32BE(body.length)) {
     throw damaged("the header of the segment fails its checksum");
   }
-  const header = decodeChecked(logSegmentHeaderCodec, bytes.subarray(0, HEADER_BYTES), damaged);
+  // Decode a copy. The header lives as long as its segment, and its `magic` is a view that would keep all of `bytes`.
+  const copy = new Uint8Array(bytes.subarray(0, HEADER_BYTES));
+  const header = decodeChecked(logSegmentHeaderCodec, copy, damaged);
   if (header.format !== LOG_FORMAT) {
     throw damaged(`the segment has format ${header.format}; this version supports only ${LOG_FORMAT}`);
   }
