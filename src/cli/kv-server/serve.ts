@@ -2,7 +2,7 @@ import { sendLogTo } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
-import { newObservation, type Observation } from "../../kv/front/client-port.ts";
+import { newMemoryAccount, newObservation, type Observation } from "../../kv/front/client-port.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
@@ -59,7 +59,8 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const api = http?.hasApi ? await newApi(options.connectionsLimit, onEvent) : undefined;
   const onDenied = (denial: HttpDenial): void => audit?.deniedOverHttp(denial);
   let server: KvServer | EtcdGateway | undefined;
-  const observed = { ...options, observation };
+  const memory = newMemoryAccount("etcd" in options ? "gateway" : "native");
+  const observed = { ...options, observation, memory };
   const site =
     http && (await openSite(http, observed, api, onEvent, onDenied, () => server?.port).catch(fail));
   let news: PeerNews | undefined;

@@ -31,7 +31,7 @@ export class EtcdGateway {
   }
 
   private constructor(options: EtcdGatewayOptions) {
-    const port = new ClientPort(options, { dataFiles: 0, forServers: [] });
+    const port = new ClientPort(options, { engine: "gateway", dataFiles: 0, forServers: [] });
     const engine = new EtcdEngine({
       ...options,
       clock: realClock,

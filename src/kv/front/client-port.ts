@@ -6,6 +6,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
+import { availableBytes, ownBytes } from "../../base/process-memory.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
@@ -22,6 +23,8 @@ import {
 } from "../gen/kv.ts";
 import { urisOf } from "../platform/certs/certificate.ts";
 import { identityOf, type Naming } from "../platform/certs/identity.ts";
+import { MemoryAccount } from "../platform/memory-account.ts";
+import { type Engine, memoryPlan } from "../platform/memory-plan.ts";
 import type { Clock, Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
@@ -80,6 +83,11 @@ export function newObservation(onSlow: (call: SlowCall) => void = () => {}): Obs
   };
 }
 
+/** Returns an account for all memory of this process's container or machine. */
+export function newMemoryAccount(engine: Engine): MemoryAccount {
+  return new MemoryAccount(memoryPlan(availableBytes(), engine), ownBytes);
+}
+
 export interface PortOptions {
   /** The address to listen on. */
   readonly host: string;
@@ -98,11 +106,14 @@ export interface PortOptions {
   readonly guards?: readonly Guard[];
   /** Where to record measurements and log lines. By default, the port creates its own `Observation`. */
   readonly observation?: Observation;
+  /** The account for the process's memory. By default, the port creates its own. */
+  readonly memory?: MemoryAccount;
   readonly onEvent: (event: PortEvent) => void;
 }
 
 /** The resources that the port must reserve for an engine. */
 export interface EngineNeeds {
+  readonly engine: Engine;
   /** The maximum number of data files that the engine keeps open. */
   readonly dataFiles: number;
   /** The RPC programs that other servers call. Some connections are reserved for those servers. */
@@ -115,6 +126,7 @@ const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
 /** All that stands between clients and an engine: the socket, certificates, rights, guards and metrics. */
 export class ClientPort implements Naming {
   readonly observation: Observation;
+  readonly memory: MemoryAccount;
   readonly certificates: ServerCertificates | undefined;
   /** The network for calls to other servers. */
   readonly network: Network;
@@ -130,12 +142,13 @@ export class ClientPort implements Naming {
   private cancelCheck: (() => void) | undefined;
 
   /** @throws CertificateError */
-  constructor(options: PortOptions, { dataFiles, forServers }: EngineNeeds) {
+  constructor(options: PortOptions, { engine, dataFiles, forServers }: EngineNeeds) {
     const { observation = newObservation(), certs, advertise, guards = [], onEvent } = options;
     const onConnectionError = (error: unknown, peer: string): void =>
       onEvent({ kind: "connectionFailed", peer, error });
     this.options = options;
     this.observation = observation;
+    this.memory = options.memory ?? newMemoryAccount(engine);
     this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
     observation.clients.naming = this;
     if (this.certificates !== undefined) {
@@ -269,6 +282,7 @@ export class ClientPort implements Naming {
     if (isLoopbackHost(ip) && !isLoopbackHost(host))
       onEvent({ kind: "ownNameIsLoopback", host, ip, advertised: advertise });
     this.certificates?.watch(this.rpc);
+    this.memory.start(realClock);
     this.checkRepeatedly();
   }
 
@@ -324,6 +338,7 @@ export class ClientPort implements Naming {
     this.certificates?.stop();
     this.fairness.stop();
     this.cancelCheck?.();
+    this.memory.stop();
     return this.rpc.close();
   }
 
@@ -347,7 +362,7 @@ export class ClientPort implements Naming {
   }
 
   private gauges(connectionsLimit: number): Gauges {
-    const { rpc, fairness } = this;
+    const { rpc, fairness, memory } = this;
     return {
       connections: () => ({
         ...fairness.connections,
@@ -360,6 +375,11 @@ export class ClientPort implements Naming {
       clients: () => this.observation.clients.use,
       permissions: () => this.engine.rights?.access.use,
       permission_memory: () => this.engine.rights?.access.memoryUse,
+      memory: () => ({
+        used: memory.measuredBytes,
+        limit: memory.plan.totalBytes,
+        refusals: memory.refusals,
+      }),
       heap: heapUse,
       open_files: openFilesUse,
       ...fairness.gauges,

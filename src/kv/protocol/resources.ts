@@ -21,6 +21,7 @@ export type ResourceName =
   | "clients"
   | "permissions"
   | "permission_memory"
+  | "memory"
   | "heap"
   | "open_files"
   | "http_connections"
@@ -113,6 +114,12 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
     advice: FEWER_RULES,
     isShared: true,
     isSlowToRead: true,
+  },
+  memory: {
+    title: "the server's memory",
+    unit: "bytes",
+    advice:
+      "give the server more memory, delete keys, or close unused clients (kv_client clients lists them)",
   },
   heap: {
     title: "heap memory",

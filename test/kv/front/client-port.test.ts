@@ -112,7 +112,11 @@ testThatNeeds(
 
 function portWithoutEngine(options: Partial<PortOptions>, forServers: RpcService[] = []): ClientPort {
   const defaults = { advertise: "127.0.0.1:1", connectionsLimit: 10, requestTimeoutMs: 30_000, onEvent() {} };
-  return new ClientPort({ ...defaults, ...options } as PortOptions, { dataFiles: 0, forServers });
+  return new ClientPort({ ...defaults, ...options } as PortOptions, {
+    engine: "native",
+    dataFiles: 0,
+    forServers,
+  });
 }
 
 test("a server without TLS reports once that its cluster has permissions", async () => {

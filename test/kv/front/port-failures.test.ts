@@ -13,7 +13,11 @@ async function withPort(
   body: (port: ClientPort, client: RpcClient) => Promise<void>,
 ): Promise<void> {
   const defaults = { advertise: "127.0.0.1:1", connectionsLimit: 10, requestTimeoutMs: 30_000, onEvent() {} };
-  const port = new ClientPort({ ...defaults, ...options } as PortOptions, { dataFiles: 0, forServers: [] });
+  const port = new ClientPort({ ...defaults, ...options } as PortOptions, {
+    engine: "native",
+    dataFiles: 0,
+    forServers: [],
+  });
   const client = new RpcClient(port.transportFor({ peer: "client.test:1", tls: undefined }));
   await body(port, client).finally(() => {
     client.close();

@@ -117,6 +117,7 @@ export class KvServer {
     this.port = new ClientPort(
       { ...options, onEvent: endingOnDamage(options.onEvent) },
       {
+        engine: "native",
         dataFiles: Math.ceil(options.logRetainBytes / DEFAULT_SEGMENT_BYTES) * LOG_GROWTH,
         forServers: [
           forServers(

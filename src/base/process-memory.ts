@@ -1,0 +1,37 @@
+import { openSync, readSync } from "node:fs";
+import { totalmem } from "node:os";
+
+const STATUS_PATH = "/proc/self/status";
+const ANONYMOUS_KIB = /^RssAnon:\s*(\d+) kB/m;
+
+/** The open status file, so that a measurement needs no free descriptor. It is null where the system has none. */
+let status: { readonly descriptor: number; readonly buffer: Buffer } | null | undefined;
+
+/** Returns the memory limit of this process's container, or the machine's memory if that is less. */
+export function availableBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+}
+
+/**
+ * Returns the memory of this process without mapped files, which the system can drop. Outside Linux, it is only what
+ * V8 knows of: the heap and the buffers.
+ */
+export function ownBytes(): number {
+  if (status === undefined) status = openStatus();
+  if (status !== null) {
+    const { descriptor, buffer } = status;
+    const length = readSync(descriptor, buffer, 0, buffer.length, 0);
+    const found = ANONYMOUS_KIB.exec(buffer.toString("latin1", 0, length));
+    if (found !== null) return Number(found[1]) * 1024;
+  }
+  const { heapTotal, external } = process.memoryUsage();
+  return heapTotal + external;
+}
+
+function openStatus(): NonNullable<typeof status> | null {
+  try {
+    return { descriptor: openSync(STATUS_PATH, "r"), buffer: Buffer.alloc(8192) };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,138 @@
+import { type MemoryPlan, Rank, SHARES, type ShareName } from "./memory-plan.ts";
+import type { Clock } from "./ports.ts";
+
+/** A server's memory is assumed to grow no faster than this. It is measured again before it could reach its limit. */
+const GROWTH_BYTES_PER_MS = 2 << 20;
+const CHECK_MIN_MS = 10;
+const CHECK_MAX_MS = 1_000;
+
+/** The part of a server's memory that one kind of use gets. */
+export interface MemoryShare {
+  /** The memory that the share can always use. */
+  readonly guaranteedBytes: number;
+  /**
+   * The memory that the share may use now, which is at least its guarantee. It can fall below the share's use. Reading
+   * it asks every share for its use, so the path of a request compares with `guaranteedBytes` first.
+   */
+  readonly limitBytes: number;
+}
+
+/** A share without a limit, for a component that runs outside a server. */
+export const UNLIMITED_SHARE: MemoryShare = {
+  guaranteedBytes: Number.POSITIVE_INFINITY,
+  limitBytes: Number.POSITIVE_INFINITY,
+};
+
+interface Holder {
+  readonly rank: Rank;
+  readonly guaranteedBytes: number;
+  readonly usedBytes: () => number;
+  /** The use when the memory became exhausted, or Infinity while it is not exhausted. */
+  frozenBytes: number;
+}
+
+/**
+ * The one account for a server's memory (ADR 59). Each user of memory reports an estimate of what it holds, and asks how
+ * much it may hold. The account also measures the process, and charges whatever the estimates have missed.
+ */
+export class MemoryAccount {
+  readonly plan: MemoryPlan;
+  /** The process's memory without mapped files, as of the last check. */
+  measuredBytes = 0;
+  /** The number of requests that were refused because the memory was exhausted. */
+  refusals = 0;
+  private readonly measure: () => number;
+  private readonly holders = new Map<ShareName, Holder>();
+  private readonly listeners: (() => void)[] = [];
+  /** The measured memory that no estimate explains: garbage, fragmentation, and errors of the estimates. */
+  private missedBytes = 0;
+  private cancelCheck: (() => void) | undefined;
+
+  /** @param measure  returns the process's memory without mapped files */
+  constructor(plan: MemoryPlan, measure: () => number) {
+    this.plan = plan;
+    this.measure = measure;
+  }
+
+  /** Whether the process has left no more than the least page cache. Then no share may grow beyond its guarantee. */
+  get isExhausted(): boolean {
+    return this.headroomBytes <= 0;
+  }
+
+  /** The common memory that no share uses. It is negative if the account is overdrawn. */
+  get freeBytes(): number {
+    return this.roomAt(Rank.PASSING, undefined);
+  }
+
+  /**
+   * Opens a share, in place of an earlier one with that name.
+   * @param usedBytes  returns the share's use. It must be cheap, and must not ask for any share's limit.
+   */
+  open(name: ShareName, usedBytes: () => number): MemoryShare {
+    const guaranteedBytes = this.plan.guaranteedBytes[name];
+    const { rank } = SHARES[name];
+    const holder = { rank, guaranteedBytes, usedBytes, frozenBytes: Number.POSITIVE_INFINITY };
+    this.holders.set(name, holder);
+    const limitBytes = (): number => this.limitOf(holder);
+    return {
+      guaranteedBytes,
+      get limitBytes() {
+        return limitBytes();
+      },
+    };
+  }
+
+  /** Calls `listener` after each check, so that the owner of a share can free memory or start work that has waited. */
+  onCheck(listener: () => void): void {
+    this.listeners.push(listener);
+  }
+
+  /** Checks the memory until `stop` is called: rarely while there is much room, and often near the limit. */
+  start(clock: Pick<Clock, "after">): void {
+    this.check();
+    const delayMs = Math.min(Math.max(this.headroomBytes / GROWTH_BYTES_PER_MS, CHECK_MIN_MS), CHECK_MAX_MS);
+    this.cancelCheck = clock.after(Math.floor(delayMs), () => this.start(clock));
+  }
+
+  stop(): void {
+    this.cancelCheck?.();
+  }
+
+  /** Measures the process, and updates the limits. */
+  check(): void {
+    this.measuredBytes = this.measure();
+    const { isExhausted } = this;
+    let explainedBytes = this.plan.runtimeBytes;
+    for (const holder of this.holders.values()) {
+      const usedBytes = holder.usedBytes();
+      explainedBytes += usedBytes;
+      // A share may refill what it frees meanwhile. The allocator reuses that memory, but rarely returns it to the system.
+      if (!isExhausted) holder.frozenBytes = Number.POSITIVE_INFINITY;
+      else if (holder.frozenBytes === Number.POSITIVE_INFINITY) holder.frozenBytes = usedBytes;
+    }
+    this.missedBytes = Math.max(0, this.measuredBytes - explainedBytes);
+    for (const listener of this.listeners) listener();
+  }
+
+  private get headroomBytes(): number {
+    return this.plan.totalBytes - this.plan.pageCacheBytes - this.measuredBytes;
+  }
+
+  private limitOf(holder: Holder): number {
+    const { rank, guaranteedBytes, frozenBytes } = holder;
+    return Math.max(guaranteedBytes, Math.min(guaranteedBytes + this.roomAt(rank, holder), frozenBytes));
+  }
+
+  /**
+   * Returns the common memory that the shares up to a rank leave. Missed memory is charged only to work that can wait.
+   * It is mostly garbage, which is no reason to disconnect a client or to reject its data.
+   */
+  private roomAt(rank: Rank, except: Holder | undefined): number {
+    let roomBytes = this.plan.commonBytes - (rank > Rank.LASTING ? this.missedBytes : 0);
+    for (const holder of this.holders.values()) {
+      if (holder !== except && holder.rank <= rank)
+        roomBytes -= Math.max(0, holder.usedBytes() - holder.guaranteedBytes);
+    }
+    return roomBytes;
+  }
+}

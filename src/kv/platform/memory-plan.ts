@@ -1,0 +1,111 @@
+/**
+ * The table that divides a server's memory (ADR 59). `MemoryAccount` applies it while the server runs.
+ */
+
+const MIB = 1 << 20;
+/** The memory that the manual recommends. The sizes below apply from here on, and shrink in proportion with less. */
+const RECOMMENDED_BYTES = 512 * MIB;
+
+/** Node.js with the server's code needs this much in any container. */
+const NODE_BYTES = 32 * MIB;
+/** The room for garbage between two collections. */
+const GARBAGE_BYTES = 24 * MIB;
+/** The newest log entries, and their copies on the way to the disk and to other servers. */
+const REPLICATION_BYTES = 32 * MIB;
+/** The least page cache: the program's code, and data that is being written. */
+const PAGE_CACHE_BYTES = 32 * MIB;
+
+export type Engine = "native" | "gateway";
+
+export type ShareName =
+  | "state"
+  | "connections"
+  | "httpConnections"
+  | "polls"
+  | "recordCache"
+  | "backlog"
+  | "uploads"
+  | "requests"
+  | "responses"
+  | "httpBodies"
+  | "etcdCalls"
+  | "etcdCache";
+
+/** The order in which shares get memory. A share must make room for the shares of an earlier rank. */
+export const Rank = {
+  /** Replicated state, which a server cannot drop. */
+  STATE: 0,
+  /** Memory that a client keeps for hours, and that only disconnecting it frees. */
+  LASTING: 1,
+  /** Changes that wait for a checkpoint. */
+  BACKLOG: 2,
+  /** Work that can wait, and caches that can shrink. */
+  PASSING: 3,
+} as const;
+
+export type Rank = (typeof Rank)[keyof typeof Rank];
+
+interface ShareRow {
+  readonly rank: Rank;
+  /** The memory that the share can always use, in a server with the recommended memory or more. */
+  readonly guaranteedMib: number;
+  /** The guarantee does not shrink in a small server, because one request may need all of it. */
+  readonly isFixed?: true;
+  /** The engine that has this share. Default: both. */
+  readonly engine?: Engine;
+}
+
+export const SHARES: Readonly<Record<ShareName, ShareRow>> = {
+  state: { rank: Rank.STATE, guaranteedMib: 0, engine: "native" },
+  recordCache: { rank: Rank.STATE, guaranteedMib: 16, engine: "native" },
+  connections: { rank: Rank.LASTING, guaranteedMib: 10 },
+  httpConnections: { rank: Rank.LASTING, guaranteedMib: 4 },
+  polls: { rank: Rank.LASTING, guaranteedMib: 2 },
+  backlog: { rank: Rank.BACKLOG, guaranteedMib: 16, engine: "native" },
+  uploads: { rank: Rank.PASSING, guaranteedMib: 5, isFixed: true },
+  requests: { rank: Rank.PASSING, guaranteedMib: 8 },
+  responses: { rank: Rank.PASSING, guaranteedMib: 6 },
+  httpBodies: { rank: Rank.PASSING, guaranteedMib: 3 },
+  etcdCalls: { rank: Rank.PASSING, guaranteedMib: 48, engine: "gateway" },
+  etcdCache: { rank: Rank.PASSING, guaranteedMib: 8, engine: "gateway" },
+};
+
+export const SHARE_NAMES = Object.keys(SHARES) as ShareName[];
+
+/** How a server divides its memory. All parts add up to `totalBytes`, unless that is too little for the guarantees. */
+export interface MemoryPlan {
+  /** The memory of the container or machine. */
+  readonly totalBytes: number;
+  /** The memory for Node.js and its garbage. */
+  readonly runtimeBytes: number;
+  readonly replicationBytes: number;
+  readonly pageCacheBytes: number;
+  /** The memory that each share can use whatever the others hold. */
+  readonly guaranteedBytes: Readonly<Record<ShareName, number>>;
+  /** The rest, which the shares take in the order of their ranks. */
+  readonly commonBytes: number;
+}
+
+export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
+  const scale = Math.min(1, totalBytes / RECOMMENDED_BYTES);
+  const scaled = (bytes: number): number => Math.floor(scale * bytes);
+  const runtimeBytes = NODE_BYTES + scaled(GARBAGE_BYTES);
+  const replicationBytes = engine === "native" ? scaled(REPLICATION_BYTES) : 0;
+  const pageCacheBytes = scaled(PAGE_CACHE_BYTES);
+  let commonBytes = totalBytes - runtimeBytes - replicationBytes - pageCacheBytes;
+  const guaranteedBytes = {} as Record<ShareName, number>;
+  for (const name of SHARE_NAMES) {
+    const row = SHARES[name];
+    const bytes = (row.engine ?? engine) === engine ? row.guaranteedMib * MIB : 0;
+    guaranteedBytes[name] = row.isFixed ? bytes : scaled(bytes);
+    commonBytes -= guaranteedBytes[name];
+  }
+  return {
+    totalBytes,
+    runtimeBytes,
+    replicationBytes,
+    pageCacheBytes,
+    guaranteedBytes,
+    commonBytes: Math.max(0, commonBytes),
+  };
+}
