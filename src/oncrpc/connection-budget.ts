@@ -16,8 +16,22 @@ export interface ConnectionBudget {
   hasMemory(): boolean;
   /** Whether this call, or its reply, may skip ahead of the work that is queued on the connection. */
   mayOvertake(call: Uint8Array): boolean;
+  /** Registers a large record that has begun to arrive. The budget resumes the connection when there is room for it. */
+  beginUpload(bytes: number): Upload;
+  /** Reports that `bytes` of output are being sent in parts, and wait for the part that was just written. */
+  noteSending(bytes: number): void;
   /** Called once, when the connection has closed. Its calls may still be running. */
   closed?(): void;
+}
+
+/** A large request that is being received. */
+export interface Upload {
+  /** Reports how much has arrived, and returns whether to read more. */
+  mayContinue(receivedBytes: number): boolean;
+  /** Whether room is reserved for the whole request. It is not while the upload waits, or after it has stalled. */
+  readonly isRunning: boolean;
+  /** Frees the room, because the request has started or will never be complete. */
+  end(): void;
 }
 
 /** The resources that one call holds. */

@@ -131,6 +131,19 @@ export const READ_AHEAD_BYTES: number = 512 * 1024;
  */
 export const OVERTAKING_FACTOR = 4;
 
+/** A `ConnectionBudget` decides when a record above this size is read. One read from a socket returns at most this much. */
+export const UPLOAD_BYTES: number = 64 * 1024;
+/** The size that is assumed for such a record if its last fragment has not begun. */
+export const FRAGMENTED_UPLOAD_BYTES: number = 1024 * 1024;
+/** The memory of the grown encoding buffers that all connections together keep for their next replies. */
+export const KEPT_BUFFERS_BYTES: number = 4 * 1024 * 1024;
+/** The largest write on an ordinary TLS connection. It is one TLS record, which fits Node's smallest buffer. */
+export const TLS_PART_BYTES: number = 16 * 1024 - 64;
+/** A TLS connection may write larger parts once it has sent this much in small parts. */
+export const BULK_TLS_AFTER_BYTES: number = 4 * 1024 * 1024;
+/** The number of TLS connections that may do so. Each keeps up to 512 KiB more. */
+export const BULK_TLS_CONNECTIONS = 16;
+
 assertPolicy(
   FLUSH_BYTES < SERVER_UNSENT_LIMIT_BYTES,
   "replies are flushed before they stop the server from reading",

@@ -44,8 +44,9 @@ import { Monitor, type MonitoredEngine } from "./monitor/monitor.ts";
 import { ResourceWatch } from "./monitor/resource-watch.ts";
 import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
 import { TimeSpent } from "./monitor/time-spent.ts";
-import { connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
+import { type Connections, connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
 import { IDLE_TIMEOUT_MS, NEW_CONNECTION_MS, RESOURCE_CHECK_MS } from "./policy.ts";
+import { PortMemory } from "./port-memory.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
@@ -136,6 +137,7 @@ export class ClientPort implements Naming {
   readonly resources: ResourceWatch = new ResourceWatch(realClock, (resource) => this.reportLimit(resource));
   readonly options: PortOptions;
   private readonly rpc: RpcServer;
+  private readonly portMemory: PortMemory;
   private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
   private service: RpcService = kvService(this.engine.kv);
   private hasReportedMissingTls = false;
@@ -143,9 +145,7 @@ export class ClientPort implements Naming {
 
   /** @throws CertificateError */
   constructor(options: PortOptions, { engine, dataFiles, forServers }: EngineNeeds) {
-    const { observation = newObservation(), certs, advertise, guards = [], onEvent } = options;
-    const onConnectionError = (error: unknown, peer: string): void =>
-      onEvent({ kind: "connectionFailed", peer, error });
+    const { observation = newObservation(), certs, advertise, onEvent } = options;
     this.options = options;
     this.observation = observation;
     this.memory = options.memory ?? newMemoryAccount(engine);
@@ -155,7 +155,7 @@ export class ClientPort implements Naming {
       this.certificates.revoked = () => this.engine.rights?.access.revoked;
       this.certificates.naming = this;
     }
-    const network = tcpNetwork(this.certificates, onConnectionError);
+    const network = tcpNetwork(this.certificates, this.onConnectionError);
     this.network = observation.meters.network(network);
     this.monitor = this.makeMonitor();
     const openFiles = openFilesLimit();
@@ -167,8 +167,6 @@ export class ClientPort implements Naming {
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watcherSlots = WatcherSlots.within(connections, this);
-    const current = following(() => this.service);
-    const checked = withRights(current, () => this.rightsInForce(), this.certificates);
     this.fairness = new Fairness({
       clock: realClock,
       meters: observation.meters,
@@ -177,36 +175,22 @@ export class ClientPort implements Naming {
       queueTimeoutMs: options.requestTimeoutMs,
       header: () => this.engine.rights?.header ?? NO_HEADER,
       isEager: () => this.engine.gateway !== undefined,
+      unfinishedLimitBytes: () => this.rpc.buffers.unfinished.limitBytes,
       onHeavyClient: (client, reason) => onEvent({ kind: "heavyClient", client, reason }),
     });
-    const admitted = withHandlers(guards.reduce(guarded, checked), (proc, { handler }) =>
-      this.fairness.admitting(nameOf(proc)!, handler),
+    this.rpc = this.makeRpcServer(
+      forServers,
+      forServers.length > 0 ? limits : { connectionsLimit: connections },
     );
-    this.rpc = new RpcServer({
-      budgetFor: this.fairness.budgetFor,
-      services: [observed(admitted, observation.meters.counterOf), ...forServers],
-      limits: {
-        ...(forServers.length > 0 ? limits : { connectionsLimit: connections }),
-        idleTimeoutMs: IDLE_TIMEOUT_MS,
-        // `budgetFor` limits the memory of clients' calls, and peers must not wait for that memory.
-        allInFlightLimitBytes: Number.POSITIVE_INFINITY,
-      },
-      newConnectionMs: NEW_CONNECTION_MS,
-      // Clients and peers reconnect, so a dead connection can be dropped early.
-      tcpKeepAlive: "fast",
-      ...(this.certificates !== undefined && { tls: this.certificates.serving }),
-      // A write's arguments go into the log unchanged, and every member decodes the log strictly.
-      xdr: { allowAnyBool: false },
-      // Without a quorum, a disconnected client's write would delay the shutdown until the write times out.
-      awaitsAbandonedCalls: false,
-      // Clients and peers retry after a lost reply, so an idle one need not delay the shutdown.
-      awaitsDelivery: false,
-      // A client's malformed call is no failure of this server.
-      onDroppedCall: () => {},
-      onConnectionError,
-      onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
+    this.portMemory = new PortMemory({
+      account: this.memory,
+      rpc: this.rpc,
+      fairness: this.fairness,
+      watcherSlots: this.watcherSlots,
+      connectionsLimit: connections,
+      hasTls: this.certificates !== undefined,
     });
-    this.resources.add(this.gauges(connections));
+    this.resources.add(this.gauges());
   }
 
   /** The listening address, or undefined if the port is not listening. */
@@ -342,6 +326,42 @@ export class ClientPort implements Naming {
     return this.rpc.close();
   }
 
+  private readonly onConnectionError = (error: unknown, peer: string): void =>
+    this.options.onEvent({ kind: "connectionFailed", peer, error });
+
+  private makeRpcServer(forServers: readonly RpcService[], limits: Partial<Connections>): RpcServer {
+    const { guards = [], onEvent } = this.options;
+    const current = following(() => this.service);
+    const checked = withRights(current, () => this.rightsInForce(), this.certificates);
+    const admitted = withHandlers(guards.reduce(guarded, checked), (proc, { handler }) =>
+      this.fairness.admitting(nameOf(proc)!, handler),
+    );
+    return new RpcServer({
+      budgetFor: this.fairness.budgetFor,
+      services: [observed(admitted, this.observation.meters.counterOf), ...forServers],
+      limits: {
+        ...limits,
+        idleTimeoutMs: IDLE_TIMEOUT_MS,
+        // `budgetFor` limits the memory of clients' calls, and peers must not wait for that memory.
+        allInFlightLimitBytes: Number.POSITIVE_INFINITY,
+      },
+      newConnectionMs: NEW_CONNECTION_MS,
+      // Clients and peers reconnect, so a dead connection can be dropped early.
+      tcpKeepAlive: "fast",
+      ...(this.certificates !== undefined && { tls: this.certificates.serving }),
+      // A write's arguments go into the log unchanged, and every member decodes the log strictly.
+      xdr: { allowAnyBool: false },
+      // Without a quorum, a disconnected client's write would delay the shutdown until the write times out.
+      awaitsAbandonedCalls: false,
+      // Clients and peers retry after a lost reply, so an idle one need not delay the shutdown.
+      awaitsDelivery: false,
+      // A client's malformed call is no failure of this server.
+      onDroppedCall: () => {},
+      onConnectionError: this.onConnectionError,
+      onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
+    });
+  }
+
   private makeMonitor(): Monitor {
     return new Monitor({
       ...this.observation,
@@ -361,12 +381,12 @@ export class ClientPort implements Naming {
     });
   }
 
-  private gauges(connectionsLimit: number): Gauges {
+  private gauges(): Gauges {
     const { rpc, fairness, memory } = this;
     return {
       connections: () => ({
         ...fairness.connections,
-        limit: connectionsLimit,
+        limit: this.portMemory.connectionsLimit,
         refusals: rpc.connectionsTurnedAway,
       }),
       watchers: () => this.watcherSlots.use,
@@ -388,6 +408,7 @@ export class ClientPort implements Naming {
 
   private checkRepeatedly(): void {
     this.cancelCheck = realClock.after(RESOURCE_CHECK_MS, () => this.checkRepeatedly());
+    this.portMemory.recount();
     this.resources.check();
     this.observation.clients.check();
   }

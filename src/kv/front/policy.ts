@@ -17,6 +17,11 @@ export const NEW_CONNECTION_MS = 1_000;
  */
 export const LONG_POLL_SHARE: number = 7 / 8;
 
+/** The memory of a connection without TLS, as measured on Node.js 20 to 26. */
+export const CONNECTION_BYTES: number = 16 << 10;
+/** The memory of a connection with TLS. */
+export const TLS_CONNECTION_BYTES: number = 80 << 10;
+
 // CPU time
 
 /** The time that all clients together may use in one turn of the event loop. A step that has begun always finishes. */
@@ -36,6 +41,11 @@ export const URGENT_STEPS = 128;
 export const URGENT_BYTES_MAX = 1024;
 /** The half-life of a client's recorded CPU usage, in turns of the event loop. */
 export const HALF_LIFE_TURNS = 64;
+/**
+ * Clients' work pauses while this much output is being sent in parts. Each part takes a turn of the event loop, so
+ * responses would otherwise be produced faster than they leave.
+ */
+export const SENDING_BYTES_MAX: number = 2 << 20;
 
 assertPolicy(SLICE_MS < RESUME_MS, "several throttled clients can resume in one turn");
 
@@ -49,6 +59,8 @@ export const WINDOW_SHARE_BYTES: number = 512 << 10;
 export const WINDOW_GUARANTEED_BYTES: number = 128 << 10;
 /** A connection may use the whole window when no other connection has called for this long. */
 export const ALONE_AFTER_MS = 250;
+/** The queue in front of the engine counts as stalled if no call has left it for this long. */
+export const QUEUE_STALLED_MS = 1_500;
 /** How many of a connection's calls in the engine may have skipped the queue. */
 export const OVERTAKING_CALLS_MAX = 64;
 /** The result size assumed for a new connection, until real results are seen. It is deliberately high. */
@@ -68,6 +80,17 @@ assertPolicy(
   WINDOW_GUARANTEED_BYTES <= WINDOW_SHARE_BYTES && WINDOW_SHARE_BYTES < WINDOW_BYTES,
   "a connection's share lies between its guarantee and the whole window",
 );
+
+// Uploads
+
+/** The interval at which uploads are checked. One that is not complete by then lets the next upload start. */
+export const UPLOAD_CHECK_MS = 50;
+/** An upload loses its room if it is slower than the slowest supported link for this many checks. */
+export const UPLOAD_STALLED_CHECKS = 10;
+/** The share of the memory for uploads that running uploads may reserve. The rest is for those that wait or have stalled. */
+export const RUNNING_UPLOADS_SHARE: number = 3 / 4;
+/** The share of the pool for requests that large requests may use. The rest remains for other requests. */
+export const LARGE_REQUESTS_SHARE: number = 1 / 2;
 
 // HTTP connections
 

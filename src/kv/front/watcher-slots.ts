@@ -13,11 +13,11 @@ export class WatcherSlots {
   private readonly naming: Naming;
   private readonly connections = new Map<string, { calls: number; readonly free: () => void }>();
 
-  /** Returns the slots of a server with this connection limit. The reserve never takes the last connection. */
+  /** Returns the slots of a server with this connection limit. */
   static within(connections: number, naming?: Naming): WatcherSlots {
-    const limit = Math.max(1, Math.floor(connections * LONG_POLL_SHARE));
-    const spare = Math.max(0, connections - limit - 1);
-    return new WatcherSlots(limit, Math.min(spare, Math.ceil(connections * RESERVED_SHARE)), naming);
+    const slots = new WatcherSlots(0, 0, naming);
+    slots.fitInto(connections);
+    return slots;
   }
 
   /** @param limit the maximum number of connections with waiting calls, apart from the reserve */
@@ -28,6 +28,13 @@ export class WatcherSlots {
 
   get use(): ResourceUse {
     return this.slots.use;
+  }
+
+  /** Adapts the slots to a connection limit. The reserve never takes the last connection. */
+  fitInto(connections: number): void {
+    const limit = Math.max(1, Math.floor(connections * LONG_POLL_SHARE));
+    const spare = Math.max(0, connections - limit - 1);
+    this.slots.resize(limit, Math.min(spare, Math.ceil(connections * RESERVED_SHARE)));
   }
 
   /** Registers a waiting call. Returns a function to call once when it ends, or undefined if the call must be refused. */

@@ -64,7 +64,7 @@ export interface CallOrigin {
    */
   onGone(listener: () => void): () => void;
   /** Exempts the connection from eviction, see `CallContext.keepConnection`. It is undefined over UDP. */
-  isKept?: boolean;
+  keep?(): void;
   /** Tells a `CallQueue` when its current call from this origin has finished. It is undefined without a queue. */
   steps?: CallSteps;
 }
@@ -178,7 +178,7 @@ export class ServedCall implements CallContext {
   }
 
   keepConnection(): void {
-    if (this.origin.isKept === false) this.origin.isKept = true;
+    this.origin.keep?.();
   }
 
   noReply(): void {

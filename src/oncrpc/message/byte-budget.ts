@@ -1,7 +1,7 @@
 /** An amount of memory that several users share. */
 export class ByteBudget {
   /** @internal */
-  readonly limitBytes: number;
+  limitBytes: number;
   private takenBytes = 0;
 
   constructor(limitBytes: number) {

@@ -47,7 +47,7 @@ export class RecordReader {
   private readonly recordLimitBytes: number;
   private readonly fragmentsLimit: number;
   private readonly enoughBytes: number;
-  private readonly budget: ByteBudget | undefined;
+  private budget: ByteBudget | undefined;
 
   /** A fragment header that spans two chunks: the bytes received so far, and their count. */
   private header = 0;
@@ -93,6 +93,30 @@ export class RecordReader {
   /** Memory held by the unfinished record. */
   get heldBytes(): number {
     return this.earlierBytes + this.unusedBytes + this.joined.length;
+  }
+
+  /**
+   * The bytes of the unfinished record that have arrived.
+   * @internal
+   */
+  protected get receivedBytes(): number {
+    return this.earlierBytes + this.joinedBytes;
+  }
+
+  /**
+   * Whether further fragments will follow the current one.
+   * @internal
+   */
+  protected get isFragmented(): boolean {
+    return this.fragments > 0 && !this.isLastFragment;
+  }
+
+  /**
+   * The factor by which a record's buffer may exceed the data received.
+   * @internal
+   */
+  protected get growthFactor(): number {
+    return GROWTH_FACTOR;
   }
 
   /** The error in the stream, if there was one. Nothing after it can be read. */
@@ -204,7 +228,7 @@ export class RecordReader {
   private grow(needed: number): boolean {
     // Grow the buffer geometrically to keep copying linear, but not beyond the size in the fragment's header.
     const announced = this.joinedBytes + this.fragmentRemaining;
-    const ownBytes = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
+    const ownBytes = Math.min(announced, Math.max(needed * this.growthFactor, JOINED_BYTES_MIN));
     // Leave room for further fragments, but no more than the record has so far.
     const isShared = !this.isLastFragment && announced < SHARING_FRAGMENT_BYTES;
     const capacity = Math.max(ownBytes, isShared ? Math.min(this.earlierBytes, SHARED_BUFFER_BYTES) : 0);
@@ -223,6 +247,15 @@ export class RecordReader {
   /** Discards the partly received record for lack of memory. The rest of the stream cannot be read. */
   protected abandon(): void {
     this.fail("NO_BUFFER_SPACE", "there is no memory left for unfinished records");
+  }
+
+  /**
+   * Stops counting this reader's memory towards its budget.
+   * @internal
+   */
+  protected leaveBudget(): void {
+    this.budget?.give(this.heldBytes);
+    this.budget = undefined;
   }
 
   private release(): void {

@@ -83,6 +83,8 @@ export class CallLoad {
    * connection has a slot, because the slot passes on when the call before it ends.
    */
   mayReadAhead(unfinishedBytes: number, queuedBytes: number): boolean {
+    const { waitingBytes, readAheadLimitBytes } = this.shared.inFlight;
+    if (queuedBytes > 0 && waitingBytes >= readAheadLimitBytes) return false;
     if (!this.needsUploadSlot(unfinishedBytes)) return true;
     return this.shared.uploads?.borrow(this.wake, unfinishedBytes + queuedBytes) === true;
   }

@@ -2,13 +2,20 @@ import { GUEST_MS } from "../policy.ts";
 import type { ServerConnection } from "./server-connection.ts";
 import type { ServerLimits } from "./server-limits.ts";
 
+/** The share of a lowered limit by which connections may exceed it, and by which they fall below it when some are closed. */
+const SLACK_SHARE = 1 / 32;
+
 /** The connections of a server, whose number is limited. */
 export class ConnectionSlots implements Iterable<ServerConnection> {
   /** Connections that were closed to make room for others. */
   evicted = 0;
   /** The evicted connections that were new or in their TLS handshake, and so had no chance to finish a call. */
   evictedEarly = 0;
+  /** The connections that were closed because the server's owner needed their memory. */
+  shed = 0;
   private readonly limits: ServerLimits;
+  /** `connectionsLimit`, or less while memory is short. */
+  private limit: number;
   private readonly newConnectionMs: number;
   /** All connections, with their arrival times. */
   private readonly connections = new Map<ServerConnection, number>();
@@ -18,6 +25,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   /** @param newConnectionMs  see `RpcServerOptions.newConnectionMs` */
   constructor(limits: ServerLimits, newConnectionMs: number) {
     this.limits = limits;
+    this.limit = limits.connectionsLimit;
     this.newConnectionMs = newConnectionMs;
   }
 
@@ -34,10 +42,9 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
    * @returns `slot` for normal admission, `guest` for temporary admission, or null if the server is full
    */
   find(): "slot" | "guest" | null {
-    const { connectionsLimit, guestsLimit } = this.limits;
-    if (this.connections.size < connectionsLimit) return "slot";
-    const counted = [...this].filter((one) => !one.isKept && !this.guests.has(one));
-    if (counted.length < connectionsLimit) return "slot";
+    if (this.connections.size < this.limit) return "slot";
+    const { counted } = this;
+    if (counted.length < this.limit) return "slot";
     const idle = idlest(counted);
     const isEvictable = idle !== undefined && !(idle.hasReceived && this.isNew(idle));
     const dispensable = isEvictable ? idle : counted.find((one) => one.hasPeerEnded);
@@ -48,7 +55,30 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
       return "slot";
     }
     const guests = [...this.guests].filter((guest) => !guest.isKept);
-    return guests.length < guestsLimit ? "guest" : null;
+    return guests.length < this.limits.guestsLimit ? "guest" : null;
+  }
+
+  /** Lowers the limit, or raises it again. If it is clearly exceeded, the connections that were active least recently close. */
+  setLimit(limit: number): void {
+    this.limit = Math.min(limit, this.limits.connectionsLimit);
+    const slack = Math.ceil(SLACK_SHARE * this.limit);
+    if (this.limit === this.limits.connectionsLimit || this.size - this.guests.size <= this.limit + slack)
+      return;
+    const { counted } = this;
+    if (counted.length <= this.limit + slack) return;
+    const quietest = counted.sort((a, b) => a.activeMs - b.activeMs);
+    for (const connection of quietest.slice(0, counted.length - this.limit + slack)) this.drop(connection);
+  }
+
+  /** Closes the connections with the most calls that wait to start, until `bytes` of such calls are freed. */
+  freeWaitingCalls(bytes: number): void {
+    let leftBytes = bytes;
+    const clients = [...this].filter((one) => !one.isKept && one.waitingBytes > 0);
+    for (const connection of clients.sort((a, b) => b.waitingBytes - a.waitingBytes)) {
+      if (leftBytes <= 0) return;
+      leftBytes -= connection.waitingBytes;
+      this.drop(connection);
+    }
   }
 
   add(connection: ServerConnection, slot: "slot" | "guest"): void {
@@ -68,6 +98,16 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
       this.guests.delete(guest);
       if (!guest.isKept) guest.finish();
     }
+  }
+
+  /** The connections that count towards the limit. */
+  private get counted(): ServerConnection[] {
+    return [...this].filter((one) => !one.isKept && !this.guests.has(one));
+  }
+
+  private drop(connection: ServerConnection): void {
+    this.shed += 1;
+    connection.close("the server is short of memory");
   }
 
   private isNew(connection: ServerConnection): boolean {

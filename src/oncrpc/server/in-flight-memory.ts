@@ -25,12 +25,15 @@ const RESUME_SHARE = 7 / 8;
  */
 export class InFlightMemory {
   isExhausted = false;
+  /** The memory of the calls that have been received and cannot start yet. */
+  waitingBytes = 0;
+  /** Connections read past their waiting calls only while `waitingBytes` is below this. */
+  readAheadLimitBytes: number = Number.POSITIVE_INFINITY;
   private readonly limitBytes: number;
   private readonly ceilingBytes: number;
   private readonly heapCeilingBytes: number;
   private readonly onChanged: () => void;
   private bytes = 0;
-  private waitingBytes = 0;
   private heapBytes = 0;
 
   /** @param onChanged  called when `isExhausted` has changed */

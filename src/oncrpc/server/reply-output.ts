@@ -1,10 +1,19 @@
+import type { ConnectionBudget } from "../connection-budget.ts";
 import type { WriterLeniency } from "../message/lenient-writer.ts";
+import { BULK_TLS_AFTER_BYTES, TLS_PART_BYTES } from "../policy.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
-import { CorkedOutput } from "../stream/corked-output.ts";
+import { CorkedOutput, NEW_BUFFER_BYTES, PART_BYTES } from "../stream/corked-output.ts";
+import type { OutputBuffers } from "./output-buffers.ts";
 import type { UnreadOutput, UnreadReplies } from "./unread-replies.ts";
 
 /** Up to this many bytes of replies may be written before the server's memory accounting is updated. */
 const UNCOUNTED_BYTES = 16 * 1024;
+
+/** The memory that the outputs of all connections of a server share. */
+export interface SharedOutputMemory {
+  readonly unread: UnreadReplies;
+  readonly outputBuffers: OutputBuffers;
+}
 
 /**
  * The output of a server over one connection. Unread output counts towards the limit for all peers together.
@@ -16,15 +25,31 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   /** Memory held by work that is blocked until the peer reads. */
   behindBytes = 0;
   private readonly unread: UnreadReplies;
+  private readonly buffers: OutputBuffers;
+  private readonly budget: Pick<ConnectionBudget, "noteSending"> | undefined;
   private readonly onGivenUp: () => void;
+  /** The size of the grown encoding buffer that counts towards `OutputBuffers.grown`. */
+  private grownBytes = 0;
+  /** The bytes that have been sent in small parts over TLS. */
+  private smallPartsBytes = 0;
+  private isBulk = false;
+  private isExempt = false;
   /** The writer position at which memory is next counted. */
   private nextCount = UNCOUNTED_BYTES;
   private isOver = false;
 
   /** @param onGivenUp  called in the next tick if the connection must be closed to free memory */
-  constructor(stream: ByteStream, leniency: WriterLeniency, unread: UnreadReplies, onGivenUp: () => void) {
+  constructor(
+    stream: ByteStream,
+    leniency: WriterLeniency,
+    { unread, outputBuffers }: SharedOutputMemory,
+    budget: ReplyOutput["budget"],
+    onGivenUp: () => void,
+  ) {
     super(stream, leniency);
     this.unread = unread;
+    this.buffers = outputBuffers;
+    this.budget = budget;
     this.onGivenUp = onGivenUp;
     unread.add(this);
   }
@@ -37,7 +62,23 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   override flush(): void {
     super.flush();
     if (this.isBlocked) this.heldSinceMs ??= performance.now();
+    else if (this.writer.capacityBytes > NEW_BUFFER_BYTES + this.grownBytes) this.keepOrShrink();
     this.count();
+  }
+
+  /** Replaces a grown encoding buffer, unless it is in use. */
+  shrink(): void {
+    if (this.writer.position > 0) return;
+    if (this.writer.capacityBytes > NEW_BUFFER_BYTES) this.writer.take(NEW_BUFFER_BYTES);
+    this.buffers.grown.give(this.grownBytes);
+    this.grownBytes = 0;
+  }
+
+  /** Frees this connection from the limit on unread replies, and from small parts. */
+  exempt(): void {
+    this.isExempt = true;
+    this.count();
+    this.unread.delete(this);
   }
 
   override drained(): void {
@@ -51,6 +92,9 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     super.close();
     this.count();
     this.unread.delete(this);
+    this.shrink();
+    if (this.isBulk) this.buffers.endBulk();
+    this.isBulk = false;
   }
 
   giveUp(): void {
@@ -58,11 +102,36 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     process.nextTick(this.onGivenUp);
   }
 
+  protected override get partBytes(): number {
+    return this.isBulk || this.isExempt || this.stream.tls === undefined ? PART_BYTES : TLS_PART_BYTES;
+  }
+
+  protected override waitsForPart(bytes: number): void {
+    if (this.isExempt || this.isOver) return;
+    this.budget?.noteSending(bytes);
+    if (this.partBytes === PART_BYTES) return;
+    this.smallPartsBytes += Math.min(bytes, TLS_PART_BYTES);
+    this.isBulk = this.smallPartsBytes >= BULK_TLS_AFTER_BYTES && this.buffers.tryBulk();
+  }
+
+  private keepOrShrink(): void {
+    const grownBytes = this.writer.capacityBytes - NEW_BUFFER_BYTES;
+    if (!this.isOver && this.buffers.grown.take(grownBytes - this.grownBytes)) this.grownBytes = grownBytes;
+    else this.shrink();
+  }
+
+  private get usedBytes(): number {
+    if (this.isExempt) return 0;
+    if (!this.isBlocked) return this.unsentBytes;
+    // `allUnsentLimitBytes` limits unsent bytes. An owner with a budget needs the memory instead.
+    return this.unsentBytes + this.behindBytes + (this.budget === undefined ? 0 : this.spentBytes);
+  }
+
   private count(): void {
     // Discard replies that were written after the connection closed.
     if (this.isOver) this.writer.truncate(0);
     this.nextCount = this.writer.position + UNCOUNTED_BYTES;
-    const usedBytes = this.unsentBytes + (this.isBlocked ? this.behindBytes : 0);
+    const { usedBytes } = this;
     if (usedBytes === this.heldBytes) return;
     const bytes = Math.min(usedBytes, this.unread.shareLimitBytes);
     const change = bytes - this.heldBytes;

@@ -7,6 +7,7 @@ import type { Credential, RpcCaller, RpcSender, TransportKind } from "../procedu
 import type { TlsOffer } from "../tls/tls-offer.ts";
 import type { TlsSession } from "../tls-session.ts";
 import type { InFlightMemory } from "./in-flight-memory.ts";
+import type { OutputBuffers } from "./output-buffers.ts";
 import type { ServerLimits } from "./server-limits.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
@@ -58,6 +59,7 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   /** The slots for large calls, or undefined without `oneCallAtATime`. */
   readonly uploads: UploadSlots | undefined;
   readonly unread: UnreadReplies;
+  readonly outputBuffers: OutputBuffers;
   readonly budgetFor: BudgetFactory | undefined;
   /** The server's TLS support, or undefined if it does not offer TLS. */
   readonly tls: TlsOffer | undefined;

@@ -55,7 +55,7 @@ const SENT_AT_ONCE_BYTES = 14 * 1024;
  * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
  * `recordLimitBytes` of calls. Otherwise two sides that wait for each other would deadlock until their calls time out.
  *
- * With a `ConnectionBudget`, calls and replies also wait for CPU time and memory.
+ * With a `ConnectionBudget`, calls and replies also wait for CPU time and memory, and a large call waits unread.
  */
 export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConnection {
   readonly kind: TransportKind;
@@ -123,12 +123,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.limits = owner.limits;
     this.load = new CallLoad(owner, this.wake);
     this.budget = synchronous("budgetFor", owner.budgetFor?.(this, this.turn));
-    this.reader = new CallInput(owner.limits, owner.unfinished, () =>
+    this.reader = new CallInput(owner.limits, owner.unfinished, this.budget, () =>
       this.close(
         "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
       ),
     );
-    this.output = new ReplyOutput(this.stream, owner.dispatcher.leniency, owner.unread, () => {
+    this.output = new ReplyOutput(this.stream, owner.dispatcher.leniency, owner, this.budget, () => {
       owner.onDroppedCall(evictedReplies(this.peer));
       this.close(
         "allUnsentLimitBytes was exceeded, and this connection held the most memory for the longest time",
@@ -163,8 +163,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       : this.timeouts.activeMs;
   }
 
+  /** The memory of the calls that have been received and cannot start yet. */
+  get waitingBytes(): number {
+    return this.held.bytes;
+  }
+
+  keep(): void {
+    if (this.isKept) return;
+    this.isKept = true;
+    if (this.budget === undefined) return;
+    // An owner with budgets lowers the limits on memory for its clients, and that must not stop its peers.
+    this.reader.exempt();
+    this.output.exempt();
+  }
+
   /** Closes the connection if a timeout has expired, or lets it continue. The server calls this periodically. */
   sweep(nowMs: number): void {
+    this.output.shrink();
     const expiry = this.timeouts.expiry(nowMs, this.idleSinceMs, this.hasUnconfirmedSends);
     if (expiry === Expiry.WRITE)
       this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
@@ -510,7 +525,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private pauseOrResume(): void {
     const hasMemory = this.load.updateUploadSlot(this.reader.heldBytes, this.held.bytes);
-    const mayRead = this.held.length > 0 || this.isFull() ? this.readsAhead() : hasMemory;
+    const mayRead =
+      this.held.length > 0 || this.isFull() ? this.readsAhead() : hasMemory && this.reader.mayContinue();
     // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
     const mustPause = (!mayRead || this.mustWaitForMemory) && !seeksReplies;
@@ -531,7 +547,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
     // and those handlers could wait forever.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    if (!seeksEnd && this.budget === undefined) return false;
+    if ((!seeksEnd && this.budget === undefined) || this.reader.isUpload) return false;
     return (
       this.held.bytes < READ_AHEAD_BYTES && this.load.mayReadAhead(this.reader.heldBytes, this.held.bytes)
     );

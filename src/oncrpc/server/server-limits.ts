@@ -90,6 +90,19 @@ export interface ServerLimits {
   readonly closeTimeoutMs: number;
 }
 
+/**
+ * The limits that a server's owner adapts to its free memory while the server runs.
+ * @internal
+ */
+export interface MemoryLimits
+  extends Pick<ServerLimits, "connectionsLimit" | "unfinishedLimitBytes" | "allUnsentLimitBytes"> {
+  /**
+   * The total memory for calls that have been received and cannot start yet. Connections stop reading ahead at a quarter
+   * of it. Above it, the server closes the connections that hold most.
+   */
+  readonly allWaitingLimitBytes: number;
+}
+
 export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {
   recordLimitBytes: DEFAULT_RECORD_LIMIT_BYTES,
   fragmentsLimit: DEFAULT_FRAGMENTS_LIMIT,

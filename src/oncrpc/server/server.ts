@@ -40,10 +40,12 @@ import { noUdpStats, type UdpPort, type UdpServerStats } from "../udp/udp-listen
 import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
 import { InFlightMemory } from "./in-flight-memory.ts";
+import { OutputBuffers } from "./output-buffers.ts";
 import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import {
   DEFAULT_SERVER_LIMITS,
+  type MemoryLimits,
   type ServerLimits,
   sweepIntervalMs,
   warnOfMisplacedLimits,
@@ -223,6 +225,7 @@ export class RpcServer {
       inFlight: new InFlightMemory(this.limits, () => this.updateReading()),
       uploads: dispatcher.queue === undefined ? undefined : new UploadSlots(this.limits),
       unread: new UnreadReplies(this.limits.allUnsentLimitBytes),
+      outputBuffers: new OutputBuffers(),
       budgetFor: options.budgetFor,
       tls: this.tls,
       xdr: options.xdr,
@@ -269,19 +272,42 @@ export class RpcServer {
   }
 
   /**
-   * The number of connections that `connectionsLimit` has kept from being served: they were refused, or evicted early.
+   * The number of open connections, which is cheaper to read than `stats`.
    * @internal
    */
-  get connectionsTurnedAway(): number {
-    return this.connectionsRefused + this.connections.evictedEarly;
+  get connectionCount(): number {
+    return this.connections.size;
   }
 
   /**
-   * The memory budgets for partly received calls and for unread replies.
+   * The number of connections that `connectionsLimit` has kept from being served: they were refused, evicted early, or
+   * closed for lack of memory.
    * @internal
    */
-  get buffers(): Pick<ServerConnectionOwner<RpcConnection>, "unfinished" | "unread"> {
+  get connectionsTurnedAway(): number {
+    return this.connectionsRefused + this.connections.evictedEarly + this.connections.shed;
+  }
+
+  /**
+   * The memory budgets for partly received calls, calls that wait to start, and unread replies.
+   * @internal
+   */
+  get buffers(): Pick<ServerConnectionOwner<RpcConnection>, "unfinished" | "inFlight" | "unread"> {
     return this.owner;
+  }
+
+  /**
+   * Lowers the limits on memory, or raises them again up to `limits`, and closes connections until they hold.
+   * @internal
+   */
+  limitMemory(limits: MemoryLimits): void {
+    const { unfinished, unread, inFlight } = this.owner;
+    this.connections.setLimit(limits.connectionsLimit);
+    unfinished.setLimit(Math.min(limits.unfinishedLimitBytes, this.limits.unfinishedLimitBytes));
+    unread.setLimit(Math.min(limits.allUnsentLimitBytes, this.limits.allUnsentLimitBytes));
+    inFlight.readAheadLimitBytes = limits.allWaitingLimitBytes / 4;
+    const excessBytes = inFlight.waitingBytes - limits.allWaitingLimitBytes;
+    if (excessBytes > 0) this.connections.freeWaitingCalls(excessBytes);
   }
 
   /**

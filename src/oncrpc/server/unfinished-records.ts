@@ -8,12 +8,12 @@ import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
 export class UnfinishedRecords extends ByteBudget {
   /** The number of connections that were closed to free memory. */
   givenUp = 0;
-  private readonly allBytes: number;
   private readonly holdings = new Set<Holding>();
 
-  constructor(limitBytes: number) {
-    super(limitBytes);
-    this.allBytes = limitBytes;
+  /** Changes the limit, and frees memory if it is exceeded. */
+  setLimit(limitBytes: number): void {
+    this.limitBytes = limitBytes;
+    this.take(0);
   }
 
   add(holding: Holding): void {
@@ -27,8 +27,8 @@ export class UnfinishedRecords extends ByteBudget {
   override take(bytes: number): boolean {
     if (super.take(bytes)) return true;
     // Do not evict connections for a request that exceeds the whole budget.
-    if (bytes > this.allBytes) return false;
-    const enoughBytes = Math.max(bytes, this.allBytes * FREED_SHARE);
+    if (bytes > this.limitBytes) return false;
+    const enoughBytes = Math.max(bytes, this.limitBytes * FREED_SHARE);
     this.givenUp += giveUpWorst(this.holdings, () => this.hasFree(enoughBytes));
     return super.take(bytes);
   }

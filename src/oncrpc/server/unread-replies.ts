@@ -20,19 +20,27 @@ export interface UnreadOutput extends Holding {
 export class UnreadReplies {
   /** The number of connections that were closed to free memory. */
   givenUp = 0;
-  /**
-   * The most that one connection counts towards the limit. A single reply that is larger than the limit has been encoded
-   * already, and must reach its client unless other connections need the memory.
-   */
-  readonly shareLimitBytes: number;
-  readonly limitBytes: number;
+  limitBytes: number;
   private readonly outputs = new Set<UnreadOutput>();
   private bytes = 0;
   private isRelieving = false;
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
-    this.shareLimitBytes = Math.floor(limitBytes * LARGEST_SHARE);
+  }
+
+  /**
+   * The most that one connection counts towards the limit. A single reply that is larger than the limit has been encoded
+   * already, and must reach its client unless other connections need the memory.
+   */
+  get shareLimitBytes(): number {
+    return Math.floor(this.limitBytes * LARGEST_SHARE);
+  }
+
+  /** Changes the limit, and frees memory if it is exceeded. */
+  setLimit(limitBytes: number): void {
+    this.limitBytes = limitBytes;
+    this.changed(0);
   }
 
   get usedBytes(): number {

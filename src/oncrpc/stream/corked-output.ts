@@ -2,12 +2,12 @@ import type { XdrWriter } from "../../xdr/index.ts";
 import { type WriterLeniency, writerWith } from "../message/lenient-writer.ts";
 import type { ByteStream } from "./byte-stream.ts";
 
-const NEW_BUFFER_BYTES = 4096;
+export const NEW_BUFFER_BYTES = 4096;
 /**
  * The maximum size of one write to the stream. Larger output is split, so that the peer's progress in reading it is
  * visible, and its buffer is not reused.
  */
-const PART_BYTES = 256 * 1024;
+export const PART_BYTES: number = 256 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -18,7 +18,7 @@ const NO_BYTES = new Uint8Array(0);
 export class CorkedOutput {
   /** The buffer for outgoing records. After writing to it, call {@link flush} or {@link scheduleFlush}. */
   readonly writer: XdrWriter;
-  private readonly stream: ByteStream;
+  protected readonly stream: ByteStream;
   private keptBytes = 0;
   /** The total number of bytes that have left `writer`. */
   private flushedBytes = 0;
@@ -27,6 +27,8 @@ export class CorkedOutput {
     [];
   /** The part of a large write not yet passed to the stream. */
   private rest: Uint8Array = NO_BYTES;
+  /** The whole size of that write. */
+  private splitBytes = 0;
   private closed = false;
   private flushScheduled = false;
   private readonly flushTurn: () => void = () => {
@@ -67,8 +69,9 @@ export class CorkedOutput {
     const bytes = writer.position;
     if (bytes === 0 || this.keptBytes > 0 || this.closed) return;
     this.flushedBytes += bytes;
-    if (bytes > PART_BYTES) {
+    if (bytes > this.partBytes) {
       this.rest = writer.take(NEW_BUFFER_BYTES);
+      this.splitBytes = bytes;
       this.writeRest();
     } else if (!this.stream.write(writer.view())) {
       this.keptBytes = bytes;
@@ -107,12 +110,28 @@ export class CorkedOutput {
     for (const { listener } of this.waiters.splice(0)) listener(false);
   }
 
+  /** The maximum size of one write to the stream. */
+  protected get partBytes(): number {
+    return PART_BYTES;
+  }
+
+  /** The bytes that have been sent, but stay in memory until the rest of their buffer has been sent too. */
+  protected get spentBytes(): number {
+    return this.isBlocked ? Math.max(0, this.splitBytes - this.keptBytes) : 0;
+  }
+
+  /** Called when a part has been written, and `bytes` with that part wait for the stream to drain. */
+  protected waitsForPart(_bytes: number): void {}
+
   private writeRest(): void {
     while (this.rest.length > 0 && this.keptBytes === 0 && !this.closed) {
-      const part = this.rest.subarray(0, PART_BYTES);
-      this.rest = this.rest.subarray(PART_BYTES);
-      if (!this.stream.write(part)) this.keptBytes = part.length + this.rest.length;
+      const part = this.rest.subarray(0, this.partBytes);
+      this.rest = this.rest.subarray(part.length);
+      if (this.stream.write(part)) continue;
+      this.keptBytes = part.length + this.rest.length;
+      this.waitsForPart(this.keptBytes);
     }
     if (this.rest.length === 0) this.rest = NO_BYTES;
+    if (this.keptBytes === 0) this.splitBytes = 0;
   }
 }

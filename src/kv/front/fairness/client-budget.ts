@@ -1,4 +1,4 @@
-import type { ConnectionBudget } from "../../../oncrpc/connection-budget.ts";
+import type { ConnectionBudget, Upload } from "../../../oncrpc/connection-budget.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
 import { KV_PROGRAM } from "../../gen/kv.ts";
 import type { Naming } from "../../platform/certs/identity.ts";
@@ -9,6 +9,7 @@ import type { ThrottleReason } from "../monitor/meters.ts";
 import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
 import { RefusalPace } from "./refusal-pace.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";
+import type { UploadQueue } from "./upload-queue.ts";
 import type { WindowUser } from "./work-window.ts";
 
 /** The offsets of two fields in a call message (RFC 5531 §9). */
@@ -34,12 +35,13 @@ function wordAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
 }
 
-export interface MemoryAccount {
+export interface HeldMemory {
   bytes: number;
 }
 
 export interface SharedBudgets {
   readonly turns: TurnBudget;
+  readonly uploads: UploadQueue;
   readonly naming: Naming;
   report(client: string, reason: ThrottleReason): void;
   /** Called when a connection has closed. */
@@ -53,22 +55,24 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   /** The number of lease renewals in flight that skipped the `WorkWindow`'s queue. */
   overtakingCalls = 0;
   /** The cost of the calls in flight, apart from long polls. */
-  readonly active: MemoryAccount = { bytes: 0 };
+  readonly active: HeldMemory = { bytes: 0 };
   /** The cost of the long polls in flight. */
-  readonly polling: MemoryAccount = { bytes: 0 };
+  readonly polling: HeldMemory = { bytes: 0 };
   /** The cost of the long polls whose refusal is delayed. */
-  readonly refused: MemoryAccount = { bytes: 0 };
+  readonly refused: HeldMemory = { bytes: 0 };
   readonly refusalPace: RefusalPace = new RefusalPace();
   /** The size assumed for the next result that holds stored data. */
   expectedResultBytes: number = FIRST_RESULT_BYTES;
   private readonly shared: SharedBudgets;
   readonly connection: RpcConnection;
   private readonly share: TurnShare;
+  private readonly resume: () => void;
   private isOutOfMemory = false;
 
   constructor(shared: SharedBudgets, connection: RpcConnection, resume: () => void) {
     this.shared = shared;
     this.connection = connection;
+    this.resume = resume;
     this.share = shared.turns.newShare(() => this.report("cpu"), resume);
   }
 
@@ -93,6 +97,15 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     if (isOutOfMemory && !this.isOutOfMemory) this.report("memory");
     this.isOutOfMemory = isOutOfMemory;
     return !isOutOfMemory;
+  }
+
+  beginUpload(bytes: number): Upload {
+    // Room becomes free in the middle of other connections' work, so resume this connection afterwards.
+    return this.shared.uploads.begin(bytes, () => queueMicrotask(this.resume));
+  }
+
+  noteSending(bytes: number): void {
+    this.shared.turns.noteSending(bytes);
   }
 
   noteResult(bytes: number): void {

@@ -1,7 +1,8 @@
 /**
- * This folder keeps one client from hurting the others (docs/reference/limits.md, ADR 31). Every call passes three
+ * This folder keeps one client from hurting the others (docs/reference/limits.md, ADR 31). Every call passes these
  * budgets:
  *
+ * - `UploadQueue` leaves a large call unread until there is room for it.
  * - `TurnBudget` divides the CPU time of each turn of the event loop between the connections.
  * - A `MemoryPool` bounds what waiting calls hold. Long polls have their own pool, so they cannot crowd out other calls.
  * - `WorkWindow` bounds the work that is queued inside the engine.
@@ -10,10 +11,12 @@
  */
 
 import { getHeapStatistics } from "node:v8";
+import { SERVER_UNFINISHED_LIMIT_BYTES, UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { CallContext } from "../../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
 import { type KvHeader, KvStatus } from "../../gen/kv.ts";
 import { BY_COMMON_NAME, type Naming } from "../../platform/certs/identity.ts";
+import { transferMs } from "../../platform/liveness/timeouts.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
@@ -24,12 +27,18 @@ import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import { userOrHost } from "../monitor/client-name.ts";
 import type { ClientTable } from "../monitor/client-table.ts";
 import type { Meters, ThrottleReason } from "../monitor/meters.ts";
-import { DELAYED_REFUSALS_SHARE, WINDOW_BYTES } from "../policy.ts";
+import {
+  DELAYED_REFUSALS_SHARE,
+  LARGE_REQUESTS_SHARE,
+  RUNNING_UPLOADS_SHARE,
+  WINDOW_BYTES,
+} from "../policy.ts";
 import { ClientBudget, isRenewal } from "./client-budget.ts";
 import { MemoryPool } from "./memory-pool.ts";
 import { Reservation } from "./reservation.ts";
 import { ThrottleLog } from "./throttle-log.ts";
 import { TurnBudget } from "./turn-budget.ts";
+import { UploadQueue } from "./upload-queue.ts";
 import { WorkWindow } from "./work-window.ts";
 
 /** The size of a memory pool: an eighth of V8's heap limit, but at least enough for the largest call. */
@@ -54,6 +63,8 @@ export interface FairnessOptions {
   readonly onHeavyClient: (client: string, reason: ThrottleReason) => void;
   /** The size of each of the two memory pools. Default: an eighth of V8's heap limit. */
   readonly poolBytes?: number;
+  /** Returns the memory for partly received calls. Default: the toolkit's limit. */
+  readonly unfinishedLimitBytes?: () => number;
   /** Default: by common name. */
   readonly naming?: Naming;
 }
@@ -62,6 +73,7 @@ export class Fairness {
   readonly turns: TurnBudget;
   readonly naming: Naming;
   readonly window: WorkWindow;
+  readonly uploads: UploadQueue;
   readonly activePool: MemoryPool;
   readonly pollingPool: MemoryPool;
   /** The memory of the long polls whose refusal is delayed. */
@@ -81,6 +93,11 @@ export class Fairness {
     this.activePool = new MemoryPool(poolBytes);
     this.pollingPool = new MemoryPool(poolBytes);
     this.refusedPool = new MemoryPool(DELAYED_REFUSALS_SHARE * poolBytes);
+    const { unfinishedLimitBytes = () => SERVER_UNFINISHED_LIMIT_BYTES } = options;
+    this.uploads = new UploadQueue(clock, {
+      receivingBytes: () => RUNNING_UPLOADS_SHARE * unfinishedLimitBytes(),
+      workingBytes: () => LARGE_REQUESTS_SHARE * this.activePool.limitBytes,
+    });
     this.log = new ThrottleLog(clock, onHeavyClient);
   }
 
@@ -100,6 +117,14 @@ export class Fairness {
   /** The number of open connections, without those of other servers. */
   get connections(): ResourceUse {
     return { used: this.clients.length, holders: () => this.holders(() => 1) };
+  }
+
+  /** The number of open connections that have made calls without TLS. */
+  countPlainConnections(): number {
+    let count = 0;
+    for (const { connection, activity } of this.open)
+      if (connection.tls === undefined && activity.calls > 0) count += 1;
+    return count;
   }
 
   get gauges(): Gauges {
@@ -155,14 +180,17 @@ export class Fairness {
       const isPoll = waitMs !== undefined && waitMs(args) > 0;
       const account = isPoll ? client.polling : client.active;
       const pool = isPoll ? this.pollingPool : this.activePool;
-      if (isRefusable && !pool.admits(account.bytes, bytes))
+      // The `UploadQueue` has admitted a large call before it was read. Refusing it now would only repeat the upload.
+      const isUpload = !isPoll && message.length > UPLOAD_BYTES;
+      if (isRefusable && !isUpload && !pool.admits(account.bytes, bytes))
         // A wait for a lock is refused at once, because it also renews a lease.
         return isPoll && !isWrite
           ? this.refusePoll(context, waitMs(args))
           : this.refuse(client, OUT_OF_MEMORY);
       const holdsData = procedure.holdsData?.(args, isEager) ?? false;
       const endWait = isPoll && waiters ? client.activity.beginWait(waiters(args)) : undefined;
-      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData, endWait });
+      const onEnd = isUpload ? this.uploads.work(bytes) : endWait;
+      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData, onEnd });
       context.reservation = call;
       // A read-only long poll causes no work while it waits, so it does not count towards the engine's work limit.
       if (isPoll && !isWrite) return handler(args, context);
@@ -172,22 +200,26 @@ export class Fairness {
         return handler(args, context);
       }
       if (isRenewal(message) && call.tryToOvertake()) return handler(args, context);
-      return this.waitForWindow(client, call).then((hasStarted) => {
-        if (hasStarted || !isRefusable) return client.run(() => handler(args, context));
-        this.queueRefusals += 1;
-        return this.refuse(client, QUEUED_TOO_LONG);
-      });
+      // Clients allow for the time of an upload, so a large call may spend that time here.
+      return this.waitForWindow(client, call, isUpload ? transferMs(message.length) : 0).then(
+        (hasStarted) => {
+          if (hasStarted || !isRefusable) return client.run(() => handler(args, context));
+          this.queueRefusals += 1;
+          return this.refuse(client, QUEUED_TOO_LONG);
+        },
+      );
     };
   }
 
   /** Waits until the engine has capacity for the call. Resolves with false on a timeout. */
-  private waitForWindow(client: ClientBudget, call: Reservation): Promise<boolean> {
+  private waitForWindow(client: ClientBudget, call: Reservation, patienceMs: number): Promise<boolean> {
     const { clock, queueTimeoutMs } = this.options;
     client.report("queue");
     return new Promise((resolve) => {
       this.window.enqueue(client, {
         bytes: call.bytes,
         deadlineMs: clock.nowMs() + queueTimeoutMs,
+        patienceMs,
         start() {
           call.start();
           resolve(true);
@@ -212,7 +244,7 @@ export class Fairness {
       account,
       bytes,
       holdsData: false,
-      endWait: undefined,
+      onEnd: undefined,
     });
     return sleep(clock, delayMs, this.stopping.signal).then(() => busy);
   }

@@ -1,18 +1,18 @@
 import type { CallReservation } from "../../../oncrpc/connection-budget.ts";
 import { OVERTAKING_CALLS_MAX } from "../policy.ts";
-import type { ClientBudget, MemoryAccount } from "./client-budget.ts";
+import type { ClientBudget, HeldMemory } from "./client-budget.ts";
 import type { MemoryPool } from "./memory-pool.ts";
 import type { WorkWindow } from "./work-window.ts";
 
 export interface Claim {
   readonly pool: MemoryPool;
   /** The connection's memory usage in `pool`. */
-  readonly account: MemoryAccount;
+  readonly account: HeldMemory;
   readonly bytes: number;
   /** Whether the engine loads stored values for this call before its reply is written. */
   readonly holdsData: boolean;
-  /** Ends a long poll's count in its connection's `ClientActivity`. */
-  readonly endWait: (() => void) | undefined;
+  /** Ends a long poll's count in its connection's `ClientActivity`, or a large call's count in the `UploadQueue`. */
+  readonly onEnd: (() => void) | undefined;
 }
 
 /** One call's resources: memory until its reply is written, and room in the `WorkWindow` while the engine runs it. */
@@ -67,7 +67,7 @@ export class Reservation implements CallReservation {
     if (this.hasOvertaken) client.overtakingCalls -= 1;
     claim.account.bytes -= claim.bytes;
     claim.pool.usedBytes -= claim.bytes;
-    claim.endWait?.();
+    claim.onEnd?.();
     client.activity.bytes += replyBytes ?? 0;
     if (this.expectedResultBytes === 0) return;
     client.engineBytes -= this.expectedResultBytes;

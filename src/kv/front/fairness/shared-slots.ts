@@ -6,15 +6,20 @@ import type { ResourceUse } from "../../protocol/resources.ts";
  * consist of several callers, a second reserve applies the same rule to users.
  */
 export class SharedSlots {
-  private readonly regular: number;
-  private readonly reserve: number;
-  private readonly usersReserve: number;
+  private regular = 0;
+  private reserve = 0;
+  private usersReserve = 0;
   private readonly heldByCaller = new Map<string, number>();
   private readonly heldByUser = new Map<string, number>();
   private used = 0;
   private refusals = 0;
 
   constructor(regular: number, reserve: number, usersReserve: number = 0) {
+    this.resize(regular, reserve, usersReserve);
+  }
+
+  /** Changes the number of slots. Slots that are taken stay taken. */
+  resize(regular: number, reserve: number, usersReserve: number = 0): void {
     this.regular = regular;
     this.reserve = Math.floor(reserve);
     this.usersReserve = Math.floor(usersReserve);

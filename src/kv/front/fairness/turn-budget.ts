@@ -1,5 +1,13 @@
 import type { Clock } from "../../platform/ports.ts";
-import { ACCEPT_MS, HALF_LIFE_TURNS, RESUME_MS, SLICE_MS, TURN_MS, URGENT_STEPS } from "../policy.ts";
+import {
+  ACCEPT_MS,
+  HALF_LIFE_TURNS,
+  RESUME_MS,
+  SENDING_BYTES_MAX,
+  SLICE_MS,
+  TURN_MS,
+  URGENT_STEPS,
+} from "../policy.ts";
 
 /**
  * Divides the time of each turn of the event loop between clients. Work that is not a client's, such as Raft's, takes
@@ -14,6 +22,7 @@ export class TurnBudget {
   private isTurnOpen = false;
   private usedMs = 0;
   private urgentSteps = 0;
+  private sendingBytes = 0;
   /** The budget of the client whose work is being timed, and when that work began. */
   private running: TurnShare | undefined;
   private runningSinceMs = 0;
@@ -65,6 +74,13 @@ export class TurnBudget {
     this.hasNewConnection = true;
   }
 
+  /** Counts output that has made progress in this turn. With too much of it, clients' work pauses until it has left. */
+  noteSending(bytes: number): void {
+    this.openTurn();
+    this.sendingBytes += bytes;
+    if (this.sendingBytes >= SENDING_BYTES_MAX) this.usedMs = TURN_MS;
+  }
+
   endSteps(): void {
     if (this.running !== undefined) this.chargeRunning();
   }
@@ -91,7 +107,8 @@ export class TurnBudget {
     this.isTurnOpen = false;
     this.turn += 1;
     this.urgentSteps = 0;
-    const isPaused = this.updatePause();
+    const isPaused = this.updatePause() || this.sendingBytes >= SENDING_BYTES_MAX;
+    this.sendingBytes = 0;
     // A paused turn begins with its budget used up.
     this.usedMs = isPaused ? TURN_MS : 0;
     if (isPaused) this.openTurn();

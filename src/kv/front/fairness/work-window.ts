@@ -1,6 +1,12 @@
 import type { Clock } from "../../platform/ports.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
-import { ALONE_AFTER_MS, WINDOW_BYTES, WINDOW_GUARANTEED_BYTES, WINDOW_SHARE_BYTES } from "../policy.ts";
+import {
+  ALONE_AFTER_MS,
+  QUEUE_STALLED_MS,
+  WINDOW_BYTES,
+  WINDOW_GUARANTEED_BYTES,
+  WINDOW_SHARE_BYTES,
+} from "../policy.ts";
 
 const EXPIRY_CHECK_MS = 100;
 
@@ -12,6 +18,8 @@ export interface WindowUser {
 export interface QueuedCall {
   readonly bytes: number;
   readonly deadlineMs: number;
+  /** How much longer the call may wait, as long as the queue advances. */
+  readonly patienceMs: number;
   /** Starts the call, which enters the window. It must not throw. */
   start(): void;
   /** Called when this call, or an earlier call of its connection, reaches its deadline in the queue. */
@@ -28,6 +36,7 @@ export class WorkWindow {
   usedBytes = 0;
   private lastCaller: WindowUser | undefined;
   private sharedUntilMs = 0;
+  private lastStartMs = Number.NEGATIVE_INFINITY;
   private isStartScheduled = false;
   private isExpiryScheduled = false;
 
@@ -74,7 +83,12 @@ export class WorkWindow {
     this.isStartScheduled = false;
     const mayStart = (connection: WindowUser, { bytes }: QueuedCall): boolean =>
       isGuaranteed(connection, bytes) || this.hasRoomFor(connection);
-    for (const call of this.queue.takeWhile(mayStart)) call.start();
+    let hasAdvanced = false;
+    for (const call of this.queue.takeWhile(mayStart)) {
+      call.start();
+      hasAdvanced = true;
+    }
+    if (hasAdvanced) this.lastStartMs = this.clock.nowMs();
   }
 
   private hasRoomFor({ engineBytes }: WindowUser): boolean {
@@ -88,7 +102,10 @@ export class WorkWindow {
     this.clock.after(EXPIRY_CHECK_MS, () => {
       this.isExpiryScheduled = false;
       const nowMs = this.clock.nowMs();
-      for (const call of this.queue.takeOwnersWhere(({ deadlineMs }) => deadlineMs <= nowMs)) call.expire();
+      const isAdvancing = nowMs - this.lastStartMs < QUEUE_STALLED_MS;
+      const isLate = ({ deadlineMs, patienceMs }: QueuedCall): boolean =>
+        deadlineMs + (isAdvancing ? patienceMs : 0) <= nowMs;
+      for (const call of this.queue.takeOwnersWhere(isLate)) call.expire();
       this.scheduleExpiry();
     });
   }

@@ -1,0 +1,183 @@
+import type { Upload } from "../../../oncrpc/connection-budget.ts";
+import { SLOWEST_BYTES_PER_MS } from "../../platform/liveness/policy.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { baseCost } from "../../protocol/call-costs.ts";
+import { UPLOAD_CHECK_MS, UPLOAD_STALLED_CHECKS } from "../policy.ts";
+
+/** An upload counts as stalled if it receives less than this in `UPLOAD_STALLED_CHECKS` checks. */
+const LEAST_PROGRESS_BYTES = SLOWEST_BYTES_PER_MS * UPLOAD_CHECK_MS * UPLOAD_STALLED_CHECKS;
+
+export interface UploadLimits {
+  /** The total size of the requests that are being received. */
+  receivingBytes(): number;
+  /** The total cost of the large requests that have been received and not answered. */
+  workingBytes(): number;
+}
+
+/**
+ * Decides when a large request is read (ADR 59). Until then, TCP holds back its data, so the request costs little memory
+ * and is never refused after its upload. Requests start in the order of their arrival.
+ *
+ * | state | what it holds | transitions |
+ * |---|---|---|
+ * | waiting | its first bytes | there is room → new |
+ * | new | its size, within both limits, because it will probably be complete at once | the next check → running |
+ * | running | its size, within the limit for receiving | too little progress → stalled |
+ * | stalled | what it has received, which its owner may discard | more data → waiting |
+ */
+export class UploadQueue {
+  private readonly clock: Pick<Clock, "after">;
+  private readonly limits: UploadLimits;
+  private readonly waiting = new Set<QueuedUpload>();
+  /** The uploads that are new or running. */
+  private readonly running = new Set<QueuedUpload>();
+  private runningBytes = 0;
+  private newBytes = 0;
+  private workingBytes = 0;
+  private checksSinceStart = 0;
+  private isCheckScheduled = false;
+  private isStarting = false;
+
+  constructor(clock: Pick<Clock, "after">, limits: UploadLimits) {
+    this.clock = clock;
+    this.limits = limits;
+  }
+
+  /** The number of uploads that wait for room. */
+  get waitingCount(): number {
+    return this.waiting.size;
+  }
+
+  /**
+   * Registers a request of which only the beginning has been read.
+   * @param onRoom  called when an upload that had to wait may continue; it must not throw
+   */
+  begin(bytes: number, onRoom: () => void): Upload {
+    return new QueuedUpload(this, bytes, onRoom);
+  }
+
+  /** Counts the cost of a received request, until the returned function is called. */
+  work(bytes: number): () => void {
+    this.workingBytes += bytes;
+    return () => {
+      this.workingBytes -= bytes;
+      this.startWaiting();
+    };
+  }
+
+  /** Starts an upload, or queues it. */
+  enter(upload: QueuedUpload): void {
+    if (this.waiting.size === 0 && this.hasRoomFor(upload)) this.start(upload);
+    else this.waiting.add(upload);
+    this.scheduleCheck();
+  }
+
+  /** Frees an upload's room, or its place in the queue. */
+  leave(upload: QueuedUpload): void {
+    this.waiting.delete(upload);
+    if (!this.running.delete(upload)) return;
+    this.runningBytes -= upload.bytes;
+    if (upload.checks === 0) this.newBytes -= upload.bytes;
+    this.startWaiting();
+  }
+
+  private hasRoomFor({ bytes }: QueuedUpload): boolean {
+    const { limits, runningBytes } = this;
+    if (runningBytes > 0 && runningBytes + bytes > limits.receivingBytes()) return false;
+    // Requests that stay unanswered, because their clients do not read, must not stop all other uploads.
+    const isOverdue = this.waiting.size > 0 && this.checksSinceStart >= UPLOAD_STALLED_CHECKS;
+    return isOverdue || this.workingBytes + baseCost(this.newBytes) < limits.workingBytes();
+  }
+
+  private start(upload: QueuedUpload): void {
+    this.running.add(upload);
+    this.runningBytes += upload.bytes;
+    this.newBytes += upload.bytes;
+    this.checksSinceStart = 0;
+    upload.started();
+  }
+
+  private startWaiting(): void {
+    // `onRoom` can end an upload, which calls this method again.
+    if (this.isStarting) return;
+    this.isStarting = true;
+    for (const upload of this.waiting) {
+      if (!this.hasRoomFor(upload)) break;
+      this.waiting.delete(upload);
+      this.start(upload);
+      upload.onRoom();
+    }
+    this.isStarting = false;
+  }
+
+  private scheduleCheck(): void {
+    if (this.isCheckScheduled || this.running.size + this.waiting.size === 0) return;
+    this.isCheckScheduled = true;
+    this.clock.after(UPLOAD_CHECK_MS, () => this.check());
+  }
+
+  /** Time is counted in checks, so that a pause of this process is not blamed on a client. */
+  private check(): void {
+    this.isCheckScheduled = false;
+    this.checksSinceStart += 1;
+    this.newBytes = 0;
+    for (const upload of this.running) {
+      if (upload.check()) continue;
+      this.running.delete(upload);
+      this.runningBytes -= upload.bytes;
+    }
+    this.startWaiting();
+    this.scheduleCheck();
+  }
+}
+
+class QueuedUpload implements Upload {
+  readonly bytes: number;
+  readonly onRoom: () => void;
+  /** The number of checks since the upload was last started. */
+  checks = 0;
+  private readonly queue: UploadQueue;
+  private state: "waiting" | "running" | "stalled" | "ended" = "stalled";
+  private receivedBytes = -1;
+  private checkedBytes = 0;
+
+  constructor(queue: UploadQueue, bytes: number, onRoom: () => void) {
+    this.queue = queue;
+    this.bytes = bytes;
+    this.onRoom = onRoom;
+  }
+
+  get isRunning(): boolean {
+    return this.state === "running";
+  }
+
+  mayContinue(receivedBytes: number): boolean {
+    const hasNewData = receivedBytes > this.receivedBytes;
+    this.receivedBytes = receivedBytes;
+    if (this.state === "stalled" && hasNewData) {
+      this.state = "waiting";
+      this.queue.enter(this);
+    }
+    return this.state !== "waiting";
+  }
+
+  end(): void {
+    this.state = "ended";
+    this.queue.leave(this);
+  }
+
+  started(): void {
+    this.state = "running";
+    this.checks = 0;
+    this.checkedBytes = this.receivedBytes;
+  }
+
+  /** Counts a check. Returns false if the upload has stalled. */
+  check(): boolean {
+    this.checks += 1;
+    if (this.checks % UPLOAD_STALLED_CHECKS !== 0) return true;
+    if (this.receivedBytes - this.checkedBytes < LEAST_PROGRESS_BYTES) this.state = "stalled";
+    this.checkedBytes = this.receivedBytes;
+    return this.isRunning;
+  }
+}

@@ -1,0 +1,81 @@
+import { UPLOAD_BYTES } from "../../oncrpc/policy.ts";
+import type { RpcServer } from "../../oncrpc/server/server.ts";
+import type { MemoryAccount, MemoryShare } from "../platform/memory-account.ts";
+import type { Fairness } from "./fairness/fairness.ts";
+import { CONNECTION_BYTES, DELAYED_REFUSALS_SHARE, TLS_CONNECTION_BYTES } from "./policy.ts";
+import type { WatcherSlots } from "./watcher-slots.ts";
+
+export interface PortMemoryParts {
+  readonly account: MemoryAccount;
+  readonly rpc: RpcServer;
+  readonly fairness: Fairness;
+  readonly watcherSlots: WatcherSlots;
+  /** The connection limit while memory is plentiful. */
+  readonly connectionsLimit: number;
+  readonly hasTls: boolean;
+}
+
+/** Charges the RPC port's memory to the server's account, and adapts the port's limits after each check (ADR 59). */
+export class PortMemory {
+  /** The number of connections that the server takes now. */
+  connectionsLimit: number;
+  private readonly parts: PortMemoryParts;
+  private readonly connections: MemoryShare;
+  private readonly polls: MemoryShare;
+  private readonly uploads: MemoryShare;
+  private readonly requests: MemoryShare;
+  private readonly responses: MemoryShare;
+  /** The connections without TLS on a port that offers it, as of the last count. */
+  private plainConnections = 0;
+
+  constructor(parts: PortMemoryParts) {
+    const { account, rpc, fairness } = parts;
+    const { unfinished, inFlight, unread } = rpc.buffers;
+    const { activePool, pollingPool, refusedPool } = fairness;
+    this.parts = parts;
+    this.connectionsLimit = parts.connectionsLimit;
+    this.connections = account.open("connections", () => this.connectionsBytes);
+    this.polls = account.open("polls", () => pollingPool.usedBytes + refusedPool.usedBytes);
+    this.uploads = account.open("uploads", () => unfinished.usedBytes + this.readAheadBytes);
+    this.requests = account.open("requests", () => activePool.usedBytes + inFlight.waitingBytes);
+    this.responses = account.open("responses", () => unread.usedBytes);
+    account.onCheck(() => this.adapt());
+  }
+
+  /** Counts the connections without TLS. That looks at every connection, so call it rarely. */
+  recount(): void {
+    if (this.parts.hasTls) this.plainConnections = this.parts.fairness.countPlainConnections();
+  }
+
+  private get connectionsBytes(): number {
+    const { rpc, hasTls } = this.parts;
+    const count = rpc.connectionCount;
+    const secured = hasTls ? Math.max(0, count - this.plainConnections) : 0;
+    return secured * TLS_CONNECTION_BYTES + (count - secured) * CONNECTION_BYTES;
+  }
+
+  /** Node.js reads once more from a socket that was paused, and keeps that data. */
+  private get readAheadBytes(): number {
+    return this.parts.fairness.uploads.waitingCount * UPLOAD_BYTES;
+  }
+
+  private adapt(): void {
+    const { rpc, fairness, watcherSlots, hasTls } = this.parts;
+    const { uploads } = this;
+    const roomBytes = this.connections.limitBytes - this.connectionsBytes;
+    const room = Math.floor(roomBytes / (hasTls ? TLS_CONNECTION_BYTES : CONNECTION_BYTES));
+    this.connectionsLimit = Math.min(rpc.connectionCount + room, this.parts.connectionsLimit);
+    watcherSlots.fitInto(this.connectionsLimit);
+    const pollBytes = this.polls.limitBytes / (1 + DELAYED_REFUSALS_SHARE);
+    fairness.pollingPool.fitInto(pollBytes);
+    fairness.refusedPool.fitInto(DELAYED_REFUSALS_SHARE * pollBytes);
+    const requestBytes = this.requests.limitBytes;
+    fairness.activePool.fitInto(requestBytes);
+    rpc.limitMemory({
+      connectionsLimit: this.connectionsLimit,
+      unfinishedLimitBytes: Math.max(uploads.limitBytes - this.readAheadBytes, uploads.guaranteedBytes),
+      allUnsentLimitBytes: this.responses.limitBytes,
+      allWaitingLimitBytes: requestBytes,
+    });
+  }
+}
