@@ -47,6 +47,20 @@ export class DeletionPurger {
   }
 
   /**
+   * Returns the memory of the deleted keys that remain because a checkpoint has reached only `known`. Returns 0 while
+   * earlier deletions still await compaction or purging, because the index does not count them separately.
+   */
+  heldBytes(known: number): number {
+    const hasStopped = this.hasEnough && this.checkpoints.history.cleaned > known && !this.isDue(known);
+    return hasStopped ? this.index.deletedMemoryBytes : 0;
+  }
+
+  /** Returns whether the index has a key that was deleted after `revision`. */
+  hasDeletionAfter(revision: number): boolean {
+    return this.index.hasDeleted(FIRST_KEY, undefined, revision);
+  }
+
+  /**
    * Purges the next batch of deleted keys, atomically and durably. Rejects with StoreDamagedError or CheckpointError.
    * @returns the size of the removed records
    */

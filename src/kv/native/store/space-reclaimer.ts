@@ -80,6 +80,16 @@ export class SpaceReclaimer {
     return this.purger.isDue(known);
   }
 
+  /** See `DeletionPurger.heldBytes`. */
+  heldBytes(known: number): number {
+    return this.purger.heldBytes(known);
+  }
+
+  /** See `DeletionPurger.hasDeletionAfter`. */
+  hasDeletionAfter(revision: number): boolean {
+    return this.purger.hasDeletionAfter(revision);
+  }
+
   /** Purges a batch of deleted keys. Rejects with StoreDamagedError or CheckpointError. */
   async purge(known: number): Promise<void> {
     this.onRemoved(await this.purger.step(known));

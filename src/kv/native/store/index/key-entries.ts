@@ -147,6 +147,11 @@ export class KeyEntries {
     return this.lengths(ref) & KEY_LENGTH_MASK;
   }
 
+  /** Returns the size of the key's entry in memory. */
+  sizeBytes(ref: number): number {
+    return this.unitsOf(ref) * UNIT_BYTES;
+  }
+
   /** Four bytes of the key from `from` on, as a number. */
   head(ref: number, from: number): number {
     const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;

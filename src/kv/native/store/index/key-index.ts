@@ -38,6 +38,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   private latest = 0;
   private latestBytes = 0;
   private deletionBytes = 0;
+  private deletedEntryBytes = 0;
   private sum = 0;
 
   /** @param hashKey  any value, but secret if the keys are untrusted */
@@ -73,6 +74,11 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   /** The size on disk of the tombstones that have not been purged. */
   get deletedBytes(): number {
     return this.deletionBytes;
+  }
+
+  /** The part of `bytes` that deleted keys use, without their earlier changes. */
+  get deletedMemoryBytes(): number {
+    return Math.ceil(this.deletedEntryBytes * (1 + LOCATOR_SHARE)) + this.deleted.sizeBytes;
   }
 
   /** An order-independent hash of the existing keys, computed from the revisions of their latest records. */
@@ -325,7 +331,10 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     if (lives) {
       this.latestBytes += bytes;
       this.sum = (this.sum + sign * mixed(0, revision)) | 0;
-    } else this.deletionBytes += bytes;
+    } else {
+      this.deletionBytes += bytes;
+      this.deletedEntryBytes += sign * this.entries.sizeBytes(ref);
+    }
   }
 
   private mergeBackwards(
