@@ -31,6 +31,7 @@ export type ResourceName =
   | "http_callers"
   | "data"
   | "key_memory"
+  | "held_key_memory"
   | "history"
   | "stamps"
   | "leases"
@@ -157,6 +158,11 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
     advice: "delete keys (kv_client du counts them by prefix), or raise --key-memory-mib",
     isShared: true,
     alarm: KV_ALARM_MEMORY_FULL,
+  },
+  held_key_memory: {
+    title: "memory for deleted keys that unreachable members hold",
+    unit: "bytes",
+    isSlowToRead: true,
   },
   history: { title: "history", unit: "bytes", isShared: true, isNormallyFull: true },
   stamps: { title: "times and authors of changes", unit: "bytes", isShared: true, isSlowToRead: true },

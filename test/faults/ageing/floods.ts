@@ -172,6 +172,7 @@ export const FLOODS: Readonly<Record<ResourceName, StartFlood | string>> = {
   http_callers: NO_LIMIT,
   data,
   key_memory: keyMemory,
+  held_key_memory: NO_LIMIT,
   history: MAKES_ROOM,
   stamps: NO_LIMIT,
   leases: "these servers run out of lease_memory first",

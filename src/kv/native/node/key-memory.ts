@@ -1,3 +1,11 @@
+import {
+  type HeldKeys,
+  heldKeysAdvice,
+  heldKeysCause,
+  MORE_KEY_MEMORY,
+  memberNames,
+  wouldMakeRoom,
+} from "../../protocol/held-keys.ts";
 import { KEY_MEMORY_DELETING_SHARE, KEY_MEMORY_LOGGING_SHARE, KEY_MEMORY_OPENING_SHARE } from "../policy.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import type { CapacityLimit, SpaceEffect } from "./quota.ts";
@@ -18,6 +26,8 @@ export interface KeyMemoryParts {
   readonly store: { readonly indexBytes: number };
   /** The memory limit for keys and their history. */
   readonly limitBytes: () => number;
+  /** Returns the deleted keys that are kept for unreachable members. Default: none. */
+  readonly heldKeys?: () => HeldKeys | undefined;
 }
 
 /**
@@ -52,11 +62,19 @@ export class KeyMemory implements CapacityLimit {
     if (!adds && mayDelete) return undefined;
     const taken = `keys and their history use ${megabytes(this.parts.store.indexBytes)} MB`;
     const goesOn = mayDelete ? "but reads and deletes still work" : "but reads still work";
-    const more = "start the servers with a larger --key-memory-mib";
     const advice = this.isExhausted
-      ? more
-      : `${mayDelete ? "delete keys (kv_client du counts them by prefix), " : ""}discard history (kv_client compact), or ${more}`;
-    return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${advice}`;
+      ? MORE_KEY_MEMORY
+      : `${mayDelete ? "delete keys (kv_client du counts them by prefix), " : ""}discard history (kv_client compact), or ${MORE_KEY_MEMORY}`;
+    return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${this.adviceOnHeldKeys() ?? advice}`;
+  }
+
+  /** Names the unreachable members if the deleted keys that are kept for them fill the memory. */
+  private adviceOnHeldKeys(): string | undefined {
+    const { store, limitBytes, heldKeys } = this.parts;
+    const held = heldKeys?.();
+    if (held === undefined || !wouldMakeRoom(held.bytes, store.indexBytes, limitBytes())) return undefined;
+    const advice = this.isExhausted ? MORE_KEY_MEMORY : heldKeysAdvice(held.members, true);
+    return `${heldKeysCause(memberNames(held.members))}; ${advice}`;
   }
 
   private get taken(): number {

@@ -1,5 +1,6 @@
 import { KV_HISTORY_BYTES, KV_QUOTA_BYTES } from "../../gen/kv.ts";
-import type { Gauges } from "../../protocol/resources.ts";
+import { type HeldKeys, memberNames } from "../../protocol/held-keys.ts";
+import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import type { Log } from "../log/log.ts";
 import type { LeaseCapacity } from "../node/lease-capacity.ts";
 import type { WriteQueue } from "../node/write-queue.ts";
@@ -14,6 +15,7 @@ export interface MemberGaugeParts {
   readonly snapshots: ClientSnapshots;
   readonly leaseCapacity: LeaseCapacity;
   readonly keyMemoryBytes: () => number;
+  readonly heldKeys: () => HeldKeys | undefined;
   readonly backlogLimitBytes: number;
 }
 
@@ -23,6 +25,7 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
   return {
     data: () => ({ used: machine.store.liveBytes, limit: limitOf(machine, KV_QUOTA_BYTES) }),
     key_memory: () => ({ used: machine.store.indexBytes, limit: parts.keyMemoryBytes() }),
+    held_key_memory: () => useOfHeldKeys(parts.heldKeys()),
     history: () => ({ used: machine.store.historyBytes, limit: limitOf(machine, KV_HISTORY_BYTES) }),
     stamps: () => ({ used: machine.stamps.table.closedBytes }),
     leases: () => leaseCapacity.leases,
@@ -35,4 +38,9 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
     log: () => ({ used: log.sizeBytes }),
     snapshot_downloads: () => snapshots.use,
   };
+}
+
+function useOfHeldKeys(held: HeldKeys | undefined): ResourceUse {
+  if (held === undefined) return { used: 0 };
+  return { used: held.bytes, holders: () => [[memberNames(held.members), held.bytes]] };
 }

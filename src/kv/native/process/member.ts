@@ -13,6 +13,7 @@ import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
 import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { HeldKeys } from "../../protocol/held-keys.ts";
 import type { Access } from "../../protocol/model/access.ts";
 import type { KvLimits } from "../../protocol/procedures.ts";
 import type { Gauges } from "../../protocol/resources.ts";
@@ -163,7 +164,7 @@ export class Member implements KnownRights {
     const { wake, failed: onFailure, pieceBytes } = this;
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
-    this.memory = new KeyMemory({ store, limitBytes: options.keyMemoryBytes });
+    this.memory = new KeyMemory({ store, limitBytes: options.keyMemoryBytes, heldKeys: this.heldKeys });
     this.leaseCapacity = new LeaseCapacity({ machine, limitBytes: options.leaseMemoryBytes });
     this.quota = new Quota(machine);
     this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
@@ -238,8 +239,8 @@ export class Member implements KnownRights {
   }
 
   get gauges(): Gauges {
-    const { writes, snapshots, leaseCapacity } = this;
-    return memberGauges({ ...this.options, writes, snapshots, leaseCapacity });
+    const { writes, snapshots, leaseCapacity, heldKeys } = this;
+    return memberGauges({ ...this.options, writes, snapshots, leaseCapacity, heldKeys });
   }
 
   get peerAddresses(): string[] {
@@ -310,6 +311,8 @@ export class Member implements KnownRights {
   }
 
   private readonly wake = (): void => this.node.wake();
+
+  private readonly heldKeys = (): HeldKeys | undefined => this.checks.hashCheck.heldKeys;
 
   private readonly failed = (error: unknown): void => {
     this.node.stop();

@@ -2,6 +2,7 @@ import { majorityOf } from "../../../../raft/quorum.ts";
 import type { RaftHashesOk } from "../../../gen/raft.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { KvServerError } from "../../../platform/server-error.ts";
+import type { HeldKeys, NamedMember } from "../../../protocol/held-keys.ts";
 import { votersOf } from "../../members/cluster.ts";
 import type { Membership } from "../../members/membership.ts";
 import { HASH_CHECK_FIRST_MS, HASH_CHECK_MAX_MS } from "../../policy.ts";
@@ -147,6 +148,17 @@ export class HashCheck {
   get savedRevision(): number {
     // Include the members whose removal is not committed yet (`peers` has them), because they may remain members.
     return Math.min(...this.parts.membership.peers.map(({ server }) => this.saved.get(server) ?? 0));
+  }
+
+  /** The deleted keys that this server cannot purge because of unreachable members, or undefined if there are none. */
+  get heldKeys(): HeldKeys | undefined {
+    const { reclaimer } = this.parts.machine.store;
+    const savedBy = ({ server }: NamedMember): number => this.saved.get(server) ?? 0;
+    const members = this.parts.membership.peers.filter(
+      (member) => !this.isReachable(member.server) && reclaimer.hasDeletionAfter(savedBy(member)),
+    );
+    const bytes = members.length === 0 ? 0 : reclaimer.heldBytes(Math.min(...members.map(savedBy)));
+    return bytes === 0 ? undefined : { bytes, members };
   }
 
   private get majority(): number {
