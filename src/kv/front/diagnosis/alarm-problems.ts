@@ -25,12 +25,13 @@ import {
 import { REPLACE_AUTHORITY } from "../../platform/certs/validity.ts";
 import { diskAdvice } from "../../protocol/disk-advice.ts";
 import { alarmsOf } from "./cluster-view.ts";
+import { adviceOnHeldKeys } from "./held-key-advice.ts";
 import type { Problem } from "./problems.ts";
 
 interface Alarm {
   readonly alarm: number;
   readonly text: string;
-  readonly advice: string | ((report: UpReport) => string);
+  readonly advice: string | ((report: UpReport, up: readonly UpReport[]) => string);
   readonly isSerious?: true;
   /** The alarm concerns the whole cluster, so every server raises it, but it is shown only once. */
   readonly isShared?: true;
@@ -76,7 +77,8 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_MEMORY_FULL,
     text: "has no memory for more keys, so puts are rejected",
-    advice:
+    advice: (report, up) =>
+      adviceOnHeldKeys(report, up) ??
       "delete keys (kv_client du counts them by prefix) and compact the history (kv_client compact), or start it with a larger --key-memory-mib",
     isSerious: true,
   },
@@ -166,7 +168,7 @@ export function alarmProblems(up: readonly UpReport[]): Problem[] {
       if (one.isShared) told.add(one);
       const text = one.isShared ? one.text : `server ${server} ${one.text}`;
       const of = one.isShared ? 0 : server;
-      const advice = typeof one.advice === "string" ? one.advice : one.advice(report);
+      const advice = typeof one.advice === "string" ? one.advice : one.advice(report, up);
       return { server: of, text, advice, isSerious: one.isSerious === true };
     }),
   );
