@@ -104,6 +104,8 @@ export const SAMPLES_UNTIL_QUIET = 120;
 export const QUIET_HEAP_GROWTH_PERCENT = 30;
 /** The same for a busy server. With V8's default, it would collect every second, which costs a twentieth of its CPU time. */
 export const BUSY_HEAP_GROWTH_PERCENT = 200;
+/** While memory is short, a full collection runs each time that the heap and the buffers have grown by this share of it. */
+export const GARBAGE_SHARE_MAX: number = 1 / 32;
 /** The growth of buffers after which a minor collection frees them. With less, more buffers would outlive two collections. */
 export const YOUNG_BUFFER_BYTES: number = 8 << 20;
 /** The interval at which quickly growing buffers are measured. */

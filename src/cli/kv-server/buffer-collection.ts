@@ -9,6 +9,10 @@ import { constants, type NodeGCPerformanceDetail } from "node:perf_hooks";
 import type { Clock } from "../../kv/platform/ports.ts";
 import { backgroundClock } from "../../kv/platform/process-clock.ts";
 import { BUFFER_CHECK_MS, BUFFER_CHECKS_UNTIL_QUIET, YOUNG_BUFFER_BYTES } from "../policy.ts";
+import type { OldHeap } from "./garbage-limit.ts";
+
+/** The heap of this process. */
+export interface ProcessHeap extends BufferHeap, OldHeap {}
 
 export interface BufferHeap {
   /** Returns the memory of all buffers, including those that are garbage. */
@@ -55,11 +59,11 @@ export class BufferCollector {
   }
 }
 
-type Collect = (options: { readonly type: "minor" }) => void;
+type Collect = (options?: { readonly type: "minor" }) => void;
 
 /** Returns the heap of this process. */
-export async function processHeap(): Promise<BufferHeap> {
-  const { getHeapStatistics, setFlagsFromString } = await import("node:v8");
+export async function processHeap(): Promise<ProcessHeap> {
+  const { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } = await import("node:v8");
   const { runInNewContext } = await import("node:vm");
   let collect: Collect | undefined;
   const exposeCollector = (): Collect => {
@@ -73,12 +77,21 @@ export async function processHeap(): Promise<BufferHeap> {
       collect ??= exposeCollector();
       collect({ type: "minor" });
     },
+    oldBytes: () =>
+      getHeapSpaceStatistics().reduce(
+        (sum, space) => (space.space_name === "new_space" ? sum : sum + space.space_used_size),
+        getHeapStatistics().external_memory,
+      ),
+    collectAll() {
+      collect ??= exposeCollector();
+      collect();
+    },
   };
 }
 
 /** Collects the buffers of this process early from now on, whenever they have caused a full collection. */
-export async function collectBuffersEarly(): Promise<void> {
-  const collector = new BufferCollector(await processHeap(), backgroundClock);
+export function collectBuffersEarly(heap: BufferHeap): void {
+  const collector = new BufferCollector(heap, backgroundClock);
   const isFull = (entry: object): boolean =>
     "detail" in entry &&
     (entry.detail as NodeGCPerformanceDetail).kind === constants.NODE_PERFORMANCE_GC_MAJOR;

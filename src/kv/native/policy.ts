@@ -240,6 +240,8 @@ export const CHECKPOINT_DUE_BYTES: number = 16 << 20;
  * `CHECKPOINT_DUE_BYTES`. Back-to-back checkpoints would leave no time for the removal, and the disk would fill up.
  */
 export const CHECKPOINT_BACKLOG_SHARE: number = 1 / 2;
+/** How often a change is in memory while a checkpoint writes it: as a record, and in LMDB's pages. */
+export const BACKLOG_COPIES = 2;
 /** A checkpoint is due this long after the last one, if anything has been written. */
 export const CHECKPOINT_DUE_MS = 10_000;
 /**

@@ -128,7 +128,7 @@ export class SimulatedServer {
   volumeBytes: number = Number.POSITIVE_INFINITY;
   /** Stands in for the disk watchdog of a real server. */
   reportsHungDisk = false;
-  /** The limit for changes that no checkpoint has written, from its next start on. */
+  /** The limit for changes that no checkpoint has written. */
   backlogLimitBytes: number = 256 << 20;
   /** It was told that it is no member any more, and has ended. */
   isRemoved = false;
@@ -340,7 +340,7 @@ export class SimulatedServer {
       logRetainBytes,
       snapshotPieceBytes,
       level: this.level,
-      backlogLimitBytes: this.backlogLimitBytes,
+      backlogLimitBytes: () => this.backlogLimitBytes,
       images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
       space: { freeBytes: () => this.measureFreeBytes(clock), reserveBytes: this.options.reserveBytes },
       disk: { isHung: () => this.reportsHungDisk, isLow: () => false, lacksFiles: () => false },

@@ -79,7 +79,7 @@ const ALARMS: readonly Alarm[] = [
     text: "has no memory for more keys, so puts are rejected",
     advice: (report, up) =>
       adviceOnHeldKeys(report, up) ??
-      "delete keys (kv_client du counts them by prefix) and compact the history (kv_client compact), or start it with a larger --key-memory-mib",
+      "delete keys (kv_client du counts them by prefix) and compact the history (kv_client compact), or give it more memory and a larger --key-memory-mib",
     isSerious: true,
   },
   {

@@ -19,6 +19,7 @@ import type { LeaseCapacity, LeaseRefusal } from "../node/lease-capacity.ts";
 import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { DiskReserve } from "../node/space/disk-reserve.ts";
+import type { StateMemory } from "../node/state-memory.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
@@ -36,6 +37,8 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
+  /** Refuses more state while the process is out of memory. By default, nothing is refused for that reason. */
+  readonly stateMemory?: Pick<StateMemory, "isFrozen" | "refuseGrowth">;
   readonly quota: CapacityLimit;
   readonly leaseCapacity: LeaseCapacity;
   readonly reserve: Pick<DiskReserve, "isReached" | "obstacleTo" | "admitted">;
@@ -135,8 +138,25 @@ function obstacleTo(
   if (need.adds && reserve.isReached()) lack ??= reserve.obstacleTo(isWayOut(machine, name, args));
   const obstacle =
     lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
-  if (obstacle === undefined) return refusalOfLease(name, args, parts);
+  if (obstacle === undefined)
+    return refusalOfLease(name, args, parts) ?? refusalOfGrowth(name, args, need, parts);
   return isApplied(machine, args) ? undefined : obstacle;
+}
+
+function refusalOfGrowth(
+  name: WriteName,
+  args: ArgsOf<WriteName>,
+  { adds }: SpaceEffect,
+  { machine, stateMemory }: RouteParts,
+): Extract<WriteAnswer, { message: string }> | undefined {
+  if (stateMemory?.isFrozen !== true) return undefined;
+  const isNewLease = name === "leaseGrant" && !hasLease(machine, args as ArgsOf<"leaseGrant">);
+  const grows = isNewLease || (adds && !isWayOut(machine, name, args) && !isApplied(machine, args));
+  return grows ? stateMemory.refuseGrowth() : undefined;
+}
+
+function hasLease({ leases }: StateMachine, { lease }: ArgsOf<"leaseGrant">): boolean {
+  return leases.get(toLatin1(lease)) !== undefined;
 }
 
 function refusalOfLease(

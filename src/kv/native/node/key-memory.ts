@@ -17,6 +17,9 @@ import type { CapacityLimit, SpaceEffect } from "./quota.ts";
 const DELETING_BYTES_MAX = 1.2 * ARENA_LIMIT_BYTES;
 const LOGGING_BYTES_MAX = 1.3 * ARENA_LIMIT_BYTES;
 
+const OTHERS_USE_THE_REST = ", which is all that Node.js, leases and sessions leave";
+const MORE_MEMORY = "give the servers more memory";
+
 /** The memory limit for the index while a store is being opened. */
 export function openingLimitBytes(limitBytes: number): number {
   return KEY_MEMORY_OPENING_SHARE * limitBytes;
@@ -26,6 +29,8 @@ export interface KeyMemoryParts {
   readonly store: { readonly indexBytes: number };
   /** The memory limit for keys and their history. */
   readonly limitBytes: () => number;
+  /** The memory that leases and sessions leave for keys. Default: unlimited. */
+  readonly leftBytes?: () => number;
   /** Returns the deleted keys that are kept for unreachable members. Default: none. */
   readonly heldKeys?: () => HeldKeys | undefined;
 }
@@ -44,7 +49,13 @@ export class KeyMemory implements CapacityLimit {
 
   /** Nothing more can be added. Existing keys can be read and deleted. */
   get isFull(): boolean {
-    return this.taken > 1;
+    return this.parts.store.indexBytes > this.limitBytes;
+  }
+
+  /** The memory up to which keys can be added. */
+  get limitBytes(): number {
+    const { limitBytes, leftBytes } = this.parts;
+    return leftBytes === undefined ? limitBytes() : Math.min(limitBytes(), leftBytes());
   }
 
   /** No write of any kind can be accepted. */
@@ -61,22 +72,24 @@ export class KeyMemory implements CapacityLimit {
       this.taken <= KEY_MEMORY_DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
     if (!adds && mayDelete) return undefined;
     const taken = `keys and their history use ${megabytes(this.parts.store.indexBytes)} MB`;
+    const isShared = this.taken <= 1;
     const goesOn = mayDelete ? "but reads and deletes still work" : "but reads still work";
     const advice = this.isExhausted
       ? MORE_KEY_MEMORY
-      : `${mayDelete ? "delete keys (kv_client du counts them by prefix), " : ""}discard history (kv_client compact), or ${MORE_KEY_MEMORY}`;
-    return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${this.adviceOnHeldKeys() ?? advice}`;
+      : `${mayDelete ? "delete keys (kv_client du counts them by prefix), " : ""}discard history (kv_client compact), or ${isShared ? MORE_MEMORY : MORE_KEY_MEMORY}`;
+    return `the servers' memory is full: ${taken}${isShared ? OTHERS_USE_THE_REST : ""}; nothing was written, ${goesOn}; ${this.adviceOnHeldKeys() ?? advice}`;
   }
 
   /** Names the unreachable members if the deleted keys that are kept for them fill the memory. */
   private adviceOnHeldKeys(): string | undefined {
-    const { store, limitBytes, heldKeys } = this.parts;
+    const { store, heldKeys } = this.parts;
     const held = heldKeys?.();
-    if (held === undefined || !wouldMakeRoom(held.bytes, store.indexBytes, limitBytes())) return undefined;
+    if (held === undefined || !wouldMakeRoom(held.bytes, store.indexBytes, this.limitBytes)) return undefined;
     const advice = this.isExhausted ? MORE_KEY_MEMORY : heldKeysAdvice(held.members, true);
     return `${heldKeysCause(memberNames(held.members))}; ${advice}`;
   }
 
+  /** The use as a multiple of the keys' own limit. Leases and sessions do not reduce the room for deletes. */
   private get taken(): number {
     const { store, limitBytes } = this.parts;
     return store.indexBytes / limitBytes();

@@ -58,8 +58,7 @@ export class LeaseCapacity {
 
   /** The memory for all leases, in bytes. */
   get memory(): LeaseUsage {
-    const { size, keyCount } = this.parts.machine.leases;
-    const used = size * LEASE_MEMORY_BYTES + keyCount * ATTACHED_KEY_MEMORY_BYTES;
+    const used = leaseBytesOf(this.parts.machine.leases);
     return { used, limit: this.parts.limitBytes(), refusals: this.refusals.memory };
   }
 
@@ -86,6 +85,11 @@ export class LeaseCapacity {
       `the servers' memory for leases is full: ${taken}; nothing was written, but renewals of leases, reads and deletes still work; ${advice}`,
     );
   }
+}
+
+/** Returns the memory that is budgeted for all leases. */
+export function leaseBytesOf({ size, keyCount }: StateMachine["leases"]): number {
+  return size * LEASE_MEMORY_BYTES + keyCount * ATTACHED_KEY_MEMORY_BYTES;
 }
 
 function isFull({ used, limit }: LeaseUsage): boolean {

@@ -1,5 +1,5 @@
-import { totalmem } from "node:os";
 import { join } from "node:path";
+import { availableBytes } from "../../../base/process-memory.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import { type OnSync, timedDisk } from "../../front/monitor/timed-disk.ts";
 import { nextTurn, realClock, realRandom } from "../../front/real-ports.ts";
@@ -35,9 +35,8 @@ import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource 
 import { survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
 
-const CONTAINER_BYTES = process.constrainedMemory() || Number.POSITIVE_INFINITY;
 /** The memory of the machine or container. */
-export const MEMORY_BYTES: number = Math.min(totalmem(), CONTAINER_BYTES);
+export const MEMORY_BYTES: number = availableBytes();
 
 export const MEMORY_LIMITS: MemoryLimits = memoryLimits(MEMORY_BYTES);
 

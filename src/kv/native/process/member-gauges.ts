@@ -16,7 +16,7 @@ export interface MemberGaugeParts {
   readonly leaseCapacity: LeaseCapacity;
   readonly keyMemoryBytes: () => number;
   readonly heldKeys: () => HeldKeys | undefined;
-  readonly backlogLimitBytes: number;
+  readonly backlogLimitBytes: () => number;
 }
 
 /** Returns the gauges for the native engine's rows in the table of resources. */
@@ -34,7 +34,7 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
     sessions: () => machine.sessions.use,
     session_memory: () => machine.sessions.archiveUse,
     write_queue: () => writes.use,
-    backlog: () => ({ used: machine.store.uncheckpointedBytes, limit: parts.backlogLimitBytes }),
+    backlog: () => ({ used: machine.store.uncheckpointedBytes, limit: parts.backlogLimitBytes() }),
     log: () => ({ used: log.sizeBytes }),
     snapshot_downloads: () => snapshots.use,
   };

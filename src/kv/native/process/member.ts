@@ -10,6 +10,7 @@ import type { KnownRights } from "../../front/rights-guard.ts";
 import { WatcherSlots } from "../../front/watcher-slots.ts";
 import type { KvHeader } from "../../gen/kv.ts";
 import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
 import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
@@ -51,6 +52,7 @@ import { DiskReserve } from "../node/space/disk-reserve.ts";
 import { DiskRoom, type DiskRoomParts } from "../node/space/disk-room.ts";
 import { Stamper, type StamperParts } from "../node/stamper.ts";
 import { startRaft } from "../node/start-raft.ts";
+import { StateMemory } from "../node/state-memory.ts";
 import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
 import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
 import { ClientSnapshots } from "../snapshots/for-clients.ts";
@@ -75,8 +77,10 @@ export interface MemberOptions {
   readonly limits: KvLimits;
   /** Returns the memory limit for the index of keys and their history. */
   readonly keyMemoryBytes: () => number;
-  /** Returns the memory limit for leases. */
-  readonly leaseMemoryBytes: () => number;
+  /** Returns the memory limit for leases, given the memory that keys and sessions leave. */
+  readonly leaseMemoryBytes: (leftBytes: number) => number;
+  /** The account that keys, leases and sessions are charged to. Default: none. */
+  readonly memory?: MemoryAccount;
   /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
@@ -93,8 +97,8 @@ export interface MemberOptions {
   readonly disk?: DiskCondition;
   /** The disk's free space, and how much of it is kept for deletes. */
   readonly space: Pick<DiskRoomParts, "freeBytes" | "totalBytes" | "reserveBytes">;
-  /** The limit for changes that no checkpoint has written yet. */
-  readonly backlogLimitBytes: number;
+  /** Returns the limit for changes that no checkpoint has written yet. */
+  readonly backlogLimitBytes: () => number;
   /** The source of the server's monitoring reports. Default: none. */
   readonly reports?: Reports;
   /** Called with the duration of each checkpoint. */
@@ -138,6 +142,7 @@ export class Member implements KnownRights {
   private readonly reads: ReadBarriers;
   private readonly replicas: ReplicaCounter;
   private readonly waiters: ChangeWaiters;
+  private readonly stateMemory: StateMemory;
   private readonly memory: KeyMemory;
   private readonly quota: Quota;
   private readonly room: DiskRoom;
@@ -164,14 +169,15 @@ export class Member implements KnownRights {
     const { wake, failed: onFailure, pieceBytes } = this;
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
-    this.memory = new KeyMemory({ store, limitBytes: options.keyMemoryBytes, heldKeys: this.heldKeys });
-    this.leaseCapacity = new LeaseCapacity({ machine, limitBytes: options.leaseMemoryBytes });
+    this.logTime = new LogTime(clock);
+    this.stateMemory = new StateMemory({ machine, logTime: this.logTime, account: options.memory });
+    this.memory = this.makeKeyMemory();
+    this.leaseCapacity = this.makeLeaseCapacity();
     this.quota = new Quota(machine);
     this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
     this.core = raft;
     this.peers = peers;
     this.detector = new FailureDetector({ ...options, raft, peers });
-    this.logTime = new LogTime(clock);
     const { level = FEATURE_LEVEL } = options;
     this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
     this.stamper = this.makeStamper();
@@ -240,7 +246,8 @@ export class Member implements KnownRights {
 
   get gauges(): Gauges {
     const { writes, snapshots, leaseCapacity, heldKeys } = this;
-    return memberGauges({ ...this.options, writes, snapshots, leaseCapacity, heldKeys });
+    const keyMemoryBytes = (): number => this.memory.limitBytes;
+    return memberGauges({ ...this.options, keyMemoryBytes, writes, snapshots, leaseCapacity, heldKeys });
   }
 
   get peerAddresses(): string[] {
@@ -322,6 +329,20 @@ export class Member implements KnownRights {
 
   private get pieceBytes(): number {
     return this.options.snapshotPieceBytes ?? PIECE_BYTES;
+  }
+
+  private makeKeyMemory(): KeyMemory {
+    const { machine, keyMemoryBytes: limitBytes } = this.options;
+    const leftBytes = (): number => this.stateMemory.forKeysBytes;
+    return new KeyMemory({ store: machine.store, limitBytes, leftBytes, heldKeys: this.heldKeys });
+  }
+
+  private makeLeaseCapacity(): LeaseCapacity {
+    const { machine, leaseMemoryBytes } = this.options;
+    return new LeaseCapacity({
+      machine,
+      limitBytes: () => leaseMemoryBytes(this.stateMemory.forLeasesBytes),
+    });
   }
 
   private makeStamper(): Stamper {
@@ -498,6 +519,7 @@ export class Member implements KnownRights {
       detector: this.detector,
       levels: this.levels,
       memory: this.memory,
+      stateMemory: this.stateMemory,
       quota: this.quota,
       leaseCapacity: this.leaseCapacity,
       reserve: this.reserve,

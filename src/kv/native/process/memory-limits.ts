@@ -1,8 +1,10 @@
+import type { MemoryAccount } from "../../platform/memory-account.ts";
+import { BACKLOG_COPIES } from "../policy.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 
 const MIB = 1 << 20;
 
-/** The limits of a server's largest uses of memory. */
+/** The highest limits of a server's largest uses of memory. The server's `MemoryAccount` can allow less. */
 export interface MemoryLimits {
   /** The default limit for the index of keys and their history. */
   readonly keyBytes: number;
@@ -12,7 +14,7 @@ export interface MemoryLimits {
   readonly cacheBytes: number;
 }
 
-/** Divides the memory of the machine or container. About a third remains for Node.js, the log and requests. */
+/** Returns the limits for the memory of a machine or container. */
 export function memoryLimits(totalBytes: number): MemoryLimits {
   const totalMib = totalBytes / MIB;
   return {
@@ -25,8 +27,32 @@ export function memoryLimits(totalBytes: number): MemoryLimits {
 /**
  * Returns the memory limit for leases. They may use the memory that the key index leaves, apart from a share for
  * everything else. A minimum remains for a server whose key index was allowed more than the default.
+ * @param leftBytes  the memory that keys and sessions leave on the server's account
  */
-export function leaseLimitBytes(totalBytes: number, keyIndexBytes: number): number {
+export function leaseLimitBytes(
+  totalBytes: number,
+  keyIndexBytes: number,
+  leftBytes: number = Number.POSITIVE_INFINITY,
+): number {
   const otherBytes = 64 * MIB + totalBytes / 4;
-  return Math.floor(Math.max(totalBytes - otherBytes - keyIndexBytes, totalBytes / 16));
+  return Math.floor(Math.max(Math.min(totalBytes - otherBytes - keyIndexBytes, leftBytes), totalBytes / 16));
+}
+
+/**
+ * Charges a store's record cache and its backlog to the account.
+ * @returns a function that returns the backlog's limit as of the account's last check
+ */
+export function chargeStore(
+  account: MemoryAccount,
+  store: { readonly uncheckpointedBytes: number },
+  { cacheBytes, backlogBytes }: MemoryLimits,
+): () => number {
+  account.open("recordCache", () => cacheBytes);
+  const share = account.open("backlog", () => BACKLOG_COPIES * store.uncheckpointedBytes);
+  const currentLimit = (): number => Math.min(Math.floor(share.limitBytes / BACKLOG_COPIES), backlogBytes);
+  let limitBytes = currentLimit();
+  account.onCheck(() => {
+    limitBytes = currentLimit();
+  });
+  return () => limitBytes;
 }

@@ -51,7 +51,7 @@ import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
 import { Member } from "./member.ts";
-import { leaseLimitBytes } from "./memory-limits.ts";
+import { chargeStore, leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -338,14 +338,15 @@ export class KvServer {
       clock: realClock,
       random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
-      leaseMemoryBytes: () => leaseLimitBytes(MEMORY_BYTES, machine.store.indexBytes),
+      leaseMemoryBytes: (leftBytes) => leaseLimitBytes(MEMORY_BYTES, machine.store.indexBytes, leftBytes),
+      memory: port.memory,
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
       space: {
         freeBytes: async () => (await opened.disk.space())?.freeBytes,
         totalBytes: async () => (await opened.disk.space())?.totalBytes,
         reserveBytes: options.diskReserveBytes,
       },
-      backlogLimitBytes: MEMORY_LIMITS.backlogBytes,
+      backlogLimitBytes: chargeStore(port.memory, machine.store, MEMORY_LIMITS),
       disk: {
         isHung: () => this.watchdog.isHung,
         isLow: watchForLowSpace(opened.disk, realClock),

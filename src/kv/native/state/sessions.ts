@@ -137,6 +137,16 @@ export class SessionTable implements Section {
     return this.archive.use;
   }
 
+  /** The memory of the archive. The other sessions are few. */
+  get archivedBytes(): number {
+    return this.archive.bytesSince(Number.NEGATIVE_INFINITY);
+  }
+
+  /** Returns the part of `archivedBytes` for the sessions that were used at or after a log time. */
+  archivedBytesSince(timeMs: number): number {
+    return this.archive.bytesSince(timeMs);
+  }
+
   /** Whether there are so many sessions that the archive will be needed soon. */
   get needsArchive(): boolean {
     return !this.hasArchive && this.sessions.size >= this.limits.many;

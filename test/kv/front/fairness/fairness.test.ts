@@ -118,6 +118,10 @@ class Bench {
     return result;
   }
 
+  fireTimers(): void {
+    for (const timer of this.timers.splice(0)) timer();
+  }
+
   rpc(peer: string): RpcClient {
     const client = new RpcClient(memoryTransport((stream) => this.server.serve(stream), { peer }));
     this.clients.push(client);
@@ -290,7 +294,7 @@ benchTest("a call that has queued for the request timeout gets KV_BUSY, and neve
   const late = bench.kv("second").put(LARGE_PUT);
   await until("the call is queued", () => bench.throttled.queue === 1);
   bench.nowMs += 3_000;
-  bench.timers.shift()!();
+  bench.fireTimers();
   assert.is((await late).result.status, KvStatus.KV_BUSY);
   for (const { finish } of bench.started) finish();
   await load;

@@ -33,7 +33,7 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
   /** The limit for changes that no checkpoint has written yet. */
-  readonly backlogLimitBytes: number;
+  readonly backlogLimitBytes: () => number;
   /** Reports the index after which members that are fetching a snapshot will need the log. */
   readonly source: { retainedIndex(): LogIndex };
   /** Frees unused snapshots, each of which holds a copy of all sessions and leases. */
@@ -178,7 +178,7 @@ export class Checkpointer {
     if (this.lack !== null) return elapsedMs >= CHECKPOINT_RETRY_MS;
     if (this.awaited.length > 0) return true;
     const usualBytes = elapsedMs >= CHECKPOINT_STEADY_MS ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES;
-    const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes;
+    const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes();
     const dueBytes = machine.store.reclaimer.isToBeCleaned ? mostBytes : Math.min(usualBytes, mostBytes);
     if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= CHECKPOINT_DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;

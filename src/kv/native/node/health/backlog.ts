@@ -9,30 +9,30 @@ import type { MvccStore } from "../../store/mvcc-store.ts";
  */
 export class Backlog {
   private readonly store: Pick<MvccStore, "uncheckpointedBytes">;
-  private readonly limitBytes: number;
-  private releasedBytes: number;
+  private readonly limitBytes: () => number;
+  /** The share of the limit that writers may fill. */
+  private releasedShare = BACKLOG_UNPACED_SHARE;
 
-  constructor(store: Pick<MvccStore, "uncheckpointedBytes">, limitBytes: number) {
+  constructor(store: Pick<MvccStore, "uncheckpointedBytes">, limitBytes: () => number) {
     this.store = store;
     this.limitBytes = limitBytes;
-    this.releasedBytes = BACKLOG_UNPACED_SHARE * limitBytes;
   }
 
   get isHigh(): boolean {
-    return this.store.uncheckpointedBytes >= BACKLOG_UNPACED_SHARE * this.limitBytes;
+    return this.store.uncheckpointedBytes >= BACKLOG_UNPACED_SHARE * this.limitBytes();
   }
 
   get isFull(): boolean {
-    return this.store.uncheckpointedBytes >= this.limitBytes;
+    return this.store.uncheckpointedBytes >= this.limitBytes();
   }
 
   /** How many more bytes writers may add now. They must wait while it is not positive. */
   get roomBytes(): number {
-    return this.releasedBytes - this.store.uncheckpointedBytes;
+    return this.releasedShare * this.limitBytes() - this.store.uncheckpointedBytes;
   }
 
   poll(): void {
-    if (this.isHigh) this.releasedBytes += BACKLOG_RELEASED_SHARE * (this.limitBytes - this.releasedBytes);
-    else this.releasedBytes = BACKLOG_UNPACED_SHARE * this.limitBytes;
+    if (this.isHigh) this.releasedShare += BACKLOG_RELEASED_SHARE * (1 - this.releasedShare);
+    else this.releasedShare = BACKLOG_UNPACED_SHARE;
   }
 }

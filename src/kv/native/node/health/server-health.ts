@@ -55,7 +55,7 @@ export interface ServerHealthParts {
   /** Returns the shortage that made the last checkpoint or incoming snapshot fail, or null if there is none. */
   readonly storeShortage: () => Shortage | null;
   readonly isFetchingSnapshot: () => boolean;
-  readonly backlogLimitBytes: number;
+  readonly backlogLimitBytes: () => number;
   readonly electionTimeoutMs: number;
   /** Called for the operator's log. Reactions must not depend on it, because they have to be continuous. */
   readonly onChange: (health: Health, shortage: Shortage | null) => void;

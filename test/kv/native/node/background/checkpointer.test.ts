@@ -93,7 +93,7 @@ class Bench {
     this.records = new MemoryRecordStore((callback) => clock.after(CHECKPOINT_MS, callback));
     this.machine = openStateMachine(this.records);
     this.checkpointer = new Checkpointer({
-      backlogLimitBytes: 256 << 20,
+      backlogLimitBytes: () => 256 << 20,
       raft: { discardThrough: (index) => this.discarded.push(index) },
       log,
       machine: this.machine,
