@@ -83,10 +83,12 @@ assertPolicy(
 
 // Uploads
 
-/** The interval at which uploads are checked. One that is not complete by then lets the next upload start. */
-export const UPLOAD_CHECK_MS = 50;
+/** The interval at which the progress of uploads is checked. */
+export const UPLOAD_CHECK_MS = 25;
+/** An upload that receives less than this between two checks is slow, and lets the next upload start beside it. */
+export const FAST_UPLOAD_BYTES: number = 64 << 10;
 /** An upload loses its room if it is slower than the slowest supported link for this many checks. */
-export const UPLOAD_STALLED_CHECKS = 10;
+export const UPLOAD_STALLED_CHECKS = 20;
 /** The share of the memory for uploads that running uploads may reserve. The rest is for those that wait or have stalled. */
 export const RUNNING_UPLOADS_SHARE: number = 3 / 4;
 /** The share of the pool for requests that large requests may use. The rest remains for other requests. */

@@ -82,6 +82,12 @@ export class MemoryAccount {
     };
   }
 
+  /** Whether the memory is exhausted, and a share has grown since that began. */
+  hasOutgrown(name: ShareName): boolean {
+    const holder = this.isExhausted ? this.holders.get(name) : undefined;
+    return holder !== undefined && holder.usedBytes() > holder.frozenBytes;
+  }
+
   /** Calls `listener` after each check, so that the owner of a share can free memory or start work that has waited. */
   onCheck(listener: () => void): void {
     this.listeners.push(listener);

@@ -83,7 +83,8 @@ export type Gauges = { readonly [Name in ResourceName]?: Gauge };
 /** Operators are warned above this share of a limit. `ops/prometheus-rules.yaml` has the same number. */
 export const WARNING_SHARE = 0.8;
 
-const CLOSE_CLIENTS = "close unused clients (kv_client clients lists them), or raise --max-connections";
+const CLOSE_CLIENTS =
+  "close unused clients (kv_client clients lists them), or raise --max-connections, or the server's memory if that sets the limit";
 const SEND_LESS = "make the busiest clients send fewer requests at a time (kv_client clients lists them)";
 const FEWER_LEASES = "use shorter TTLs, or let keys share a lease";
 const FEWER_SESSIONS = "reuse each client for many writes";

@@ -17,7 +17,7 @@ const UPLOAD_GROWTH_FACTOR = 32;
 export class CallInput extends RecordReader implements Holding {
   /** The time at which the incomplete record began to arrive, or undefined between records. */
   private beganMs: number | undefined;
-  private uploads: Pick<ConnectionBudget, "beginUpload"> | undefined;
+  private uploads: Pick<ConnectionBudget, "beginUpload" | "hasMemory"> | undefined;
   private upload: Upload | undefined;
   /** Whether `upload` belongs to a complete record. It keeps its room until that call has started. */
   private isUploadComplete = false;
@@ -85,6 +85,8 @@ export class CallInput extends RecordReader implements Holding {
   mayContinue(): boolean {
     if (this.isUploadComplete) this.endUpload();
     if (!this.isUpload) return true;
+    // A call that could not start would take the room of other connections' uploads.
+    if (this.upload === undefined && !this.uploads!.hasMemory()) return false;
     const { receivedBytes } = this;
     const announcedBytes = receivedBytes + this.missingBytes;
     this.upload ??= this.uploads!.beginUpload(

@@ -22,6 +22,7 @@ import { toServerError } from "../../../src/kv/native/process/to-server-error.ts
 import type { StateLimits } from "../../../src/kv/native/state/open-state-machine.ts";
 import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import type { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
 import type { Clock, Disk, Random } from "../../../src/kv/platform/ports.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
 import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
@@ -124,6 +125,8 @@ export class SimulatedServer {
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
   leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
+  /** The account that its state is charged to, from its next start on. */
+  memory: MemoryAccount | undefined;
   /** The size of the volume that holds the log and the store's records. */
   volumeBytes: number = Number.POSITIVE_INFINITY;
   /** Stands in for the disk watchdog of a real server. */
@@ -345,7 +348,8 @@ export class SimulatedServer {
       space: { freeBytes: () => this.measureFreeBytes(clock), reserveBytes: this.options.reserveBytes },
       disk: { isHung: () => this.reportsHungDisk, isLow: () => false, lacksFiles: () => false },
       keyMemoryBytes: () => this.keyMemoryBytes,
-      leaseMemoryBytes: () => this.leaseMemoryBytes,
+      leaseMemoryBytes: (leftBytes) => Math.min(this.leaseMemoryBytes, leftBytes),
+      ...(this.memory && { memory: this.memory }),
       onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
       ...(searchPace === undefined ? {} : { searchPace }),
       events: {

@@ -2,7 +2,7 @@ import type { Upload } from "../../../oncrpc/connection-budget.ts";
 import { SLOWEST_BYTES_PER_MS } from "../../platform/liveness/policy.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
-import { UPLOAD_CHECK_MS, UPLOAD_STALLED_CHECKS } from "../policy.ts";
+import { FAST_UPLOAD_BYTES, UPLOAD_CHECK_MS, UPLOAD_STALLED_CHECKS } from "../policy.ts";
 
 /** An upload counts as stalled if it receives less than this in `UPLOAD_STALLED_CHECKS` checks. */
 const LEAST_PROGRESS_BYTES = SLOWEST_BYTES_PER_MS * UPLOAD_CHECK_MS * UPLOAD_STALLED_CHECKS;
@@ -20,19 +20,19 @@ export interface UploadLimits {
  *
  * | state | what it holds | transitions |
  * |---|---|---|
- * | waiting | its first bytes | there is room → new |
- * | new | its size, within both limits, because it will probably be complete at once | the next check → running |
- * | running | its size, within the limit for receiving | too little progress → stalled |
+ * | waiting | its first bytes | there is room → fast |
+ * | fast | its size, within both limits, because it will be complete soon | little progress between two checks → slow |
+ * | slow | its size, within the limit for receiving | less progress than on the slowest link → stalled |
  * | stalled | what it has received, which its owner may discard | more data → waiting |
  */
 export class UploadQueue {
   private readonly clock: Pick<Clock, "after">;
   private readonly limits: UploadLimits;
   private readonly waiting = new Set<QueuedUpload>();
-  /** The uploads that are new or running. */
+  /** The uploads that are fast or slow. */
   private readonly running = new Set<QueuedUpload>();
   private runningBytes = 0;
-  private newBytes = 0;
+  private fastBytes = 0;
   private workingBytes = 0;
   private checksSinceStart = 0;
   private isCheckScheduled = false;
@@ -77,7 +77,7 @@ export class UploadQueue {
     this.waiting.delete(upload);
     if (!this.running.delete(upload)) return;
     this.runningBytes -= upload.bytes;
-    if (upload.checks === 0) this.newBytes -= upload.bytes;
+    if (upload.isFast) this.fastBytes -= upload.bytes;
     this.startWaiting();
   }
 
@@ -86,13 +86,13 @@ export class UploadQueue {
     if (runningBytes > 0 && runningBytes + bytes > limits.receivingBytes()) return false;
     // Requests that stay unanswered, because their clients do not read, must not stop all other uploads.
     const isOverdue = this.waiting.size > 0 && this.checksSinceStart >= UPLOAD_STALLED_CHECKS;
-    return isOverdue || this.workingBytes + baseCost(this.newBytes) < limits.workingBytes();
+    return isOverdue || this.workingBytes + baseCost(this.fastBytes) < limits.workingBytes();
   }
 
   private start(upload: QueuedUpload): void {
     this.running.add(upload);
     this.runningBytes += upload.bytes;
-    this.newBytes += upload.bytes;
+    this.fastBytes += upload.bytes;
     this.checksSinceStart = 0;
     upload.started();
   }
@@ -120,9 +120,11 @@ export class UploadQueue {
   private check(): void {
     this.isCheckScheduled = false;
     this.checksSinceStart += 1;
-    this.newBytes = 0;
+    this.fastBytes = 0;
     for (const upload of this.running) {
-      if (upload.check()) continue;
+      upload.check();
+      if (upload.isFast) this.fastBytes += upload.bytes;
+      if (upload.isRunning) continue;
       this.running.delete(upload);
       this.runningBytes -= upload.bytes;
     }
@@ -134,12 +136,15 @@ export class UploadQueue {
 class QueuedUpload implements Upload {
   readonly bytes: number;
   readonly onRoom: () => void;
-  /** The number of checks since the upload was last started. */
-  checks = 0;
+  isFast = false;
   private readonly queue: UploadQueue;
   private state: "waiting" | "running" | "stalled" | "ended" = "stalled";
   private receivedBytes = -1;
+  /** The number of checks since the upload was last started. */
+  private checks = 0;
+  /** What had arrived at the last check, and at the last check for a stall. */
   private checkedBytes = 0;
+  private stallCheckedBytes = 0;
 
   constructor(queue: UploadQueue, bytes: number, onRoom: () => void) {
     this.queue = queue;
@@ -168,16 +173,19 @@ class QueuedUpload implements Upload {
 
   started(): void {
     this.state = "running";
+    this.isFast = true;
     this.checks = 0;
-    this.checkedBytes = this.receivedBytes;
+    this.stallCheckedBytes = this.receivedBytes;
   }
 
-  /** Counts a check. Returns false if the upload has stalled. */
-  check(): boolean {
+  /** Judges the progress. The first check can come at once after the start, so it judges nothing. */
+  check(): void {
+    const { receivedBytes } = this;
     this.checks += 1;
-    if (this.checks % UPLOAD_STALLED_CHECKS !== 0) return true;
-    if (this.receivedBytes - this.checkedBytes < LEAST_PROGRESS_BYTES) this.state = "stalled";
-    this.checkedBytes = this.receivedBytes;
-    return this.isRunning;
+    if (this.checks > 1 && receivedBytes - this.checkedBytes < FAST_UPLOAD_BYTES) this.isFast = false;
+    this.checkedBytes = receivedBytes;
+    if (this.checks % UPLOAD_STALLED_CHECKS !== 0) return;
+    if (receivedBytes - this.stallCheckedBytes < LEAST_PROGRESS_BYTES) this.state = "stalled";
+    this.stallCheckedBytes = receivedBytes;
   }
 }

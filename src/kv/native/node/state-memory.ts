@@ -1,5 +1,5 @@
 import { KvStatus } from "../../gen/kv.ts";
-import { type MemoryAccount, type MemoryShare, UNLIMITED_SHARE } from "../../platform/memory-account.ts";
+import { type MemoryAccount, UNLIMITED_SHARE } from "../../platform/memory-account.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { SESSION_IDLE_LIMIT_MS } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -7,7 +7,7 @@ import { leaseBytesOf } from "./lease-capacity.ts";
 import type { LogTime } from "./log-time.ts";
 
 const EXHAUSTED =
-  "the leader has used up its memory; nothing was written, but reads and deletes still work; retry later, or give the servers more memory";
+  "the leader has used up its memory; nothing was written, but reads and deletes still work; retry later; if this lasts, restart that server, or give the servers more memory";
 
 export interface StateMemoryParts {
   readonly machine: Pick<StateMachine, "store" | "leases" | "sessions">;
@@ -22,14 +22,14 @@ export interface StateMemoryParts {
  */
 export class StateMemory {
   private readonly parts: StateMemoryParts;
-  private readonly share: MemoryShare;
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
   private readonly limitBytes: number;
+  private mostKeyBytes = 0;
+  private mostLeaseBytes = 0;
 
   constructor(parts: StateMemoryParts) {
     this.parts = parts;
-    this.share = parts.account?.open("state", () => this.usedBytes) ?? UNLIMITED_SHARE;
-    this.limitBytes = this.share.limitBytes;
+    this.limitBytes = (parts.account?.open("state", () => this.heldBytes()) ?? UNLIMITED_SHARE).limitBytes;
   }
 
   /** The memory that leases and sessions leave for keys. */
@@ -44,7 +44,7 @@ export class StateMemory {
 
   /** Whether the state must not grow, because the process's measured memory is at its limit. */
   get isFrozen(): boolean {
-    return this.parts.account?.isExhausted === true && this.usedBytes > this.share.limitBytes;
+    return this.parts.account?.hasOutgrown("state") === true;
   }
 
   /** Returns and counts the refusal of a write while the state is frozen. */
@@ -56,6 +56,14 @@ export class StateMemory {
   private get usedBytes(): number {
     const { store, leases, sessions } = this.parts.machine;
     return store.indexBytes + leaseBytesOf(leases) + sessions.archivedBytes;
+  }
+
+  /** Returns the memory that the state holds. Keys and leases reuse what they free, but no other part can use it. */
+  private heldBytes(): number {
+    const { store, leases, sessions } = this.parts.machine;
+    this.mostKeyBytes = Math.max(this.mostKeyBytes, store.indexBytes);
+    this.mostLeaseBytes = Math.max(this.mostLeaseBytes, leaseBytesOf(leases));
+    return this.mostKeyBytes + this.mostLeaseBytes + sessions.archivedBytes;
   }
 
   /** Only a write removes expired sessions, so they must not be the reason why writes are refused. */

@@ -3,7 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Fairness } from "../../../../src/kv/front/fairness/fairness.ts";
 import { withHandlers } from "../../../../src/kv/front/guard.ts";
-import { PROMPT_REFUSALS, SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
+import { PROMPT_REFUSALS, SENDING_BYTES_MAX, SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
 import { KV_NULL, KV_VALUE_MAX, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { handlersFrom, kvService } from "../../../../src/kv/protocol/handlers.ts";
 import { type KvName, NAMES, nameOf, PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
@@ -16,7 +16,7 @@ import {
   RpcServer,
 } from "../../../../src/oncrpc/index.ts";
 import { EncodedResult, LateResult } from "../../../../src/oncrpc/late-result.ts";
-import { voidCodec } from "../../../../src/xdr/index.ts";
+import { encodeXdr, varOpaqueCodec, voidCodec } from "../../../../src/xdr/index.ts";
 import { Dice } from "../../../faults/simulation/dice.ts";
 import { CallDrawer, Taste } from "../../../faults/simulation/extremes/call-drawer.ts";
 import { emptyState } from "../../../faults/simulation/extremes/model-state.ts";
@@ -116,6 +116,10 @@ class Bench {
     this.nowMs += 1;
     this.longestTurnMs = Math.max(this.longestTurnMs, this.nowMs - this.turnStartMs);
     return result;
+  }
+
+  get unreadBytes(): number {
+    return this.server.buffers.unread.usedBytes;
   }
 
   fireTimers(): void {
@@ -299,6 +303,30 @@ benchTest("a call that has queued for the request timeout gets KV_BUSY, and neve
   for (const { finish } of bench.started) finish();
   await load;
   assert.equal([bench.started.length, bench.heldBytes], [4, 0]);
+});
+
+benchTest("a large call outlasts the request timeout while the queue advances", async (bench) => {
+  const load = Promise.all(times(7, (at) => bench.kv(`client:${at}`).put(LARGE_PUT)));
+  await until("three calls are queued", () => bench.throttled.queue === 3);
+  for (let at = 0; at < 7; at++) {
+    bench.nowMs += 1_400;
+    bench.fireTimers();
+    bench.started[at]!.finish();
+    await until("the next call has started", () => bench.started.length === Math.min(at + 5, 7));
+  }
+  for (const response of await load) assert.equal(response, SERVED);
+});
+
+benchTest("large responses are produced no faster than their parts leave", async (bench) => {
+  let mostUnreadBytes = 0;
+  bench.engine = async () =>
+    new LateResult(() => {
+      mostUnreadBytes = Math.max(mostUnreadBytes, bench.unreadBytes);
+      return new EncodedResult(encodeXdr(varOpaqueCodec(), LARGE_PUT.value));
+    });
+  const procedure = { ...PROCEDURES.get.call, result: varOpaqueCodec() };
+  await Promise.all(times(50, (at) => bench.rpc(`client:${at}`).call(procedure, GET)));
+  assert.ok(mostUnreadBytes <= 3 * SENDING_BYTES_MAX, `${mostUnreadBytes} bytes were unread`);
 });
 
 benchTest(

@@ -1,0 +1,95 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
+import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
+
+const MIB = 1 << 20;
+const PLAN = memoryPlan(512 * MIB, "native");
+
+class Bench {
+  readonly used = { state: 0, connections: 0, uploads: 0 };
+  /** What the process uses beyond Node.js and the shares. */
+  extraBytes = 0;
+  readonly account = new MemoryAccount(PLAN, () => {
+    const { state, connections, uploads } = this.used;
+    return PLAN.runtimeBytes + state + connections + uploads + this.extraBytes;
+  });
+  readonly state = this.account.open("state", () => this.used.state);
+  readonly connections = this.account.open("connections", () => this.used.connections);
+  readonly uploads = this.account.open("uploads", () => this.used.uploads);
+}
+
+test("a share loses what the shares before it take, and nothing to the shares after it", () => {
+  const { used, state, connections, uploads } = new Bench();
+  const beyondGuarantees = () =>
+    [state, connections, uploads].map(
+      (share) => (PLAN.commonBytes + share.guaranteedBytes - share.limitBytes) / MIB,
+    );
+  used.uploads = 200 * MIB;
+  assert.equal(beyondGuarantees(), [0, 0, 0]);
+  used.connections = connections.guaranteedBytes + 50 * MIB;
+  assert.equal(beyondGuarantees(), [0, 0, 50]);
+  used.state = 100 * MIB;
+  assert.equal(beyondGuarantees(), [0, 100, 150]);
+});
+
+test("every share keeps its guarantee in an overdrawn account", () => {
+  const { used, account, connections, uploads } = new Bench();
+  used.state = 400 * MIB;
+  account.check();
+  assert.ok(account.freeBytes < 0);
+  assert.is(connections.limitBytes, connections.guaranteedBytes);
+  assert.is(uploads.limitBytes, uploads.guaranteedBytes);
+});
+
+test("memory that the estimates miss holds back uploads, but neither connections nor the state", () => {
+  const bench = new Bench();
+  const { account, state, connections, uploads } = bench;
+  const limits = () => [state, connections, uploads].map(({ limitBytes }) => limitBytes);
+  const [stateBytes, connectionsBytes, uploadsBytes] = limits();
+  bench.extraBytes = 100 * MIB;
+  account.check();
+  assert.equal(limits(), [stateBytes, connectionsBytes, uploadsBytes! - 100 * MIB]);
+  bench.extraBytes = 0;
+  account.check();
+  assert.is(uploads.limitBytes, uploadsBytes);
+});
+
+test("while the memory is exhausted, a share may refill what it frees, but may not grow", () => {
+  const bench = new Bench();
+  const { used, account, connections } = bench;
+  used.connections = 100 * MIB;
+  bench.extraBytes = 330 * MIB;
+  account.check();
+  assert.ok(account.isExhausted);
+  // The allocator keeps the freed memory.
+  used.connections = 0;
+  bench.extraBytes += 100 * MIB;
+  account.check();
+  assert.is(connections.limitBytes, 100 * MIB);
+  assert.not.ok(account.hasOutgrown("state"));
+  used.state = 1;
+  assert.ok(account.hasOutgrown("state"));
+  bench.extraBytes = 0;
+  account.check();
+  assert.not.ok(account.hasOutgrown("state"));
+  assert.ok(connections.limitBytes > 300 * MIB);
+});
+
+test("the memory is measured more often the nearer it is to the limit", () => {
+  const delaysMs = [0, 300, 423, 500].map((extraMib) => {
+    const bench = new Bench();
+    bench.extraBytes = extraMib * MIB;
+    let delay = 0;
+    bench.account.start({
+      after(delayMs) {
+        delay = delayMs;
+        return () => {};
+      },
+    });
+    return delay;
+  });
+  assert.equal(delaysMs, [212, 62, 10, 10]);
+});
+
+test.run();
