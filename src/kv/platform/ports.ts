@@ -52,8 +52,11 @@ export interface Disk {
 
 export interface DiskFile {
   size(): Promise<number>;
-  /** Reads `lengthBytes` from `position`. Returns fewer bytes only at the end of the file. */
-  read(position: number, lengthBytes: number): Promise<Uint8Array>;
+  /**
+   * Reads `lengthBytes` from `position`. Returns fewer bytes only at the end of the file.
+   * @param buffer  at least `lengthBytes` of memory that the result may use, instead of a new buffer
+   */
+  read(position: number, lengthBytes: number, buffer?: Uint8Array): Promise<Uint8Array>;
   /** Writes all of `bytes`. Durable only after `sync`. `bytes` must not change until it resolves. */
   write(position: number, bytes: Uint8Array): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;

@@ -301,10 +301,13 @@ class OpenFile implements DiskFile {
     return this.operate("size", () => () => this.file.sizeBytes);
   }
 
-  read(position: number, lengthBytes: number): Promise<Uint8Array> {
+  read(position: number, lengthBytes: number, buffer?: Uint8Array): Promise<Uint8Array> {
     return this.operate("read", () => () => {
       if (!this.isOpen) throw new DiskError("EBADF", "read", this.name);
-      return Uint8Array.from(this.file.content.subarray(position, position + lengthBytes));
+      const content = this.file.content.subarray(position, position + lengthBytes);
+      const bytes = buffer?.subarray(0, content.length) ?? new Uint8Array(content.length);
+      bytes.set(content);
+      return bytes;
     });
   }
 

@@ -252,6 +252,11 @@ export class Log {
     this.writer.endBatch(id);
   }
 
+  /** Whether `entriesFrom` returns this entry without reading the disk. */
+  isCached(index: LogIndex): boolean {
+    return index >= this.tail.firstIndex;
+  }
+
   /**
    * Returns entries `from` to `to` inclusive: as many as fit `limitBytes` of data, but at least one. Cached entries are
    * returned synchronously. A read from disk returns a promise, and stops at the end of a segment. It rejects with
@@ -261,7 +266,7 @@ export class Log {
   entriesFrom(from: LogIndex, to: LogIndex, limitBytes: number): EntryRun[] | Promise<EntryRun[]> {
     this.requireIndex(from, this.firstIndex);
     this.requireIndex(to, from);
-    if (from >= this.tail.firstIndex) return this.tail.slice(from, to, limitBytes);
+    if (this.isCached(from)) return this.tail.slice(from, to, limitBytes);
     return this.readEntries(from, Math.min(to, this.tail.firstIndex - 1), limitBytes);
   }
 

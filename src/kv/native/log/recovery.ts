@@ -14,10 +14,8 @@
  * Tested in `test/kv/native/log/log-recovery.test.ts`.
  */
 
-import { EntryRun } from "../../../raft/entry-run.ts";
 import type { ConfigurationEntry } from "../../../raft/index.ts";
 import {
-  type Entry,
   EntryKind,
   type HardState,
   type LogIndex,
@@ -116,7 +114,7 @@ interface SegmentEnd {
 }
 
 /**
- * Reads all segments and repairs the end of the last one.
+ * Reads all segments and repairs the end of the last one. The entries are checked and indexed, but stay on disk.
  *
  * @param segmentNumbers  as found in the directory, ascending, at least one
  * @param reach  see `LogOptions.reach`
@@ -129,11 +127,11 @@ export async function recover(
   tailLimitBytes: number,
   reach?: LogReach | null,
 ): Promise<RecoveredState> {
-  const recovery = new Recovery(disk, tailLimitBytes);
+  const recovery = new Recovery(disk);
   try {
     for (const number of segmentNumbers) await recovery.readSegment(number);
     await recovery.repair(segmentBytes, reach);
-    return recovery.state();
+    return recovery.state(tailLimitBytes);
   } catch (error) {
     await recovery.abandon();
     throw error;
@@ -142,26 +140,24 @@ export async function recover(
 
 class Recovery {
   private readonly disk: Disk;
-  private readonly tailLimitBytes: number;
   private readonly files: DiskFile[] = [];
   private readonly segments: Segment[] = [];
   private header: SegmentHeader | undefined;
   private seed = 0;
   private terms = new TermTable(0, 0);
   private table = new EntryTable(1);
-  private tail: EntryTail;
   private hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
   private configurations: ConfigurationEntry[] = [];
   private nextSequence = 0;
+  /** The memory into which every segment is read. A buffer for each would stay until a full garbage collection. */
+  private buffer = new Uint8Array(0);
   /** The contents of the segment that was read last. `end` describes where its frames end. */
   private bytes: Buffer = Buffer.alloc(0);
   private end: SegmentEnd = { lastFrameAt: 0, usedBytes: 0, tornBytes: 0 };
   private isShort = false;
 
-  constructor(disk: Disk, tailLimitBytes: number) {
+  constructor(disk: Disk) {
     this.disk = disk;
-    this.tailLimitBytes = tailLimitBytes;
-    this.tail = new EntryTail(1, tailLimitBytes);
   }
 
   async readSegment(number: number): Promise<void> {
@@ -171,7 +167,9 @@ class Recovery {
       throw this.damaged(segmentName(expected), 0, "this segment of the log is missing");
     const file = await this.disk.open(name);
     this.files.push(file);
-    this.bytes = asBuffer(await file.read(0, await file.size()));
+    const sizeBytes = await file.size();
+    if (sizeBytes > this.buffer.length) this.buffer = new Uint8Array(sizeBytes);
+    this.bytes = asBuffer(await file.read(0, sizeBytes, this.buffer));
     const header = decodeHeader(this.bytes, this.pathOf(name), number);
     this.startSegment(header, name);
     const segment = newSegment(file, header, HEADER_BYTES);
@@ -208,14 +206,14 @@ class Recovery {
     this.segments.push(await createSegment(this.disk, this.header));
   }
 
-  state(): RecoveredState {
+  state(tailLimitBytes: number): RecoveredState {
     const commitIndex = Math.min(this.hardState.commitIndex, this.table.lastIndex);
     return {
       logId: this.header!.logId,
       segments: this.segments,
       terms: this.terms,
       table: this.table,
-      tail: this.tail,
+      tail: new EntryTail(this.table.lastIndex + 1, tailLimitBytes),
       hardState: { ...this.hardState, commitIndex },
       configurations: this.configurations,
       nextSequence: this.nextSequence,
@@ -288,20 +286,15 @@ class Recovery {
   private takeEntries(body: LogFrameBody, damaged: (problem: string) => LogDamagedError): void {
     this.terms.truncateFrom(body.firstIndex);
     this.table.truncateFrom(body.firstIndex);
-    this.tail.truncateFrom(body.firstIndex);
     this.configurations = this.configurations.filter(({ index }) => index < body.firstIndex);
-    const entries: Entry[] = [];
     for (const { term, kind, data } of body.entries) {
       if (term < this.terms.lastTerm) throw damaged("has decreasing terms");
-      const index = body.firstIndex + entries.length;
-      entries.push({ index, term, kind, data });
+      const index = this.table.lastIndex + 1;
       this.terms.append(index, term);
       this.table.append(data.length);
-      // Copy a configuration entry's data, because a view would keep the whole segment in memory.
+      // Copy a configuration entry's data, because the next segment overwrites the buffer.
       if (kind === EntryKind.CONFIGURATION) this.configurations.push({ index, data: data.slice() });
     }
-    this.tail.push(EntryRun.of(entries));
-    this.tail.evict(this.table.lastIndex);
   }
 
   /**
@@ -367,7 +360,6 @@ class Recovery {
   private restartAt(prevIndex: LogIndex, prevTerm: Term): void {
     this.terms = new TermTable(prevIndex, prevTerm);
     this.table = new EntryTable(prevIndex + 1);
-    this.tail = new EntryTail(prevIndex + 1, this.tailLimitBytes);
     this.configurations = [];
   }
 

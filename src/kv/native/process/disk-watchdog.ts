@@ -63,7 +63,7 @@ export class DiskWatchdog {
   private watchFile(file: DiskFile): DiskFile {
     return {
       size: () => file.size(),
-      read: (position, lengthBytes) => file.read(position, lengthBytes),
+      read: (position, lengthBytes, buffer) => file.read(position, lengthBytes, buffer),
       write: (position, bytes) => this.watch(file.write(position, bytes)),
       truncate: (sizeBytes) => this.watch(file.truncate(sizeBytes)),
       sync: () => this.watch(file.sync()),

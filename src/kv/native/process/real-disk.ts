@@ -120,8 +120,8 @@ class RealFile implements DiskFile {
     return stats.size;
   }
 
-  async read(position: number, lengthBytes: number): Promise<Uint8Array> {
-    const bytes = Buffer.allocUnsafeSlow(lengthBytes);
+  async read(position: number, lengthBytes: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    const bytes = buffer ?? Buffer.allocUnsafeSlow(lengthBytes);
     let filled = 0;
     while (filled < lengthBytes) {
       const count = await settle<number>((done) =>

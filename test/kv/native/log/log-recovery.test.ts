@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { realRandom } from "../../../../src/kv/front/real-ports.ts";
 import { logFrameBodyCodec } from "../../../../src/kv/gen/log.ts";
 import { LogDamagedError } from "../../../../src/kv/native/log/errors.ts";
 import {
@@ -9,6 +10,7 @@ import {
   frameChecksum,
   HEADER_BYTES,
 } from "../../../../src/kv/native/log/format.ts";
+import { Log } from "../../../../src/kv/native/log/log.ts";
 import { SPARE_NAME } from "../../../../src/kv/native/log/spare-segment.ts";
 import { type Entry, EntryKind } from "../../../../src/raft/types.ts";
 import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
@@ -445,6 +447,35 @@ test("a frame with a valid checksum is damaged if it does not continue the frame
     disk.overwrite(FIRST, segment);
     assert.match((await damageOf(disk)).message, `record 5 ${problem}`);
   }
+});
+
+test("recovery reads all segments into one buffer, and keeps no entries in memory", async () => {
+  const disk = simulatedDisk();
+  const driver = await openDriver(disk);
+  for (let index = 1; index <= 30; index++) await driver.append([entry(index, 1, `${index}`.repeat(500))]);
+  const written = await contentOf(driver.log);
+  await driver.log.close();
+  const mounted = disk.mount();
+  const open = mounted.open.bind(mounted);
+  const buffers: ArrayBufferLike[] = [];
+  mounted.open = async (name) => {
+    const file = await open(name);
+    const read = file.read.bind(file);
+    file.read = async (...args) => {
+      const bytes = await read(...args);
+      buffers.push(bytes.buffer);
+      return bytes;
+    };
+    return file;
+  };
+
+  const log = await Log.open(mounted, { random: realRandom, segmentBytes: SEGMENT_BYTES });
+
+  assert.ok(buffers.length > 2);
+  assert.is(new Set(buffers).size, 1);
+  assert.not(log.isCached(log.lastIndex));
+  assert.equal(await contentOf(log), written);
+  await log.close();
 });
 
 test.run();
