@@ -2,6 +2,11 @@ import { EntryRun } from "../../../raft/entry-run.ts";
 import type { LogIndex } from "../../../raft/types.ts";
 
 const COMPACT_AFTER = 64;
+/**
+ * The maximum number of runs. Besides its data, a run keeps several objects and the message that brought it. A limit in
+ * bytes alone would let lone small writes take many times that limit.
+ */
+export const TAIL_RUNS_MAX = 16_384;
 
 /**
  * The newest entries, kept in memory: everything not yet durable, and beyond that as much as the limit
@@ -56,9 +61,9 @@ export class EntryTail {
     }
   }
 
-  /** Evicts the oldest entries while the limit is exceeded, but none after `durableIndex`. */
+  /** Evicts the oldest entries while a limit is exceeded, but none after `durableIndex`. */
   evict(durableIndex: LogIndex): void {
-    while (this.bytes > this.limitBytes && this.first <= durableIndex) this.dropFirst();
+    while (this.isOverLimit && this.first <= durableIndex) this.dropFirst();
     this.compact();
   }
 
@@ -87,6 +92,10 @@ export class EntryTail {
       if (next <= last) break;
     }
     return slices;
+  }
+
+  private get isOverLimit(): boolean {
+    return this.bytes > this.limitBytes || this.runs.length - this.head > TAIL_RUNS_MAX;
   }
 
   /** Returns the position in `runs` of the run that holds entry `index`. */

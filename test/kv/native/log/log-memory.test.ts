@@ -5,7 +5,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EntryTable } from "../../../../src/kv/native/log/entry-table.ts";
-import { EntryTail } from "../../../../src/kv/native/log/entry-tail.ts";
+import { EntryTail, TAIL_RUNS_MAX } from "../../../../src/kv/native/log/entry-tail.ts";
 import { TermTable } from "../../../../src/kv/native/log/term-table.ts";
 import { EntryRun } from "../../../../src/raft/index.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
@@ -147,6 +147,16 @@ test("the newest entries are in memory, within the limit, and those that are not
       }
     });
   }
+});
+
+test("the tail keeps a limited number of runs, however small they are, but all that are not durable", () => {
+  const tail = new EntryTail(1, Number.POSITIVE_INFINITY);
+  const lastIndex = TAIL_RUNS_MAX + 100;
+  for (let index = 1; index <= lastIndex; index++) tail.push(EntryRun.of([entry(index, 1, "x")]));
+  tail.evict(40);
+  assert.is(tail.firstIndex, 41);
+  tail.evict(lastIndex);
+  assert.is(tail.firstIndex, 101);
 });
 
 test.run();
