@@ -87,7 +87,7 @@ export interface NodeParts {
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "poll">;
-  readonly health: Pick<ServerHealth, "poll">;
+  readonly health: Pick<ServerHealth, "poll" | "isBacklogFull">;
   readonly followers: Pick<FollowerHealth, "poll">;
   readonly room: Pick<DiskRoom, "poll" | "mayBeTight">;
   readonly reserve: Pick<DiskReserve, "poll">;
@@ -360,10 +360,20 @@ export class Node {
     const { raft, log, machine, writes } = this.parts;
     const mustWait =
       this.isApplyingPaused || this.pause.isActive || this.reading !== null || writes.isReading;
-    if (mustWait || machine.appliedIndex >= raft.commitIndex) return;
+    if (mustWait || machine.appliedIndex >= raft.commitIndex || this.awaitsCheckpoint()) return;
     const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
     if (entries instanceof Promise) void this.applyWhenRead(entries);
     else this.applyEntries(entries);
+  }
+
+  /**
+   * Whether the next entries stay on disk until a checkpoint has made room in the backlog. A log is read faster than
+   * checkpoints are written, so a long log would otherwise fill the memory. On a full disk, applying continues, because
+   * the entries may free space.
+   */
+  private awaitsCheckpoint(): boolean {
+    const { log, machine, health, checkpointer } = this.parts;
+    return !log.isCached(machine.appliedIndex + 1) && health.isBacklogFull && checkpointer.shortage === null;
   }
 
   /** Applies entries once they have been read from disk, unless a snapshot installation has cancelled the read. */
