@@ -86,7 +86,7 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
   const meta = readMeta(records);
   const later = yield* indexFrom(image, records, meta, indexLimitBytes);
   const { index, chain, history } =
-    later ?? (yield* indexAll(new KeyIndex(hashKey), records, meta, indexLimitBytes));
+    later ?? (yield* indexAll(emptyIndex(image, hashKey), records, meta, indexLimitBytes));
   const { hash } = chain;
   if (hash.value !== meta.storeHash) {
     throw new StoreDamagedError(records.path, null, "the records do not match the checkpoint's hash");
@@ -127,6 +127,16 @@ function* indexFrom(
   const isWhole = meta.history.compacted === 0 && meta.history.gapsUntil === 0;
   const history = isWhole ? { ...meta.history, recordBytes: recordBytes + bytes } : meta.history;
   return { index, chain, history };
+}
+
+/**
+ * Returns an index to rebuild from all records. It replaces the index of an unusable image, because the callers still
+ * refer to the image, and two indexes may not fit in memory.
+ */
+function emptyIndex(unusable: KeyImage | undefined, hashKey: HashKey | undefined): KeyIndex {
+  const index = new KeyIndex(hashKey);
+  if (unusable !== undefined) unusable.index = index;
+  return index;
 }
 
 /** Drops the history and deleted keys that were removed after the image was saved, to free memory for newer keys. */

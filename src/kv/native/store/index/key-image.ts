@@ -34,7 +34,8 @@ export type ImageOrigin = Pick<StoreKeys, "revision" | "hashLow" | "hashHigh" | 
 export interface KeyImage extends ImageOrigin {
   /** The latest revision whose change may be included in the image. */
   readonly until: number;
-  readonly index: KeyIndex;
+  /** Recovery takes the index over. If the image does not match the store, recovery replaces the index. */
+  index: KeyIndex;
 }
 
 /** Appends pieces to an image file, and ends it with a trailer that lists their sizes and checksums. */
