@@ -44,8 +44,7 @@ export function decodeXdr<T>(codec: Codec<T>, bytes: Uint8Array, options?: XdrRe
   idleReader = undefined;
   reader.reset(bytes);
   const value = decodeAll(codec, reader);
-  // Clear the reader before caching it, so that the input can be garbage-collected.
-  reader.reset(NOTHING);
+  reader.release();
   idleReader = reader;
   return value;
 }

@@ -84,6 +84,14 @@ export class XdrReader {
     this.zeroWidthElements = 0;
   }
 
+  /** @internal Drops the input, so that a reader that is kept for reuse does not keep its last message in memory. */
+  release(): void {
+    this.bytes = NO_BYTES;
+    this.buffer = undefined;
+    this.offset = 0;
+    this.end = 0;
+  }
+
   /** The byte offset of the next item. */
   get position(): number {
     return this.offset;

@@ -85,6 +85,7 @@ function decodeFrom<T>(codec: Codec<T>, bytes: Uint8Array, start: number, end: n
   reader.reset(bytes, start, end);
   const value = codec.decode(reader);
   reader.finish();
+  reader.release();
   return value;
 }
 

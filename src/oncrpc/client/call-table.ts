@@ -62,10 +62,11 @@ const ONE_WAY_CALL: Pick<Procedure<never, void>, "name" | "result"> = {
 
 /*
  * The `resolve` and `reject` functions of the promise that was just created with `captureSettlers`. All promises can
- * share that one executor, since it runs synchronously.
+ * share that one executor, since it runs synchronously. They are cleared after use, because they would keep the result
+ * of the last call in memory.
  */
-let newResolve: (result: never) => void;
-let newReject: (error: Error) => void;
+let newResolve: ((result: never) => void) | undefined;
+let newReject: ((error: Error) => void) | undefined;
 const captureSettlers = (resolve: (result: never) => void, reject: (error: Error) => void): void => {
   newResolve = resolve;
   newReject = reject;
@@ -191,7 +192,7 @@ export class CallTable {
       extender: options?.extender,
       promise,
       resolve: newResolve as (result: unknown) => void,
-      reject: newReject,
+      reject: newReject!,
       isSent,
       credential,
       // With an AUTH_SHORT token, keep the arguments for a retry. A server that rejects the token has not run the call.
@@ -199,6 +200,8 @@ export class CallTable {
       releaseSignal: undefined,
       datagram: undefined,
     };
+    newResolve = undefined;
+    newReject = undefined;
     this.pending.add(call);
     this.batches.addNormalCall(call);
     this.timer.ref();

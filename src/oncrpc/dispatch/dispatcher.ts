@@ -276,6 +276,8 @@ export class Dispatcher {
     } catch (error) {
       this.decodingFailed(procedure, call, error);
       return;
+    } finally {
+      reader.release();
     }
     let result: unknown;
     try {

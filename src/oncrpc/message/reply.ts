@@ -76,6 +76,8 @@ export function decodeReply<Result>(
     if (!(error instanceof XdrError)) throw error;
     const message = `${procedure.name}: the reply cannot be decoded: ${error.message}${leniencyFor(error)}`;
     throw new RpcProtocolError("BAD_REPLY", message, error);
+  } finally {
+    reader.release();
   }
   throw failure;
 }

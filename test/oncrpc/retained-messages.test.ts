@@ -1,0 +1,41 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { memoryTransport, RpcClient, RpcServer } from "../../src/oncrpc/index.ts";
+import { echoReply, xidOf } from "../support/echo-messages.ts";
+import { ECHO, echoService } from "../support/echo-service.ts";
+import { isRetained } from "../support/garbage.ts";
+import { record } from "../support/raw-peer.ts";
+import { ScriptedServer } from "../support/scripted-server.ts";
+
+/** Too large for the pool of small buffers, which would keep a message in memory by itself. */
+const DATA = new Uint8Array(50_000);
+
+test("an idle client does not keep its last reply in memory", async () => {
+  const server = new ScriptedServer();
+  const client = server.client();
+  const exchange = async (): Promise<WeakRef<object>> => {
+    const reply = client.call(ECHO, DATA);
+    const peer = await server.peer(0);
+    const [call] = await peer.receive(1);
+    peer.send(record(echoReply(xidOf(call!), DATA)));
+    return new WeakRef((await reply).buffer);
+  };
+  assert.not(await isRetained(await exchange()));
+  client.close();
+});
+
+test("an idle server does not keep its last call in memory", async () => {
+  let call: WeakRef<object> | undefined;
+  const service = echoService((data) => {
+    call = new WeakRef(data.buffer);
+    return DATA;
+  });
+  const server = new RpcServer({ services: [service] });
+  const client = new RpcClient(memoryTransport((stream) => server.serve(stream)));
+  await client.call(ECHO, DATA);
+  assert.not(await isRetained(call!));
+  client.close();
+  await server.close();
+});
+
+test.run();
