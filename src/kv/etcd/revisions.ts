@@ -116,7 +116,10 @@ async function* watchAll(
   }
 }
 
-/** Decodes a copy of a KeyValue, because a view would keep the whole message in memory. */
+/**
+ * Decodes a copy of a KeyValue, because a view would keep the whole message in memory. The copy has its own memory: a
+ * small Buffer would keep a whole slab of Node's pool for as long as the feed caches the change.
+ */
 function owned(keyValue: Uint8Array): EtcdPair {
-  return pairOf(Buffer.from(keyValue));
+  return pairOf(new Uint8Array(keyValue));
 }

@@ -40,4 +40,18 @@ test("dropping revisions does not make a feed serve compacted revisions again", 
   assert.is(feed.after, 8);
 });
 
+test("a cached change keeps no more memory than its own key and value", async () => {
+  const parts = scriptedEtcd();
+  const kv = keyValue("key", { modRevision: 2, value: Buffer.from("value") });
+  async function* stream(): AsyncGenerator<object> {
+    yield { compactRevision: "0", events: [{ type: EventType.PUT, kv, prevKv: [] }] };
+    await new Promise(() => {});
+  }
+  parts.etcd.withFailover = (_call, _kind, attempt) => attempt({ stream } as never, {} as never, 0);
+  const feed = new ChangeFeed(parts, 1, false);
+  await feed.reach(2, 1_000);
+  const [revision] = feed.since(2);
+  assert.is(revision?.events[0]?.pair.value.buffer.byteLength, kv.length);
+});
+
 test.run();
