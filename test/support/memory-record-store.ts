@@ -66,7 +66,12 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   stateItems(): ReadonlyMap<string, Uint8Array> {
-    return this.durable.stateItems;
+    return new Map(Array.from(this.durable.stateItems, ([id, item]) => [id, new Uint8Array(item)]));
+  }
+
+  /** The state items themselves, without a copy, so that a test can damage them. */
+  get storedStateItems(): Uint8Array[] {
+    return [...this.durable.stateItems.values()];
   }
 
   async checkpoint(): Promise<CheckpointContent | undefined> {

@@ -294,7 +294,8 @@ function askRecords(
 
 function decodeItem(state: Uint8Array): Item {
   try {
-    return decodeXdr(itemCodec, state);
+    // Decode a copy, because a section may keep the item, and a view would keep its whole piece of the snapshot.
+    return decodeXdr(itemCodec, new Uint8Array(state));
   } catch (error) {
     if (error instanceof XdrError) throw new SnapshotError(`a session cannot be decoded: ${error.message}`);
     throw error;

@@ -19,10 +19,14 @@ export interface Section {
   takeChanged(): Iterable<string>;
   /** Returns the item to write to a checkpoint, or undefined if it does not exist. It is valid until the next call. */
   save(id: string): Item | undefined;
-  /** Loads an item from a checkpoint. Items arrive in the order of their last use, before any entry is applied. */
+  /**
+   * Loads an item from a checkpoint. Items arrive in the order of their last use, before any entry is applied. The
+   * section may keep and modify the content, which must therefore not be a view of a large buffer.
+   */
   restore(id: string, item: Item): void;
 }
 
+/** The content of a decoded item is a view of the input. */
 export const itemCodec: Codec<Item> = {
   encode(writer, { number, lastUsedMs, lastUsedIndex, content }) {
     writer.uhyperNumber(number, "item.number");
@@ -34,8 +38,7 @@ export const itemCodec: Codec<Item> = {
     const number = reader.uhyperNumber("item.number");
     const lastUsedMs = reader.uhyperNumber("item.last_used_ms");
     const lastUsedIndex = reader.uhyperNumber("item.last_used_index");
-    // Copy the content, so that it does not keep the much larger source buffer alive.
-    return { number, lastUsedMs, lastUsedIndex, content: new Uint8Array(reader.rest()) };
+    return { number, lastUsedMs, lastUsedIndex, content: reader.rest() };
   },
 };
 

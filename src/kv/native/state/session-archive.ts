@@ -18,7 +18,8 @@ export interface LastUse {
 /** A buffer of archived sessions, in the order of their last use. `LastUse` describes the newest of them. */
 interface Page extends LastUse {
   readonly number: number;
-  readonly bytes: Uint8Array;
+  /** A page from a checkpoint has only its used bytes, until a session is added to it. */
+  bytes: Uint8Array;
   usedBytes: number;
   lastUsedMs: number;
   lastUsedIndex: number;
@@ -155,11 +156,9 @@ export class SessionArchive implements IdsByRef<string> {
     return { number, lastUsedMs, lastUsedIndex, content: bytes.subarray(0, Math.ceil(usedBytes / 4) * 4) };
   }
 
-  /** Loads a page from a checkpoint. Pages must be loaded in ascending order. */
-  restore({ number, content, lastUsedMs, lastUsedIndex }: Item): void {
-    const bytes = new Uint8Array(Math.max(this.limits.pageBytes, content.length));
-    bytes.set(content);
-    const page: Page = { number, bytes, usedBytes: usedBytesOf(content), lastUsedMs, lastUsedIndex };
+  /** Loads a page from a checkpoint. Pages must be loaded in ascending order. The content is not copied. */
+  restore({ number, content: bytes, lastUsedMs, lastUsedIndex }: Item): void {
+    const page: Page = { number, bytes, usedBytes: usedBytesOf(bytes), lastUsedMs, lastUsedIndex };
     this.pages.push(page);
     this.nextNumber = number + 1;
     for (const at of entriesOf(bytes, page.usedBytes)) {
@@ -185,6 +184,11 @@ export class SessionArchive implements IdsByRef<string> {
 
   private pageFor(roomBytes: number): Page {
     const newest = this.pages[this.pages.length - 1];
+    if (newest !== undefined && newest.bytes.length < this.limits.pageBytes) {
+      const whole = new Uint8Array(this.limits.pageBytes);
+      whole.set(newest.bytes);
+      newest.bytes = whole;
+    }
     if (newest !== undefined && newest.usedBytes + roomBytes <= newest.bytes.length) return newest;
     const bytes = new Uint8Array(this.limits.pageBytes);
     const page: Page = { number: this.nextNumber++, bytes, usedBytes: 0, lastUsedMs: 0, lastUsedIndex: 0 };

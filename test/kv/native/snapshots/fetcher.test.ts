@@ -369,4 +369,19 @@ test("a server that stops ends it, whatever it waits for", async () => {
   assert.is(bench.giver.calls.filter((call) => call === "open").length, 1);
 });
 
+test("a fetched state item does not keep its piece of the snapshot in memory", async () => {
+  const bench = await Bench.start();
+  const received = new Set<ArrayBufferLike>();
+  bench.giver.onRead = async (answer) => {
+    for (const { buffer } of answer?.stateItems ?? []) received.add(buffer);
+    return answer;
+  };
+  await bench.pass(100);
+  const items = bench.installed[0]!.stateItems.flat();
+  assert.equal(
+    items.map(([, { content }]) => received.has(content.buffer)),
+    [false, false, false],
+  );
+});
+
 test.run();

@@ -178,4 +178,19 @@ test("packed bytes come back as they were", () => {
   fc.assert(property);
 });
 
+test("a restart makes no copy of the archive's pages, and the newest page is then filled as before", () => {
+  const limits = { ...SMALL, archive: { pages: 10, pageBytes: 200 } };
+  const restarted = new Bench(limits);
+  const running = new Bench(limits);
+  for (const bench of [restarted, running]) for (const id of IDS.slice(0, 4)) bench.write(id, 1, 0);
+  restarted.restart();
+  assert.is(restarted.table.save("archive 1")?.content.buffer, restarted.disk.get("archive 1")!.buffer);
+
+  for (const bench of [restarted, running]) {
+    for (const id of IDS.slice(4)) bench.write(id, 1, 0);
+    bench.checkpoint();
+  }
+  assert.equal(restarted.disk.get("archive 1"), running.disk.get("archive 1"));
+});
+
 test.run();

@@ -227,7 +227,7 @@ test("damage in the meta item or a state item is found, and so is a format of th
   await commitMeta(records, seal(storeMetaCodec, { ...unseal(storeMetaCodec, meta), format: 5 }));
   assert.match(damage(() => MvccStore.open(records)).message, /format 5; this version supports 3 and 4/);
   await commitMeta(records, meta);
-  const [state] = records.stateItems().values();
+  const [state] = records.storedStateItems;
   const sound = Uint8Array.from(state!);
   state![state!.length - 1] = 7;
   assert.match(

@@ -68,6 +68,7 @@ export interface RecordStore {
     lastRevision: number,
     visit: (revision: number, bytes: Uint8Array) => boolean,
   ): void;
+  /** Returns a copy of each state item, which the caller may keep and modify. */
   stateItems(): ReadonlyMap<string, Uint8Array>;
   /**
    * Reads the last checkpoint's metadata and state items in small steps. Returns undefined if there is no checkpoint.
