@@ -1,6 +1,6 @@
 import { type StoreHistory, type StoreOrigin, storeStateItemCodec } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
-import { fromLatin1, toLatin1 } from "../../protocol/model/latin1.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
 import type { Gaps } from "../../record-format/record-chain.ts";
 import { checksumOf, revisionOf, seal } from "../../record-format/record-codec.ts";
@@ -62,7 +62,7 @@ const SLICE_STATE_ITEMS = 4096;
  */
 export class CheckpointWriter {
   private readonly records: RecordStore;
-  /** Changes of state items that no durable checkpoint holds. */
+  /** The sealed changes of state items that no durable checkpoint holds. */
   private readonly unsaved = new Map<string, Uint8Array | null>();
   private readonly savedStateItems: StateItemSum;
   private savedPoint: HashedRevision;
@@ -115,8 +115,9 @@ export class CheckpointWriter {
     changes: Iterable<StateItemChange>,
   ): Promise<void> {
     if (this.isSaving) throw new RangeError("a checkpoint is already in progress");
-    for (const { id, state } of changes) this.unsaved.set(toLatin1(id), state);
-    const stateItems = this.sealedChanges();
+    for (const { id, state } of changes)
+      this.unsaved.set(toLatin1(id), state === null ? null : seal(storeStateItemCodec, { id, state }));
+    const stateItems = new Map(this.unsaved);
     const { firstRevision, sizeBytes } = recent;
     const recordAt = (revision: number): Uint8Array => recent.sealedAt(revision);
     this.isSaving = true;
@@ -251,15 +252,6 @@ export class CheckpointWriter {
     origin: StoreOrigin | null,
   ): MetaItem {
     return { ...position, revision, storeHash: hash.value, stateItemsSum, origin, history };
-  }
-
-  private sealedChanges(): Map<string, Uint8Array | null> {
-    const sealed = new Map<string, Uint8Array | null>();
-    for (const [id, state] of this.unsaved) {
-      const stateItem = state === null ? null : { id: fromLatin1(id), state };
-      sealed.set(id, stateItem === null ? null : seal(storeStateItemCodec, stateItem));
-    }
-    return sealed;
   }
 
   /** The changes that store `stateItems` and delete all other state items on disk. */
