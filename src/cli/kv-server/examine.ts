@@ -32,9 +32,7 @@ export async function examine({ dataDir, salvage: file, acceptLoss }: ServerFlag
   onStop(async (signal) => exitWith(new KvServerError("INTERNAL", `interrupted by ${signal}`)));
   const copy = resolve(scratch, "copy");
   try {
-    const save = async (chunks: Iterable<Uint8Array>): Promise<void> => {
-      if (file !== undefined) await writeBackup(file, chunks);
-    };
+    const save = file === undefined ? undefined : (chunks: Iterable<Uint8Array>) => writeBackup(file, chunks);
     const summary = await salvage(dataDir, copy, save, acceptLoss);
     for (const warning of summary.warnings) sayLine(`kv_server: ${warning}`);
     writeSync(process.stdout.fd, summaryText(summary));

@@ -111,7 +111,7 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
  * including entries not known to be committed, because those may have been acknowledged to clients. The directory is
  * only read, and its server may be running.
  * @param scratch a directory for a temporary copy, which is removed afterwards
- * @param save is called a second time if the store turns out to be damaged while it is read
+ * @param save is called again if the store turns out to be damaged while it is read. Omit it to get only the summary.
  * @param acceptLoss use the store alone if the log is damaged or missing, stop before an entry that cannot be applied,
  *   and continue without a valid identity file
  * @throws KvServerError, and the errors of `openState`
@@ -119,7 +119,7 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
 export async function salvage(
   directory: string,
   scratch: string,
-  save: Save,
+  save: Save | undefined,
   acceptLoss: boolean = false,
 ): Promise<SurvivorSummary> {
   try {
@@ -149,7 +149,7 @@ export async function salvage(
 async function salvageCopy(
   directory: string,
   scratch: string,
-  save: Save,
+  save: Save | undefined,
   acceptLoss: boolean,
 ): Promise<SurvivorSummary> {
   const undo: Undo = [];
@@ -169,7 +169,7 @@ async function salvageCopy(
     const { store } = machine;
     // Remove all compacted history first, so that all copies of one data directory produce the same snapshot file.
     while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
-    await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
+    if (save !== undefined) await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
     return {
       server: identity.server,
       cluster: identity.cluster.id,
