@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { memoryTransport, RpcClient, RpcServer } from "../../src/oncrpc/index.ts";
+import type { XdrWriter } from "../../src/xdr/index.ts";
 import { echoReply, xidOf } from "../support/echo-messages.ts";
 import { ECHO, echoService } from "../support/echo-service.ts";
 import { isRetained } from "../support/garbage.ts";
@@ -22,6 +23,20 @@ test("an idle client does not keep its last reply in memory", async () => {
   };
   assert.not(await isRetained(await exchange()));
   client.close();
+});
+
+test("a client does not keep the buffer of a call that it made before it was connected", async () => {
+  const server = new RpcServer({ services: [echoService()] });
+  const client = new RpcClient(memoryTransport((stream) => server.serve(stream)));
+  let buffer: WeakRef<object> | undefined;
+  const encode = (writer: XdrWriter, data: Uint8Array): void => {
+    ECHO.args.encode(writer, data);
+    buffer = new WeakRef(writer.view().buffer);
+  };
+  await client.call({ ...ECHO, args: { ...ECHO.args, encode } }, DATA);
+  assert.not(await isRetained(buffer!));
+  client.close();
+  await server.close();
 });
 
 test("an idle server does not keep its last call in memory", async () => {

@@ -121,7 +121,7 @@ export class RpcClient implements RpcCaller, RpcSender {
   private readonly calls: CallTable;
   private connection: ClientConnection | undefined;
   /** The writer for calls that are made while there is no connection. Their records then wait in `unsent`. */
-  private readonly unsentWriter = new XdrWriter();
+  private unsentWriter = new XdrWriter();
   private unsent: UnsentRecord[] = [];
   private unsentBytes = 0;
   private waiters: Waiter[] = [];
@@ -301,7 +301,8 @@ export class RpcClient implements RpcCaller, RpcSender {
   /** Moves the record of `call` from `unsentWriter` to the `unsent` queue, and starts connecting. */
   private keepUnsent(call: PendingCall | OneWayCall): void {
     const record = this.unsentWriter.copy();
-    this.unsentWriter.truncate(0);
+    // Replace the writer, which would otherwise keep a buffer as large as its largest call.
+    this.unsentWriter = new XdrWriter();
     this.unsent.push({ call, record });
     this.unsentBytes += record.length;
     this.link.open();
