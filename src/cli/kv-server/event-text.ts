@@ -339,6 +339,8 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   fewerConnections: KvSeverity.KV_WARNING,
   limitReached: KvSeverity.KV_WARNING,
   largestHolder: KvSeverity.KV_WARNING,
+  memoryNearLimit: KvSeverity.KV_WARNING,
+  memoryExhausted: KvSeverity.KV_WARNING,
   heavyClient: KvSeverity.KV_WARNING,
   notReadmitted: KvSeverity.KV_WARNING,
   peerLost: KvSeverity.KV_WARNING,
@@ -366,5 +368,11 @@ function describeLoad(event: Extract<PortEvent, { kind: "heavyClient" } | { reso
       return `largest holder at ${limitText(event.resource)}`;
     case "limitCleared":
       return `no longer refusing requests at ${limitText(event.resource)}`;
+    case "memoryNearLimit":
+      return `near ${limitText(event.resource)}; ${adviceFor(event.resource)}`;
+    case "memoryExhausted":
+      return `holding back new work at ${limitText(event.resource)}; ${adviceFor(event.resource)}`;
+    case "memoryRecovered":
+      return `no longer near ${limitText(event.resource)}`;
   }
 }

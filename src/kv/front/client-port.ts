@@ -39,6 +39,7 @@ import { ClientTable } from "./monitor/client-table.ts";
 import type { ProcessHoldings } from "./monitor/families.ts";
 import { heapUse } from "./monitor/heap-use.ts";
 import { Journal } from "./monitor/journal.ts";
+import { warnOfMemory } from "./monitor/memory-warnings.ts";
 import { Meters } from "./monitor/meters.ts";
 import { Monitor, type MonitoredEngine } from "./monitor/monitor.ts";
 import { ResourceWatch } from "./monitor/resource-watch.ts";
@@ -266,6 +267,7 @@ export class ClientPort implements Naming {
     if (isLoopbackHost(ip) && !isLoopbackHost(host))
       onEvent({ kind: "ownNameIsLoopback", host, ip, advertised: advertise });
     this.certificates?.watch(this.rpc);
+    warnOfMemory(this.memory, realClock, onEvent);
     this.memory.start(realClock);
     this.checkRepeatedly();
   }

@@ -1,4 +1,5 @@
 import type { KvResource } from "../gen/kv.ts";
+import type { MemoryEvent } from "./monitor/memory-warnings.ts";
 import type { ThrottleReason } from "./monitor/meters.ts";
 
 /** An event that concerns TLS certificates. See `--certs`. */
@@ -73,4 +74,5 @@ export type PortEvent =
   | { readonly kind: "largestHolder"; readonly resource: KvResource }
   /** The refusals that `limitReached` has reported have ended. */
   | { readonly kind: "limitCleared"; readonly resource: KvResource }
+  | MemoryEvent
   | CertificateEvent;

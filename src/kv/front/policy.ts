@@ -199,6 +199,12 @@ export const REFUSING_AFTER_MS = 3_000;
 export const REFUSING_ENDS_MS = 5_000;
 /** The same time for a resource that is still near its limit, so that infrequent refusals are reported too. */
 export const REFUSING_ENDS_NEAR_LIMIT_MS = 60_000;
+/** After a warning in the log, a server's memory has recovered once it stays at or below this share of its limit. */
+export const MEMORY_RECOVERED_SHARE = 0.75;
+/** How long the memory must stay that low. Garbage makes it rise and fall within seconds. */
+export const MEMORY_RECOVERED_AFTER_MS = 60_000;
+/** Without a recovery, exhausted memory is logged again only if it has not been exhausted for this long. */
+export const MEMORY_EXHAUSTED_QUIET_MS = 600_000;
 
 assertPolicy(RESOURCE_CHECK_MS < REFUSING_AFTER_MS, "one burst that two checks see is not reported");
 

@@ -1,0 +1,46 @@
+import type { KvResource } from "../../gen/kv.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { WARNING_SHARE } from "../../protocol/resources.ts";
+import { MEMORY_EXHAUSTED_QUIET_MS, MEMORY_RECOVERED_AFTER_MS, MEMORY_RECOVERED_SHARE } from "../policy.ts";
+
+/** A change in how near the server's own memory is to the limit of its container or machine. */
+export interface MemoryEvent {
+  readonly kind: "memoryNearLimit" | "memoryExhausted" | "memoryRecovered";
+  readonly resource: KvResource;
+}
+
+/**
+ * Reports when a server's memory nears its limit, is exhausted, and has recovered. A server can be killed within a
+ * second, so a rise is reported at the first measurement that shows it. Only the recovery is delayed, so that a figure
+ * that hovers around a threshold is reported once.
+ */
+export function warnOfMemory(
+  account: MemoryAccount,
+  clock: Pick<Clock, "nowMs">,
+  onEvent: (event: MemoryEvent) => void,
+): void {
+  let hasWarned = false;
+  let lastHighMs = Number.NEGATIVE_INFINITY;
+  let lastExhaustedMs = Number.NEGATIVE_INFINITY;
+  const report = (kind: MemoryEvent["kind"]): void => {
+    hasWarned = kind !== "memoryRecovered";
+    const { measuredBytes: used, plan } = account;
+    const resource = { name: "memory", used, limit: plan.totalBytes, refusing: false, holder: null };
+    onEvent({ kind, resource });
+  };
+  account.onCheck(() => {
+    const nowMs = clock.nowMs();
+    const share = account.measuredBytes / account.plan.totalBytes;
+    if (share > MEMORY_RECOVERED_SHARE) lastHighMs = nowMs;
+    if (account.isExhausted) {
+      if (nowMs - lastExhaustedMs >= MEMORY_EXHAUSTED_QUIET_MS) report("memoryExhausted");
+      lastExhaustedMs = nowMs;
+    } else if (!hasWarned) {
+      if (share > WARNING_SHARE) report("memoryNearLimit");
+    } else if (nowMs - lastHighMs >= MEMORY_RECOVERED_AFTER_MS) {
+      lastExhaustedMs = Number.NEGATIVE_INFINITY;
+      report("memoryRecovered");
+    }
+  });
+}
