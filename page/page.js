@@ -118,14 +118,20 @@ function total({ label, value, note, used, limit }) {
 
 /** What a card shows, without the values that change on every poll. @param {ServerData} server */
 function cardKey(server) {
-  const { values, revision: _, startedMs: __, ...rest } = server;
+  const { values, revision: _, startedMs: __, ownMemoryBytes: ___, ...rest } = server;
   return [
     rest,
-    size(values["memory_bytes"] ?? 0),
+    memoryText(server),
     size(values["disk_free_bytes"] ?? 0),
     values["connections"],
     values["certificate_expiry_seconds"],
   ];
+}
+
+/** An older server reports only its resident memory, which includes mapped files. @param {ServerData} server */
+function memoryText({ ownMemoryBytes, values }) {
+  if (ownMemoryBytes !== undefined) return size(ownMemoryBytes);
+  return `${size(values["memory_bytes"] ?? 0)} with mapped files`;
 }
 
 /** @param {ServerData} server */
@@ -159,7 +165,7 @@ function card(server, { timeMs }) {
       ? []
       : [row("Log", behind === 0 ? "up to date" : `${counted(behind, "entry", "entries")} behind`)]),
     ...healthRows(server),
-    row("Memory", size(values["memory_bytes"] ?? 0)),
+    row("Memory", memoryText(server)),
     ...(disk === 0
       ? []
       : [

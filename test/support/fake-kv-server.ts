@@ -98,10 +98,7 @@ export interface SeenWrite {
 /** A KV server with a real map behind it, for tests of clients. It is reached in memory, or over TCP by `listen`. */
 export class FakeKvServer
   implements
-    Omit<
-      KvV1Handlers,
-      "entries" | "history" | "whoami" | "identity" | "stamps" | "revisionAt" | "log" | "resources"
-    >
+    Omit<KvV1Handlers, "entries" | "history" | "whoami" | "identity" | "stamps" | "revisionAt" | "log">
 {
   readonly id: number;
   readonly store: FakeKvStore;
@@ -129,6 +126,8 @@ export class FakeKvServer
   /** Called before each response to KV_STATUS. */
   onStatus: () => void = () => {};
   storeHash = 77;
+  /** The resource `memory`. Undefined for a server of release 1.1.0, which lacks it. */
+  ownMemoryBytes: number | undefined = 10_200_000;
   /** How many of how many servers have each write, as KV_REPLICAS says. */
   replicaCount = 3;
   memberCount = 3;
@@ -429,6 +428,11 @@ export class FakeKvServer
   }
 
   metrics: KvV1Handlers["metrics"] = () => ({ header: this.header, metrics: [] });
+  readonly resources: KvV1Handlers["resources"] = () => {
+    const { header, ownMemoryBytes: used } = this;
+    const memory = { name: "memory", limit: 512 << 20, refusing: false, holder: null };
+    return { header, resources: used === undefined ? [] : [{ ...memory, used }] };
+  };
   readonly roundTrips: KvV1Handlers["roundTrips"] = () => ({ header: this.header, roundTrips: [] });
   readonly storage: KvV1Handlers["storage"] = () => {
     const { header } = this;

@@ -14,12 +14,30 @@ test("status prints a row a server, and one that is down has a row that says so"
     stdout,
     [
       "SERVER  ADDRESS  ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  SYNCED  RTT  NOTE",
-      "1       s1:1     leader       3         1    5        5     1         1  12.3 MB  fake        3/5  -",
-      "2       s2:1     follower     3         1    5        5     1         1  12.3 MB  fake        3/5  -",
+      "1       s1:1     leader       3         1    5        5     1         1  10.2 MB  fake        3/5  -",
+      "2       s2:1     follower     3         1    5        5     1         1  10.2 MB  fake        3/5  -",
       "-       s3:1     down         -         -    -        -     -         -        -  -             -  -    connection refused (ECONNREFUSED)",
       "",
     ].join("\n"),
   );
+});
+
+test("MEMORY leaves out mapped files, or has a note, and the JSON field includes them", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[1]!.ownMemoryBytes = undefined;
+  const [, current, older] = (await runKvClient(cluster, ["status"])).stdout.split("\n");
+  assert.match(current!, / 10\.2 MB .* -$/);
+  assert.match(older!, / 12\.3 MB .* MEMORY includes mapped files$/);
+  const [json] = JSON.parse((await runKvClient(cluster, ["status", "-o", "json"])).stdout);
+  assert.equal([json.memoryBytes, json.resources[0].used], [12_345_678, 10_200_000]);
+});
+
+test("status warns of a server that is near its memory limit, and --check still passes", async () => {
+  const cluster = new FakeCluster(3);
+  cluster.servers[1]!.ownMemoryBytes = 420 << 20;
+  const { exitCode, stderr } = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
+  assert.is(exitCode, 0);
+  assert.match(stderr, "server 2 is near the limit on the server's memory (420 MiB of 512 MiB); give");
 });
 
 test("status says of a server that is far behind that it gets a snapshot", async () => {
@@ -110,10 +128,10 @@ test("status without --server looks at all members, and ends with what they come
     healthy.stdout,
     [
       "SERVER  ADDRESS         ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  SYNCED  RTT  NOTE",
-      "1       localhost:9001  leader       3         0    4        4     0         0  12.3 MB  fake        3/4  -",
-      "2       localhost:9002  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
-      "3       localhost:9003  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
-      "4       localhost:9004  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+      "1       localhost:9001  leader       3         0    4        4     0         0  10.2 MB  fake        3/4  -",
+      "2       localhost:9002  follower     3         0    4        4     0         0  10.2 MB  fake        3/4  -",
+      "3       localhost:9003  follower     3         0    4        4     0         0  10.2 MB  fake        3/4  -",
+      "4       localhost:9004  follower     3         0    4        4     0         0  10.2 MB  fake        3/4  -",
       "Healthy: server 1 leads, all 4 servers answer, and 1 may fail without harm.",
       "",
     ].join("\n"),

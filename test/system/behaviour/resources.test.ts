@@ -52,6 +52,18 @@ async function everyResourceHasAGauge(site: OperatedSite, engine: Engine): Promi
   assert.is(/^sundial_leases 1$/m.test(body), engine === "sundial");
 }
 
+async function ownMemoryIsShown(site: OperatedSite): Promise<void> {
+  const [server] = JSON.parse((await site.fetch("bob", "/cluster.json")).body).servers;
+  assert.ok(server.ownMemoryBytes > 0 && server.ownMemoryBytes < server.values.memory_bytes);
+  assert.match(
+    (await site.fetch("bob", "/metrics")).body,
+    /^sundial_resource_usage_ratio.resource="memory". 0\./m,
+  );
+  const { stdout } = await site.command("bob", "status");
+  assert.match(stdout, /\d MB /);
+  assert.not.match(stdout, "mapped files");
+}
+
 async function leakedWatchersAreReported(site: OperatedSite): Promise<void> {
   const metrics = async (): Promise<string> => (await site.fetch("bob", "/metrics")).body;
   const check = (user: "root" | "bob", exitCode: number): Promise<string> =>
@@ -169,6 +181,7 @@ async function lostServerIsUnknown(site: OperatedSite): Promise<void> {
 
 const TESTS = Object.entries({
   "every resource in the table has a gauge": everyResourceHasAGauge,
+  "status, the page and the metrics have the memory without mapped files": ownMemoryIsShown,
   "clients sums RPC and HTTP over all servers, for administrators only": clientsAreSummed,
   "clients counts the calls and the bytes of RPC and HTTP": bytesAreCounted,
   "one user's leaked watchers leave room for others, and are reported until they end":

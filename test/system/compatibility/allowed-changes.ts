@@ -16,4 +16,24 @@ export interface AllowedChange {
   readonly row?: readonly [ifYourProgram: string, itNow: string, change: string];
 }
 
-export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {};
+export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
+  "status-shows-own-memory": {
+    wrongResult:
+      "The table of `status` counted mapped files, which the system can drop, as a server's memory.",
+    concerns: /status|monitoring/,
+    row: [
+      "reads the column MEMORY of `kv_client status`",
+      "gets the server's [own memory](../operations/monitoring.md#memory), without mapped files. An older server's row has the earlier figure, and a note.",
+      "For the earlier figure, read `memoryBytes` from `status -o json`.",
+    ],
+  },
+  "work-fits-memory": {
+    wrongResult: "A server accepted requests and connections until it was killed for lack of memory.",
+    concerns: /memory|connections|fairness|overload|limits/,
+    row: [
+      "sends more requests or opens more connections than a server's memory can hold",
+      "waits, or has requests and connections refused, before the server runs out of memory",
+      "Retry, or give the servers [more memory](../operations/capacity.md#memory).",
+    ],
+  },
+};

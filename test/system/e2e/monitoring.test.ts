@@ -103,6 +103,19 @@ testThatNeeds(
         await page.locator("#resources").getByText("0 of 1,000,000").first().waitFor();
         const width = await page.evaluate("document.documentElement.scrollWidth");
         assert.is(width, 320);
+        await page.route("**/cluster.json*", async (route) => {
+          const response = await route.fetch();
+          const data = await response.json();
+          const [current, , older] = data.servers;
+          if (current.ownMemoryBytes > 0) current.ownMemoryBytes = 7 << 20;
+          delete older.ownMemoryBytes;
+          await route.fulfill({ response, json: data });
+        });
+        const cardOf = (id: number) => page.locator("#servers li", { hasText: `Server ${id}` });
+        await cardOf(1).getByText("7 MiB", { exact: true }).waitFor();
+        await cardOf(3)
+          .getByText(/MiB with mapped files$/)
+          .waitFor();
         await page.route("**/clients.json", async (route) => {
           const response = await route.fetch();
           const list = await response.json();

@@ -1,5 +1,10 @@
 import { isGateway, type ServerReport, type UpReport } from "../../../kv/client/admin/server-report.ts";
-import { alarmsOf, haveOtherData, isUnformed } from "../../../kv/front/diagnosis/cluster-view.ts";
+import {
+  alarmsOf,
+  haveOtherData,
+  isUnformed,
+  ownMemoryOf,
+} from "../../../kv/front/diagnosis/cluster-view.ts";
 import {
   KV_ALARM_AUTHORITY,
   KV_ALARM_BACKLOG,
@@ -117,7 +122,12 @@ function notesOf(report: UpReport): string[] {
 
 function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>): string[] {
   const { address, header, status } = report;
-  const notes = [...notesOf(report), ...(comparisons.has(report) ? [comparisons.get(report)!] : [])];
+  const ownBytes = ownMemoryOf(report);
+  const notes = [
+    ...notesOf(report),
+    ...(comparisons.has(report) ? [comparisons.get(report)!] : []),
+    ...(ownBytes === undefined ? ["MEMORY includes mapped files"] : []),
+  ];
   return [
     isGateway(report) ? "-" : String(header.server),
     address,
@@ -128,7 +138,7 @@ function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>)
     String(status.appliedIndex),
     String(status.keys),
     isGateway(report) ? "-" : String(status.sessions),
-    megabytes(status.memoryBytes),
+    megabytes(ownBytes ?? status.memoryBytes),
     status.software.replace(/^sundial /, ""),
     report.storage === undefined ? "-" : `${report.storage.lastTerm}/${report.storage.lastIndex}`,
     roundTripsText(report),

@@ -91,6 +91,14 @@ export function isUnformed(report: UpReport): boolean {
   return report.header.cluster === 0 && !isGateway(report);
 }
 
+/**
+ * Returns the server's memory without mapped files, or undefined if it is not known, as with servers of release 1.1.0
+ * and earlier. `status.memoryBytes` includes mapped files.
+ */
+export function ownMemoryOf({ resources }: UpReport): number | undefined {
+  return resources?.find(({ name }) => name === "memory")?.used;
+}
+
 /** Returns the server's alarms, without the general alarms that accompany more specific ones. */
 export function alarmsOf({ status }: UpReport): number {
   const alarms = withoutImpliedDiskFull(status.alarms);

@@ -9,6 +9,7 @@ import {
 } from "../../gen/kv.ts";
 import { type Health, healthOf } from "../../protocol/health.ts";
 import { type Resource, resourceNamed, usageRatio } from "../../protocol/resources.ts";
+import { ownMemoryOf } from "../diagnosis/cluster-view.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
 import { resourceWarnings } from "../diagnosis/resource-problems.ts";
@@ -53,6 +54,8 @@ export interface ServerData {
   readonly startedMs?: number;
   /** Whether the size limit keeps the history shorter than its configured age. */
   readonly isHistoryShort?: boolean;
+  /** The server's memory without mapped files, or undefined if the server does not report it. */
+  readonly ownMemoryBytes?: number | undefined;
   /** Selected metrics, by their names in docs/reference/metrics.md without the prefix `sundial_`. */
   readonly values: Readonly<Record<string, number>>;
 }
@@ -149,6 +152,7 @@ function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last
     behind: Math.max(0, last - status.appliedIndex),
     isHistoryShort: (status.alarms & KV_ALARM_HISTORY_SHORT) !== 0,
     ...(started !== undefined && { startedMs: started * 1_000 }),
+    ownMemoryBytes: ownMemoryOf(report),
     values: { memory_bytes: status.memoryBytes, ...valuesOf(metrics) },
   };
 }
