@@ -337,6 +337,20 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialResourceSoonUsed",alertstate="firing"})
         eval_time: 12m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a server's own memory near its limit, but not a short peak or mapped files
+    interval: 1m
+    input_series:
+      - { series: 'sundial_resource_usage_ratio{instance="bad",resource="memory"}', values: "0.85x15" }
+      - { series: 'sundial_resource_usage_ratio{instance="good",resource="memory"}', values: "0x9 1x2 0x3" }
+      - { series: 'process_resident_memory_bytes{instance="good"}', values: "11000000000x15" }
+    alert_rule_test:
+      - alertname: SundialResourceSoonUsed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: bad, resource: memory }
+            exp_annotations:
+              summary: bad uses 85% of its limit on memory
+              action: Run kv_client status for instructions.
   - name: a disk that fills within a day, but not within a week
     interval: 1m
     input_series:
