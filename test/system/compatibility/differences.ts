@@ -28,7 +28,30 @@ export interface TaskDifference {
   readonly today: string;
 }
 
-export const TEST_EDITS: readonly TestEdit[] = [];
+/** The rows of `status` for the release's fake servers, which do not report their own memory. */
+const OLDER_STATUS_ROWS = [
+  "s1:1     leader       3         1    5        5     1         1  12.3 MB  fake        3/5  -",
+  "s2:1     follower     3         1    5        5     1         1  12.3 MB  fake        3/5  -",
+  "9001  leader       3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+  "9002  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+  "9003  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+  "9004  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+];
+
+export const TEST_EDITS: readonly TestEdit[] = [
+  ...OLDER_STATUS_ROWS.map((row) => ({
+    cites: "status-shows-own-memory",
+    file: "test/cli/kv-client/status.test.ts",
+    released: row,
+    today: `${row}    MEMORY includes mapped files`,
+  })),
+  {
+    cites: "status-shows-own-memory",
+    file: "test/cli/kv-client/status.test.ts",
+    released: "than that of server 2, 3$/",
+    today: "than that of server 2, 3; MEMORY includes mapped files$/",
+  },
+];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
 
