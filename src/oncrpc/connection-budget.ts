@@ -18,7 +18,7 @@ export interface ConnectionBudget {
   mayOvertake(call: Uint8Array): boolean;
   /** Registers a large record that has begun to arrive. The budget resumes the connection when there is room for it. */
   beginUpload(bytes: number): Upload;
-  /** Reports that `bytes` of output are being sent in parts, and wait for the part that was just written. */
+  /** Reports output that is on its way: it has just been produced, or a part of it has just been written. */
   noteSending(bytes: number): void;
   /** Called once, when the connection has closed. Its calls may still be running. */
   closed?(): void;

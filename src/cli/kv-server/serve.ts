@@ -12,6 +12,7 @@ import { PeerNews } from "../../kv/native/process/peer-news.ts";
 import { KvServer, type KvServerOptions } from "../../kv/native/process/server.ts";
 import { toServerError } from "../../kv/native/process/to-server-error.ts";
 import { stopOnViolation } from "../../kv/platform/invariant.ts";
+import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { sayLine } from "../operator-output.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
@@ -44,9 +45,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const { observation, log } = observationAndLog(options, run.logFormat);
   const say = (text: string): void => log.say({ text });
   const audit = openAudit(run.audit, log, observation);
-  sendLogTo(sayLine);
-  // Ignore write errors, so that the server keeps running if the reader of standard error exits.
-  process.stderr.on("error", () => {});
+  logToStandardError();
   const fail = (error: unknown): never => exitAfter(error, options, log);
   stopOnViolation(fail);
   const onEvent = (event: ServerEvent | EtcdEvent): void => {
@@ -92,10 +91,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
   const reservedFiles = api?.connectionsLimit ?? 0;
-  const heap = await processHeap();
-  collectBuffersEarly(heap);
-  limitGarbage(memory, heap);
-  const heapGrowth = await limitHeapGrowth();
+  const heapGrowth = await tuneCollector(memory);
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
   audit?.attach(server.port);
   news = new PeerNews(server.port.monitor, realClock, onEvent);
@@ -111,6 +107,20 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     await server.stop().catch(fail);
     fail(error);
   });
+}
+
+function logToStandardError(): void {
+  sendLogTo(sayLine);
+  // Ignore write errors, so that the server keeps running if the reader of standard error exits.
+  process.stderr.on("error", () => {});
+}
+
+/** Adapts V8's garbage collection to a server's buffers and memory. See `limitHeapGrowth` for when to call it. */
+async function tuneCollector(memory: MemoryAccount): ReturnType<typeof limitHeapGrowth> {
+  const heap = await processHeap();
+  collectBuffersEarly(heap);
+  limitGarbage(memory, heap);
+  return limitHeapGrowth();
 }
 
 /** Logs a fatal error, and exits at once with its code. */

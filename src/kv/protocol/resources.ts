@@ -120,8 +120,7 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   memory: {
     title: "the server's memory",
     unit: "bytes",
-    advice:
-      "give the server more memory, delete keys, or close unused clients (kv_client clients lists them)",
+    advice: "give the server more memory, or close unused clients (kv_client clients lists them)",
   },
   heap: {
     title: "heap memory",

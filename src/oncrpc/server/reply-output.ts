@@ -56,7 +56,10 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
 
   /** Updates the memory accounting. Call it after each reply, since any reply may exceed the server's limit. */
   replied(): void {
-    if (this.writer.position >= this.nextCount) this.count();
+    const { position } = this.writer;
+    if (position < this.nextCount) return;
+    if (!this.isExempt) this.budget?.noteSending(position - this.nextCount + UNCOUNTED_BYTES);
+    this.count();
   }
 
   override flush(): void {

@@ -45,8 +45,8 @@ class TimedFile implements DiskFile {
     return this.file.size();
   }
 
-  read(position: number, lengthBytes: number): Promise<Uint8Array> {
-    return this.file.read(position, lengthBytes);
+  read(position: number, lengthBytes: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    return this.file.read(position, lengthBytes, buffer);
   }
 
   write(position: number, bytes: Uint8Array): Promise<void> {

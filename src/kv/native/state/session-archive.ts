@@ -71,12 +71,15 @@ export class SessionArchive implements IdsByRef<string> {
     return { used: this.pages.length * pageBytes, limit: pages * pageBytes };
   }
 
-  /** Returns the memory of the pages that were last used at or after a time, with their part of the index. */
+  /**
+   * Returns the memory that is budgeted for the pages that were last used at or after a time: the pages, their copy in
+   * a snapshot or backup, and their part of the index.
+   */
   bytesSince(timeMs: number): number {
     const { pages, refs, limits } = this;
     const older = pages.findIndex(({ lastUsedMs }) => lastUsedMs >= timeMs);
     if (older === -1) return 0;
-    return Math.round((pages.length - older) * (limits.pageBytes + refs.sizeBytes / pages.length));
+    return Math.round((pages.length - older) * (2 * limits.pageBytes + refs.sizeBytes / pages.length));
   }
 
   get isFull(): boolean {

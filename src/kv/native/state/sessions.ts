@@ -137,7 +137,7 @@ export class SessionTable implements Section {
     return this.archive.use;
   }
 
-  /** The memory of the archive. The other sessions are few. */
+  /** The memory that is budgeted for the archive. The other sessions are few. */
   get archivedBytes(): number {
     return this.archive.bytesSince(Number.NEGATIVE_INFINITY);
   }
