@@ -12,3 +12,14 @@ export function openFilesLimit(): number {
   const found = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"));
   return found === null ? 0 : Number(found[1]);
 }
+
+/** The resident memory of a process without mapped files, in bytes (RssAnon of proc(5)), or 0 if it has ended. */
+export function anonymousBytes(pid: number): number {
+  try {
+    return (
+      Number(/^RssAnon:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0) * 1024
+    );
+  } catch {
+    return 0;
+  }
+}
