@@ -1,0 +1,129 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type KvServerStatus, KvV1Client } from "../../../src/kv/gen/kv.ts";
+import type { TransportFactory } from "../../../src/kv/index.ts";
+import { type ClientTransport, RpcClient } from "../../../src/oncrpc/index.ts";
+import { type End, type RunningProgram, start } from "../../support/child-programs.ts";
+import { eventually, HopelessError } from "../../support/eventually.ts";
+import { MemoryCgroup } from "../../support/memory-cgroup.ts";
+import { anonymousBytes } from "../../support/process-memory.ts";
+import { MIB, PeakMemory } from "./peak-memory.ts";
+
+const STATUS_TIMEOUT_MS = 5_000;
+const STOP_TIMEOUT_MS = 30_000;
+
+/** The build that is tested, and what it runs on. */
+export interface Subject {
+  /** A checkout with a built `dist/`. */
+  readonly root: string;
+  /** The Node.js program. */
+  readonly node: string;
+  readonly memoryMib: number;
+}
+
+export type StopSignal = "SIGTERM" | "SIGKILL";
+
+export interface LimitedServerOptions {
+  readonly name: string;
+  readonly subject: Subject;
+  readonly port: number;
+  readonly httpPort: number;
+  readonly flags: readonly string[];
+  readonly transport: TransportFactory;
+  /** Called when the process ends without having been stopped, or fails while it stops. */
+  readonly onFailure: (error: Error) => void;
+}
+
+/** A member or a gateway in a memory cgroup of its own. It can be stopped and started again. */
+export class LimitedServer {
+  readonly name: string;
+  readonly address: string;
+  readonly httpPort: number;
+  readonly transport: ClientTransport;
+  readonly peak: PeakMemory = new PeakMemory();
+  private readonly options: LimitedServerOptions;
+  private readonly group: MemoryCgroup;
+  private readonly runs: RunningProgram[] = [];
+  private state: "stopped" | "running" | "removed" = "stopped";
+
+  constructor(options: LimitedServerOptions) {
+    this.options = options;
+    this.name = options.name;
+    this.address = `127.0.0.1:${options.port}`;
+    this.httpPort = options.httpPort;
+    this.transport = options.transport({ host: "127.0.0.1", port: options.port });
+    this.group = new MemoryCgroup(options.subject.memoryMib * MIB);
+  }
+
+  get isRunning(): boolean {
+    return this.state === "running";
+  }
+
+  /** The standard error of all runs. */
+  get log(): string {
+    return this.runs.map((run, at) => `--- start ${at + 1}\n${run.stderr()}`).join("");
+  }
+
+  get anonymousMib(): number {
+    return this.isRunning ? Math.round(anonymousBytes(this.program.pid) / MIB) : 0;
+  }
+
+  /** The bytes that the current process has read from sockets and files. */
+  get bytesRead(): number {
+    return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${this.program.pid}/io`, "utf8"))![1]);
+  }
+
+  /** Starts the server, and waits until it responds. */
+  async start(): Promise<void> {
+    if (this.state !== "stopped") throw new Error(`${this.name} cannot start, because it is ${this.state}`);
+    const { subject, port, httpPort, flags } = this.options;
+    const ports = [`--port=${port}`, `--http=${httpPort}`, "--http-data", "--log-format=timed"];
+    const program = start(
+      this.group.wrap([subject.node, join(subject.root, "bin", "kv_server"), ...ports, ...flags]),
+    );
+    this.runs.push(program);
+    this.state = "running";
+    this.peak.follow(program.pid);
+    void program.ended.then((end) => this.onEnd(end));
+    await eventually(`${this.name} responds after its start`, () => this.status());
+  }
+
+  async stop(signal: StopSignal): Promise<void> {
+    if (!this.isRunning) return;
+    const { process: child, ended } = this.program;
+    this.state = "stopped";
+    child.kill(signal);
+    const timer = setTimeout(() => child.kill("SIGKILL"), STOP_TIMEOUT_MS);
+    const { code } = await ended.finally(() => clearTimeout(timer));
+    if (signal === "SIGTERM" && code !== 0) throw new Error(`${this.name} did not stop cleanly on SIGTERM`);
+  }
+
+  /** Requests the status on a new connection. */
+  async status(): Promise<KvServerStatus> {
+    if (!this.isRunning) throw new HopelessError(`${this.name} is not running`);
+    const rpc = new RpcClient(this.transport, { timeoutMs: STATUS_TIMEOUT_MS });
+    return (await new KvV1Client(rpc).status().finally(() => rpc.close())).status;
+  }
+
+  /** Kills the server for good, and removes its cgroup. */
+  async remove(): Promise<void> {
+    this.state = "removed";
+    this.runs.at(-1)?.process.kill("SIGKILL");
+    await this.runs.at(-1)?.ended;
+    this.group.remove();
+  }
+
+  private get program(): RunningProgram {
+    return this.runs.at(-1)!;
+  }
+
+  private onEnd({ code, signal }: End): void {
+    this.peak.stop();
+    if (this.state === "removed") return;
+    const wasRunning = this.isRunning;
+    this.state = "stopped";
+    if (this.group.kills() > 0)
+      this.options.onFailure(new Error(`${this.name} was killed for lack of memory`));
+    else if (wasRunning) this.options.onFailure(new Error(`${this.name} exited with ${signal ?? code}`));
+  }
+}

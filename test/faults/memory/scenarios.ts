@@ -1,0 +1,162 @@
+/** Fixed loads that print figures. A scenario fails only if a server fails or the load cannot be set up. */
+import type { KvClient } from "../../../src/kv/index.ts";
+import { newName } from "../ageing/requests.ts";
+import type { Clients } from "./clients.ts";
+import type { LimitedServer, Subject } from "./limited-server.ts";
+import { runPool, timeLimit, waitAtMost } from "./pool.ts";
+import { explain } from "./run.ts";
+import { type Layout, Site } from "./site.ts";
+import { LARGE_VALUE, WATCHED_VALUE } from "./store.ts";
+import { Tally } from "./tally.ts";
+import { awaitChange, WATCHER_TIMEOUT_MS, type WatchOutcome } from "./watcher.ts";
+
+const CONCURRENCY = 32;
+const CONNECT_LIMIT_MS = 120_000;
+const DELIVERY_LIMIT_MS = 60_000;
+const PUT_TIMEOUT_MS = 60_000;
+const GET_TIMEOUT_MS = 240_000;
+const FEW_CLIENTS = 4;
+
+/** One measurement on new servers. */
+interface Trial {
+  readonly title: string;
+  readonly layout: Layout;
+  /** Prints its figures. */
+  measure(site: Site, clients: Clients): Promise<void>;
+}
+
+/** Each scenario takes the number of its clients, or undefined for its default. */
+export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => Trial[]>> = {
+  watchers: (count = 3_000) => [
+    {
+      title: `${count} TLS watchers of one key, and a put of 100 kB`,
+      layout: { members: 1, hasGateway: false, hasTls: true },
+      measure: (site, clients) => measureWatchers(site.members[0]!, clients, count),
+    },
+  ],
+  uploads: (count = 200) =>
+    [false, true].map((hasTls) => ({
+      title: `${count} puts of 1 MiB to ${hasTls ? "the leader of three TLS servers" : "one plain server"}`,
+      layout: { members: hasTls ? 3 : 1, hasGateway: false, hasTls },
+      measure: async (site, clients) => measureUploads(await site.leader(), clients, count),
+    })),
+  "gateway-reads": (count = 900) =>
+    [1, count].map((keys) => ({
+      title: `${count} clients get 1 MiB from a gateway, ${keys === 1 ? "all the same key" : "each another key"}`,
+      layout: { members: 0, hasGateway: true, hasTls: false },
+      measure: (site, clients) => measureGatewayReads(site.gateway!, clients, count, keys),
+    })),
+};
+
+/** Returns whether all trials passed. */
+export async function runScenario(
+  name: string,
+  subject: Subject,
+  count: number | undefined,
+): Promise<boolean> {
+  let hasPassed = true;
+  for (const { title, layout, measure } of SCENARIOS[name]!(count)) {
+    console.log(title);
+    const site = new Site(subject);
+    try {
+      await site.guard(site.start(layout));
+      await site.guard(measure(site, site.newClients()));
+    } catch (error) {
+      console.log(`  FAILED: ${explain(await site.blame(error))} (logs: ${site.saveLogs(name)})`);
+      hasPassed = false;
+    }
+    console.log(
+      `  peak anonymous memory: ${site.peaks}${layout.hasGateway ? `, etcd ${site.etcdPeak.mib} MiB` : ""}`,
+    );
+    await site.close();
+  }
+  return hasPassed;
+}
+
+async function measureWatchers(server: LimitedServer, clients: Clients, count: number): Promise<void> {
+  const kv = clients.kv([server]);
+  const watched = { key: "watched", from: (await kv.put("watched", "small")).revision + 1, flags: 0 };
+  const outcomes: WatchOutcome[] = [];
+  const watches: Promise<unknown>[] = [];
+  await runPool({ count, concurrency: CONCURRENCY, shouldStop: timeLimit(CONNECT_LIMIT_MS) }, (index) => {
+    const stub = clients.stub(server, WATCHER_TIMEOUT_MS);
+    watches[index] = awaitChange(stub, watched).then((outcome) => outcomes.push(outcome));
+    // The watch reports the same failure.
+    return stub.null().catch(() => {});
+  });
+  console.log(
+    `  before the put: ${watches.length - outcomes.length} are waiting, in ${server.anonymousMib} MiB`,
+  );
+  const startMs = performance.now();
+  await kv.put(watched.key, WATCHED_VALUE);
+  await waitAtMost(DELIVERY_LIMIT_MS, Promise.all(watches));
+  if (!server.isRunning) return;
+  const delivered = outcomes.filter(({ kind }) => kind === "delivered").length;
+  const refused = outcomes.filter(({ kind }) => kind === "refused").length;
+  const figures = `${delivered} got the value, ${refused} got a refusal, ${count - delivered - refused} got neither`;
+  console.log(`  after ${secondsSince(startMs).toFixed(1)} s: ${figures}`);
+  printReasons(outcomes);
+}
+
+/** Prints one example of each group of texts that differ only in their numbers. */
+function printReasons(outcomes: readonly WatchOutcome[]): void {
+  const groups = new Map<string, { example: string; count: number }>();
+  for (const outcome of outcomes) {
+    if (outcome.kind === "delivered") continue;
+    const example = `${outcome.kind}: ${outcome.text}`;
+    const pattern = example.replace(/\d+/g, "0");
+    groups.set(pattern, { example, count: (groups.get(pattern)?.count ?? 0) + 1 });
+  }
+  for (const { example, count } of groups.values()) console.log(`  ${count} ${example}`);
+}
+
+async function measureUploads(server: LimitedServer, clients: Clients, puts: number): Promise<void> {
+  const throughputOf = async (clientCount: number): Promise<number> => {
+    const kvs = await connectAll(clientCount, () => clients.kv([server], PUT_TIMEOUT_MS));
+    const tally = new Tally();
+    const bytesBefore = server.bytesRead;
+    const startMs = performance.now();
+    await Promise.all(
+      kvs.map(async (kv, first) => {
+        for (let put = first; put < puts; put += clientCount)
+          await tally.record("succeeded", kv.put(newName("put/"), LARGE_VALUE));
+      }),
+    );
+    const seconds = secondsSince(startMs);
+    const uploads = (server.bytesRead - bytesBefore) / LARGE_VALUE.length / puts;
+    const throughput = tally.countOf("succeeded") / seconds;
+    const figures = `${throughput.toFixed(1)} MiB/s, ${uploads.toFixed(2)} uploads per put`;
+    console.log(`  ${clientCount} clients: ${tally} in ${seconds.toFixed(1)} s, ${figures}`);
+    return throughput;
+  };
+  const baseline = await throughputOf(FEW_CLIENTS);
+  console.log(`  ratio of the throughputs: ${((await throughputOf(puts)) / baseline).toFixed(2)}`);
+}
+
+async function measureGatewayReads(
+  gateway: LimitedServer,
+  clients: Clients,
+  count: number,
+  keys: number,
+): Promise<void> {
+  const writer = clients.kv([gateway]);
+  await runPool({ count: keys, concurrency: FEW_CLIENTS }, (at) => writer.put(`large/${at}`, LARGE_VALUE));
+  const kvs = await connectAll(count, () => clients.kv([gateway], GET_TIMEOUT_MS));
+  const read = async (kv: KvClient, key: string): Promise<void> => {
+    if (!(await kv.get(key))?.value.equals(LARGE_VALUE)) throw new Error(`${key} has the wrong value`);
+  };
+  const tally = new Tally();
+  const startMs = performance.now();
+  await Promise.all(kvs.map((kv, at) => tally.record("succeeded", read(kv, `large/${at % keys}`))));
+  if (gateway.isRunning) console.log(`  ${tally} in ${secondsSince(startMs).toFixed(1)} s`);
+}
+
+async function connectAll(count: number, newClient: () => KvClient): Promise<KvClient[]> {
+  const kvs = Array.from({ length: count }, newClient);
+  await runPool({ count, concurrency: CONCURRENCY }, (at) => kvs[at]!.get("missing"));
+  return kvs;
+}
+
+function secondsSince(startMs: number): number {
+  return (performance.now() - startMs) / 1000;
+}
