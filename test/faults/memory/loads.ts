@@ -18,7 +18,7 @@ import { awaitChange, WATCHER_TIMEOUT_MS } from "./watcher.ts";
 const LAST_FRAGMENT = 0x8000_0000;
 /** More responses than the kernel's socket buffers hold. */
 const UNREAD_GETS = 6;
-const GETS_PER_CLIENT = 3;
+const GETS_PER_CLIENT = 2;
 const STALLED_BODY = LARGE_VALUE.subarray(0, 1_000_000);
 
 export interface LoadContext {

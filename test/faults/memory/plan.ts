@@ -33,13 +33,13 @@ export interface Plan {
 
 /** More than a server in 512 MiB accepts. A server with more memory gets no more, and so does not refuse. */
 const KEYS_MIB_MAX = 300;
-const LEASES_MAX = 250_000;
-const SESSIONS_MAX = 250_000;
+const LEASES_MAX = 150_000;
+const SESSIONS_MAX = 150_000;
 
 const CLIENTS: Readonly<Record<LoadName, readonly [min: number, max: number]>> = {
-  "idle connections": [800, 2_000],
-  watchers: [800, 2_000],
-  "large puts": [60, 400],
+  "idle connections": [600, 1_600],
+  watchers: [600, 1_600],
+  "large puts": [60, 300],
   "large gets": [200, 900],
   // Each holds some MiB of the kernel's socket memory, which the whole machine shares.
   "slow readers": [100, 250],
