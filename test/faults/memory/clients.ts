@@ -36,9 +36,9 @@ export class Clients {
     return kv;
   }
 
-  /** Returns a client that does not retry refused calls. */
+  /** Returns a client that does not retry refused calls, and waits for a slow handshake. */
   stub(server: LimitedServer, timeoutMs: number = TIMEOUT_MS): KvV1Client {
-    const rpc = new RpcClient(server.transport, { timeoutMs });
+    const rpc = new RpcClient(server.transport, { timeoutMs, connectTimeoutMs: timeoutMs });
     this.own(() => rpc.close());
     return new KvV1Client(rpc);
   }

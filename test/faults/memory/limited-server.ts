@@ -9,7 +9,7 @@ import { MemoryCgroup } from "../../support/memory-cgroup.ts";
 import { anonymousBytes } from "../../support/process-memory.ts";
 import { MIB, PeakMemory } from "./peak-memory.ts";
 
-const STATUS_TIMEOUT_MS = 5_000;
+const STATUS_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 30_000;
 
 /** The build that is tested, and what it runs on. */
@@ -101,7 +101,10 @@ export class LimitedServer {
   /** Requests the status on a new connection. */
   async status(): Promise<KvServerStatus> {
     if (!this.isRunning) throw new HopelessError(`${this.name} is not running`);
-    const rpc = new RpcClient(this.transport, { timeoutMs: STATUS_TIMEOUT_MS });
+    const rpc = new RpcClient(this.transport, {
+      timeoutMs: STATUS_TIMEOUT_MS,
+      connectTimeoutMs: STATUS_TIMEOUT_MS,
+    });
     return (await new KvV1Client(rpc).status().finally(() => rpc.close())).status;
   }
 

@@ -23,6 +23,7 @@ export async function runPlan({ label, plan, subject, print }: RunOptions): Prom
   const run = new Run(site, print);
   try {
     await run.carryOut(plan);
+    await site.requireNoFailure();
     return undefined;
   } catch (error) {
     const reason = explain(await site.blame(error));

@@ -61,6 +61,7 @@ export async function runScenario(
     try {
       await site.guard(site.start(layout));
       await site.guard(measure(site, site.newClients()));
+      await site.requireNoFailure();
     } catch (error) {
       console.log(`  FAILED: ${explain(await site.blame(error))} (logs: ${site.saveLogs(name)})`);
       hasPassed = false;
@@ -90,7 +91,6 @@ async function measureWatchers(server: LimitedServer, clients: Clients, count: n
   const startMs = performance.now();
   await kv.put(watched.key, WATCHED_VALUE);
   await waitAtMost(DELIVERY_LIMIT_MS, Promise.all(watches));
-  if (!server.isRunning) return;
   const delivered = outcomes.filter(({ kind }) => kind === "delivered").length;
   const refused = outcomes.filter(({ kind }) => kind === "refused").length;
   const figures = `${delivered} got the value, ${refused} got a refusal, ${count - delivered - refused} got neither`;

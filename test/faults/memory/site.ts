@@ -77,9 +77,14 @@ export class Site {
     return Promise.race([this.failure, work]);
   }
 
-  /** A client can notice a server's end before this process does. Returns the server's failure if so, and otherwise `error`. */
+  /** Rejects if a server has failed. It waits a moment, because a client can notice a server's end before this process does. */
+  requireNoFailure(): Promise<void> {
+    return waitAtMost(EXIT_NOTICE_MS, this.failure);
+  }
+
+  /** Returns a server's failure, which is the likely cause of `error`, or else `error` itself. */
   blame(error: unknown): Promise<unknown> {
-    return waitAtMost(EXIT_NOTICE_MS, this.failure).then(
+    return this.requireNoFailure().then(
       () => error,
       (failure) => failure,
     );
