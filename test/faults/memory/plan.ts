@@ -33,8 +33,8 @@ export interface Plan {
 
 /** More than a server in 512 MiB accepts. A server with more memory gets no more, and so does not refuse. */
 const KEYS_MIB_MAX = 300;
-const LEASES_MAX = 150_000;
-const SESSIONS_MAX = 150_000;
+/** The number of leases and sessions together. With the larger number, they leave the keys less than their own limit. */
+const LEASES_AND_SESSIONS = [150_000, 150_000, 1_200_000];
 
 const CLIENTS: Readonly<Record<LoadName, readonly [min: number, max: number]>> = {
   "idle connections": [600, 1_600],
@@ -81,10 +81,11 @@ export function planOf(seed: number): Plan {
   const firstMib = dice.between(120, 220);
   const growth = { keyBytes, mib: dice.chance(0.85) ? KEYS_MIB_MAX - firstMib : dice.between(5, 20) };
   const leaseShare = dice.between(0, 100) / 100;
+  const total = dice.pick(LEASES_AND_SESSIONS);
   const fills = dice.shuffle<Step>([
     { kind: "keys", mib: firstMib, keyBytes },
-    { kind: "leases", count: Math.round(leaseShare * LEASES_MAX) },
-    { kind: "sessions", count: Math.round((1 - leaseShare) * SESSIONS_MAX) },
+    { kind: "leases", count: Math.round(leaseShare * total) },
+    { kind: "sessions", count: Math.round((1 - leaseShare) * total) },
   ]);
   const held = loadOf(dice, dice.pick(["idle connections", "watchers"]), "follower");
   const [beforeGrowth, whenFull, withoutMember, afterRestart] = mixesOf(dice);
