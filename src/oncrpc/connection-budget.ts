@@ -38,6 +38,8 @@ export interface Upload {
 export interface CallReservation {
   /** Called when the call has been executed, but its reply cannot be written yet. */
   executed(): void;
+  /** Sets the one listener that `release` calls. A handler uses it to free what its result holds. */
+  onRelease?(listener: () => void): void;
   /** Frees the resources when the call has ended. `replyBytes` is undefined if no result was sent. */
   release(replyBytes?: number): void;
 }

@@ -1,3 +1,4 @@
+import type { CallReservation, ConnectionBudget } from "../../oncrpc/connection-budget.ts";
 import { openReply, type Reply } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { encodeXdr } from "../../xdr/index.ts";
@@ -18,7 +19,9 @@ export interface KvContext extends Pick<CallContext, "peer" | "onGone" | "argByt
   /** The user of a forwarded write's client certificate. */
   readonly user?: string | undefined;
   /** A long poll that writes calls `executed` before it starts to wait, so that other calls can enter the engine. */
-  readonly reservation?: { executed(): void } | undefined;
+  readonly reservation?: Pick<CallReservation, "executed" | "onRelease"> | undefined;
+  /** The budget of the caller's connection, which also identifies it. It is omitted for a server's own call. */
+  readonly budget?: Pick<ConnectionBudget, "isThrottled"> | undefined;
 }
 
 /** An engine's handlers, one for each KV procedure. Use `callHandler` to call them within the process. */

@@ -23,6 +23,7 @@ export class Reservation implements CallReservation {
   private isInWindow = false;
   private hasOvertaken = false;
   private expectedResultBytes = 0;
+  private releaseListener: (() => void) | undefined;
 
   constructor(window: WorkWindow, client: ClientBudget, claim: Claim) {
     this.window = window;
@@ -61,9 +62,14 @@ export class Reservation implements CallReservation {
     this.isInWindow = false;
   }
 
+  onRelease(listener: () => void): void {
+    this.releaseListener = listener;
+  }
+
   release(replyBytes?: number): void {
     const { client, claim } = this;
     this.executed();
+    this.releaseListener?.();
     if (this.hasOvertaken) client.overtakingCalls -= 1;
     claim.account.bytes -= claim.bytes;
     claim.pool.usedBytes -= claim.bytes;
