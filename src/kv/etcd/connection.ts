@@ -18,6 +18,8 @@ export interface Envelope {
   readonly needsLeader: boolean;
   /** The id of the cluster that must respond. Only probes leave it out. */
   readonly cluster?: string | undefined;
+  /** Receives the size of each response before its body. If it returns false, the request fails as too large. */
+  readonly accepts?: ((bytes: number) => boolean) | undefined;
 }
 
 /** A connection to one member of etcd, which reconnects on demand. All methods fail with an `EtcdError`. */
@@ -162,11 +164,11 @@ export class EtcdConnection {
     return session;
   }
 
-  private callOf({ path }: { readonly path: string }, { token, needsLeader }: Envelope): GrpcCall {
+  private callOf({ path }: { readonly path: string }, { token, needsLeader, accepts }: Envelope): GrpcCall {
     const metadata: Record<string, string> = {};
     if (token !== "") metadata["token"] = token;
     if (needsLeader) metadata["hasleader"] = "true";
-    return { path, metadata, limitBytes: this.messageBytes };
+    return { path, metadata, limitBytes: this.messageBytes, accepts };
   }
 
   /**

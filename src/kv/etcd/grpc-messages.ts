@@ -16,18 +16,23 @@ export class GrpcFailure {
 /** Splits the body of a gRPC response into its messages. */
 export class MessageSplitter {
   private readonly limitBytes: number;
+  private readonly accepts: ((bytes: number) => boolean) | undefined;
   private chunks: Buffer[] = [];
   private bufferedBytes = 0;
   /** The number of bytes without which nothing more can be parsed. */
   private neededBytes = PREFIX_BYTES;
+  /** Whether the message that is arriving has been accepted. */
+  private isAccepted = false;
 
-  constructor(limitBytes: number) {
+  /** @param accepts  called once with the size of each message within the limit, before the message is buffered */
+  constructor(limitBytes: number, accepts?: (bytes: number) => boolean) {
+    this.accepts = accepts;
     this.limitBytes = limitBytes;
   }
 
   /**
    * Returns the messages that `chunk` completes, without their prefixes.
-   * @throws GrpcFailure as soon as a prefix announces a message above the limit
+   * @throws GrpcFailure as soon as a prefix announces a message that is above the limit or not accepted
    */
   push(chunk: Buffer): Buffer[] {
     this.chunks.push(chunk);
@@ -41,12 +46,14 @@ export class MessageSplitter {
       if (bytes.length - at < PREFIX_BYTES) break;
       const length = bytes.readUInt32BE(at + 1);
       if (bytes[at] !== 0) throw new GrpcFailure("the response is compressed, or is not gRPC", true);
-      if (length > this.limitBytes)
+      this.isAccepted ||= length <= this.limitBytes && this.accepts?.(length) !== false;
+      if (!this.isAccepted)
         throw new GrpcFailure(`the response has ${length} bytes, which is above the limit`, true);
       this.neededBytes += length;
       if (bytes.length - at < this.neededBytes) break;
       messages.push(bytes.subarray(at + PREFIX_BYTES, at + this.neededBytes));
       at += this.neededBytes;
+      this.isAccepted = false;
     }
     this.chunks = at === bytes.length ? [] : [bytes.subarray(at)];
     this.bufferedBytes = bytes.length - at;

@@ -18,11 +18,14 @@ export interface GrpcCall {
   readonly metadata: OutgoingHttpHeaders;
   /** The largest response message that is accepted. */
   readonly limitBytes: number;
+  /** Receives the size of each response message before its body. If it returns false, the call is cancelled. */
+  readonly accepts?: ((bytes: number) => boolean) | undefined;
 }
 
 export const DEADLINE_EXCEEDED = "deadline exceeded";
 
-const WINDOW_BYTES = 4 << 20;
+/** The flow control window: the most data that etcd sends on a stream before the gateway reads it. */
+export const WINDOW_BYTES: number = 4 << 20;
 /** A connection is replaced when it reaches this stream id, long before the ids of HTTP/2 run out. */
 const STREAM_ID_MAX = 2 ** 30;
 
@@ -87,13 +90,15 @@ export class GrpcSession {
           return;
         }
         stream = opened.stream;
-        const splitter = new MessageSplitter(call.limitBytes);
+        const splitter = new MessageSplitter(call.limitBytes, call.accepts);
         let response: Buffer | undefined;
         let isDone = false;
         stream.on("data", (chunk: Buffer) => {
+          if (isDone) return;
           try {
             response ??= splitter.push(chunk)[0];
           } catch (failure) {
+            isDone = true;
             abandon(failure);
           }
         });
@@ -132,7 +137,7 @@ export class GrpcSession {
     signal.addEventListener("abort", cancel);
     try {
       stream.write(Buffer.concat(requests));
-      const splitter = new MessageSplitter(call.limitBytes);
+      const splitter = new MessageSplitter(call.limitBytes, call.accepts);
       for await (const chunk of stream.iterator({ destroyOnReturn: false }))
         for (const message of splitter.push(chunk)) if (!signal.aborted) yield message;
     } catch (error) {
