@@ -12,6 +12,8 @@ const EVENT_BYTES = 400;
 export interface FeedListener {
   readonly spans: readonly KeySpan[];
   onRevision(revision: EtcdRevision): void;
+  /** Called when the feed has dropped revisions. A listener that has collected changes must not keep them for long. */
+  onShrink?(): void;
 }
 
 /** A single etcd watch that all watchers of a gateway share. It resumes automatically after a broken connection. */
@@ -29,7 +31,9 @@ export class ChangeFeed {
   private readonly index = new SpanIndex<FeedListener>();
   /** Calls that wait, with the revision that they wait for. */
   private readonly waiting = new Map<() => void, number>();
-  private readonly listening = new Set<() => void>();
+  /** The listeners, by the function to call when the feed ends. */
+  private readonly listening = new Map<() => void, FeedListener>();
+  private limitBytes: number;
   private stream = new AbortController();
   private lag:
     | { readonly through: number; readonly sinceMs: number; readonly patienceMs: number }
@@ -38,6 +42,7 @@ export class ChangeFeed {
   /** @param present etcd's current revision, after which the feed starts */
   constructor(parts: WatchParts, present: number, withPrevious: boolean) {
     this.parts = parts;
+    this.limitBytes = parts.changeMemory?.feedLimitBytes ?? FEED_KEPT_BYTES;
     this.after = present;
     this.through = present;
     this.follow(withPrevious).catch((error: unknown) => this.end(error));
@@ -56,7 +61,7 @@ export class ChangeFeed {
    */
   listen(listener: FeedListener, onEnd: () => void): () => void {
     for (const span of listener.spans) this.index.add(span, listener);
-    this.listening.add(onEnd);
+    this.listening.set(onEnd, listener);
     return () => {
       for (const span of listener.spans) this.index.delete(span, listener);
       this.listening.delete(onEnd);
@@ -92,10 +97,16 @@ export class ChangeFeed {
     }
   }
 
+  /** Changes the limit of the cache, and drops the oldest revisions if it is exceeded. */
+  fitInto(limitBytes: number): void {
+    this.limitBytes = limitBytes;
+    if (this.keptBytes > limitBytes) this.dropOlderHalf();
+  }
+
   end(failure: unknown): void {
     this.failure ??= failure;
     this.stream.abort();
-    for (const wake of [...this.listening, ...this.waiting.keys()]) wake();
+    for (const wake of [...this.listening.keys(), ...this.waiting.keys()]) wake();
   }
 
   private async follow(withPrevious: boolean): Promise<void> {
@@ -131,19 +142,20 @@ export class ChangeFeed {
       this.kept.push(revision);
       this.keptBytes += memoryOf(revision);
     }
-    if (this.keptBytes > FEED_KEPT_BYTES) this.dropOlderHalf();
+    if (this.keptBytes > this.limitBytes) this.dropOlderHalf();
     for (const [wake, revision] of this.waiting) if (revision <= this.through) wake();
   }
 
   private dropOlderHalf(): void {
     let count = 0;
-    while (this.keptBytes > FEED_KEPT_BYTES / 2) this.keptBytes -= memoryOf(this.kept[count++]!);
+    while (this.keptBytes > this.limitBytes / 2) this.keptBytes -= memoryOf(this.kept[count++]!);
     // A compaction may already have moved `after` beyond the dropped revisions.
     this.after = Math.max(this.after, this.kept.splice(0, count).at(-1)!.revision);
+    for (const listener of this.listening.values()) listener.onShrink?.();
   }
 }
 
-function memoryOf({ events }: EtcdRevision): number {
+export function memoryOf({ events }: EtcdRevision): number {
   return events.reduce(
     (sum, { pair, previous }) =>
       sum + EVENT_BYTES + bytesOf(pair) + (previous === null ? 0 : bytesOf(previous)),

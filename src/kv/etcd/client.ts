@@ -72,6 +72,11 @@ export class EtcdClient {
     return this.endpoints[this.preferred]!.roundTripMs;
   }
 
+  /** The round-trip time to that member without load. */
+  get distanceMs(): number {
+    return this.endpoints[this.preferred]!.distanceMs;
+  }
+
   get hasProxy(): boolean {
     return this.endpoints.some(({ isProxy }) => isProxy);
   }

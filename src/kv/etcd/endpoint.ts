@@ -38,6 +38,7 @@ export const UNKNOWN_LEADER = "unknown";
 
 /** The interval between calls of `leasesNeedToken`. etcd can be upgraded while the connection to its proxy lasts. */
 const LEASE_PROBE_MS = 60_000;
+const PROBES_KEPT = 100;
 export const SMALLEST_READ: RangeRequest = { key: ACCESS_KEY, countOnly: true };
 
 /** One address of etcd, with its connections and its login. All methods fail with an `EtcdError`. */
@@ -55,6 +56,8 @@ export class EtcdEndpoint {
   readonly control: EtcdConnection;
   /** The shortest duration of the last three probes. A single pause of the member does not affect it. */
   roundTripMs = 0;
+  /** The shortest duration of the last `PROBES_KEPT` probes. Unlike `roundTripMs`, it does not rise with a burst of load. */
+  distanceMs = 0;
   /** Whether the last probe reached a gRPC proxy. */
   isProxy = false;
   private readonly options: EndpointOptions;
@@ -199,8 +202,9 @@ export class EtcdEndpoint {
         throw error;
       }),
     ]);
-    this.latestDurationsMs = [clock.nowMs() - startMs, ...this.latestDurationsMs.slice(0, 2)];
-    this.roundTripMs = Math.min(...this.latestDurationsMs);
+    this.latestDurationsMs = [clock.nowMs() - startMs, ...this.latestDurationsMs.slice(0, PROBES_KEPT - 1)];
+    this.roundTripMs = Math.min(...this.latestDurationsMs.slice(0, 3));
+    this.distanceMs = Math.min(...this.latestDurationsMs);
     // Recognize a gRPC proxy by its member list, in which it lists itself with the id 0.
     this.isProxy = list?.members.some(({ id }) => id === "0") ?? false;
     if (this.isProxyWithPassword && clock.nowMs() >= this.nextLeaseProbeMs) {

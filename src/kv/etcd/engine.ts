@@ -3,6 +3,7 @@
  *
  * Start reading at `EtcdEngine` below, which assembles the handlers. Reads go through `reader.ts`, writes through
  * `writer.ts` and watches through `watchers.ts`. `client.ts` sends the gRPC requests and fails over between members.
+ * `call-memory.ts` and `change-memory.ts` keep all of this within the server's memory.
  */
 
 import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
@@ -10,6 +11,7 @@ import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import type { WatcherSlots } from "../front/watcher-slots.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
+import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { Clock, Random } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { handlersFrom, type KvContext, type KvHandlers } from "../protocol/handlers.ts";
@@ -19,6 +21,7 @@ import { refusal } from "../protocol/refusal.ts";
 import type { Gauges } from "../protocol/resources.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
+import { CallMemory, readsData } from "./call-memory.ts";
 import { EtcdClient, type EtcdOptions } from "./client.ts";
 import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
 import { Refused } from "./errors.ts";
@@ -35,7 +38,6 @@ import { lockAnswers, lockWaitAnswers } from "./locks.ts";
 import { EtcdMembers } from "./members.ts";
 import { OwnLeases } from "./own-leases.ts";
 import { pairWriteAnswers } from "./pair-writes.ts";
-import { IN_FLIGHT_MAX } from "./policy.ts";
 import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
 import { gatewayReports } from "./reports.ts";
@@ -43,7 +45,7 @@ import { RestoreGuard } from "./restore-guard.ts";
 import { logAnswers } from "./revision-log.ts";
 import { GatewaySecrets } from "./secrets.ts";
 import { transactionAnswers } from "./transactions.ts";
-import { Waits } from "./waits.ts";
+import { STOPPING, Waits } from "./waits.ts";
 import { EtcdWatchers } from "./watchers.ts";
 import type { WriterParts } from "./writer.ts";
 
@@ -53,6 +55,8 @@ export interface EtcdEngineOptions {
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
   readonly watcherSlots: WatcherSlots;
+  /** The account for the server's memory. Without it, only the fixed limits apply. */
+  readonly memory?: MemoryAccount;
   readonly clock: Clock;
   readonly random: Random;
   readonly reports: Reports;
@@ -67,9 +71,7 @@ export class EtcdEngine implements KnownRights {
   readonly secrets: GatewaySecrets;
   private readonly parts: ClusterParts & WriterParts;
   private readonly limits: KvLimits;
-  private readonly inFlight = { calls: 0, bytes: 0 };
-  /** The number of calls that were refused at each limit of `IN_FLIGHT_MAX`. */
-  private readonly refusals = { calls: 0, bytes: 0 };
+  private readonly memory: CallMemory;
 
   constructor(options: EtcdEngineOptions) {
     const { clock, random, limits } = options;
@@ -77,7 +79,7 @@ export class EtcdEngine implements KnownRights {
     const basics = partsFor(etcd);
     const forRenewals = { ...basics, reads: new GatheredReads(etcd, basics.rights, "renewal") };
     const waits = new Waits(options.watcherSlots);
-    const watchers = new EtcdWatchers({ ...basics, random }, waits, limits.rangeBytes);
+    const watchers = new EtcdWatchers({ ...basics, random }, waits, limits.rangeBytes, options.memory);
     const leases = new OwnLeases(etcd, random);
     const validity = new LockValidity(forRenewals, leases, options.lockValidityMs);
     const restores = new RestoreGuard(forRenewals, leases, validity);
@@ -96,6 +98,7 @@ export class EtcdEngine implements KnownRights {
     };
     this.parts = parts;
     this.limits = limits;
+    this.memory = new CallMemory(etcd, options.memory);
     this.health = new EtcdHealth(parts, options.onEvent);
     this.secrets = new GatewaySecrets(parts);
     const answers: EtcdAnswers<RefusableName> = {
@@ -134,16 +137,7 @@ export class EtcdEngine implements KnownRights {
   }
 
   get gauges(): Gauges {
-    const { inFlight, refusals } = this;
-    return {
-      etcd_requests: () => ({ used: inFlight.calls, limit: IN_FLIGHT_MAX.calls, refusals: refusals.calls }),
-      etcd_request_memory: () => ({
-        used: inFlight.bytes,
-        limit: IN_FLIGHT_MAX.bytes,
-        refusals: refusals.bytes,
-      }),
-      ...this.parts.watchers.gauges,
-    };
+    return { ...this.memory.gauges, ...this.parts.watchers.gauges };
   }
 
   /** The metrics that only a gateway has. */
@@ -166,6 +160,7 @@ export class EtcdEngine implements KnownRights {
   leave(): void {
     this.health.stop();
     this.parts.waits.stop();
+    this.memory.results.refuseAll(new Refused(KvStatus.KV_UNAVAILABLE, STOPPING));
   }
 
   stop(): void {
@@ -176,14 +171,6 @@ export class EtcdEngine implements KnownRights {
     this.parts.etcd.close();
   }
 
-  private refuseIfFull(): unknown {
-    const { inFlight, refusals } = this;
-    if (inFlight.calls >= IN_FLIGHT_MAX.calls) refusals.calls += 1;
-    else if (inFlight.bytes > IN_FLIGHT_MAX.bytes) refusals.bytes += 1;
-    else return undefined;
-    return refusal(KvStatus.KV_BUSY);
-  }
-
   private handlerOf<N extends RefusableName>(
     name: N,
     answers: EtcdAnswers<RefusableName>,
@@ -191,25 +178,30 @@ export class EtcdEngine implements KnownRights {
     const { problem, waitMs } = PROCEDURES[name];
     const {
       parts: { etcd },
-      inFlight,
+      memory,
     } = this;
+    const isCounted = waitMs === undefined;
     return async (args, context) => {
+      const argumentBytes = isCounted ? context.argBytes.length : 0;
+      const invalid = problem?.(args, this.limits);
+      if (invalid !== undefined) return { header: this.header, result: invalid };
+      if (isCounted && !memory.tryToEnter(argumentBytes))
+        return { header: this.header, result: refusal(KvStatus.KV_BUSY) };
       const call = etcd.newCall();
-      const [calls, bytes] = waitMs === undefined ? [1, context.argBytes.length] : [0, 0];
-      let result: unknown = problem?.(args, this.limits);
-      if (calls > 0) result ??= this.refuseIfFull();
-      inFlight.calls += calls;
-      inFlight.bytes += bytes;
+      if (readsData(name, args)) call.claim = memory.results.claimFor(call, context);
+      let result: unknown;
       try {
-        result ??= await answers[name](args, call, context);
+        result = await answers[name](args, call, context);
       } catch (error) {
+        if (call.claim !== undefined) memory.results.end(call.claim);
         if (!(error instanceof Refused)) throw error;
-        result = refusalFor(error, call);
+        return { header: gatewayHeader(etcd, call.revision), result: refusalFor(error, call) };
       } finally {
-        inFlight.calls -= calls;
-        inFlight.bytes -= bytes;
+        if (isCounted) memory.leave(argumentBytes);
       }
-      return { header: gatewayHeader(etcd, call.revision), result };
+      const response = { header: gatewayHeader(etcd, call.revision), result };
+      if (call.claim !== undefined || name === "watch") memory.unread.add(response, call, context);
+      return response;
     };
   }
 }

@@ -25,7 +25,8 @@ import { mapInBatches, stateOf } from "./leases.ts";
 import { isLockEntry } from "./lock-entries.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { type EtcdPair, pairsIn, requireCarriable } from "./pair.ts";
-import { CAUTIOUS_PAIRS, type EtcdReader } from "./reader.ts";
+import { CAUTIOUS_PAIRS } from "./policy.ts";
+import type { EtcdReader } from "./reader.ts";
 
 export interface Listed extends Partial<Omit<KvListOk, "revision">> {
   readonly pairs?: readonly EtcdPair[];
@@ -49,6 +50,7 @@ export async function entriesOf(
   const leases = new Map<string, EntryLease>();
   const entries: KvEntry[] = [];
   const hurryMs = call.leftMs / 2;
+  const listedBytes = call.claim?.heldBytes ?? 0;
   let bytes = 0;
   for (let at = 0; at < keys.length; at += CAUTIOUS_PAIRS) {
     const some = keys.slice(at, at + CAUTIOUS_PAIRS);
@@ -62,7 +64,8 @@ export async function entriesOf(
       else leases.set(id, PAST_LEASE);
     });
     for (const key of some) {
-      const pair = isLevel(key) ? undefined : found.shift()!;
+      // Use the listed key, which does not keep a response with values in memory.
+      const pair = isLevel(key) ? undefined : { ...found.shift()!, key };
       const entry =
         pair === undefined ? levelEntry(key) : pairEntry(args.flags, pair, leases.get(pair.lease));
       bytes += weightOf(entry);
@@ -73,6 +76,7 @@ export async function entriesOf(
       const isMarked = (args.flags & KV_MARK_LOCKS) !== 0 && pair !== undefined && isLockEntry(pair);
       entries.push(isMarked ? markedAsLock(entry) : entry);
     }
+    call.claim?.keepOnly(listedBytes + bytes);
   }
   return { entries, next, revision: reader.revision };
 }

@@ -90,6 +90,12 @@ export function timedOut(url: string): EtcdError {
   return etcdErrorOf(url, "deadline exceeded");
 }
 
+const TOO_LARGE = "the response from etcd is too large; request fewer keys";
+
+export function responseTooLarge(): EtcdError {
+  return new EtcdError("RESPONSE_TOO_LARGE", KvStatus.KV_TOO_LARGE, TOO_LARGE);
+}
+
 const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
 
 /** etcd's errors, recognised by their text as in etcd's own client, because they share only a few gRPC codes. */
@@ -141,12 +147,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     KV_TOO_LARGE,
     "the request is larger than etcd allows (its --max-request-bytes, 1.5 MiB by default)",
   ],
-  [
-    /^the response has \d+ bytes/,
-    "RESPONSE_TOO_LARGE",
-    KV_TOO_LARGE,
-    "the response from etcd is too large; request fewer keys",
-  ],
+  [/^the response has \d+ bytes/, "RESPONSE_TOO_LARGE", KV_TOO_LARGE, TOO_LARGE],
   [/revision has been compacted/, "COMPACTED", KvStatus.KV_COMPACTED],
   [/is a future revision/, "FUTURE_REVISION", KvStatus.KV_FUTURE_REVISION],
   [/lease not found/, "NO_LEASE", KvStatus.KV_GONE],

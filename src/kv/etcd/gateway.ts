@@ -38,6 +38,7 @@ export class EtcdGateway {
       random: realRandom,
       reports: port.monitor,
       watcherSlots: port.watcherSlots,
+      memory: port.memory,
       portAlarms: () => port.alarms,
     });
     const gateway = {

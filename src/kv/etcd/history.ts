@@ -1,7 +1,8 @@
 import { KvStatus } from "../gen/kv.ts";
 import type { ResourceUse } from "../protocol/resources.ts";
-import type { ChangeFeed } from "./change-feed.ts";
+import { type ChangeFeed, memoryOf } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
+import { WINDOW_BYTES } from "./grpc-session.ts";
 import { PASS_IDLE_MS, PASSES_MAX, RUNNING_PASSES_MAX } from "./policy.ts";
 import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 import type { WatchAnswer } from "./watch-answer.ts";
@@ -24,6 +25,7 @@ interface Pass {
   readonly end: AbortController;
   /** The revisions of the latest message: all after `after`, up to `through`. */
   latest: readonly EtcdRevision[];
+  latestBytes: number;
   after: number;
   through: number;
   usedMs: number;
@@ -49,6 +51,20 @@ export class EtcdHistory {
   get use(): ResourceUse {
     const running = [...this.passes].filter(({ subscribers }) => subscribers.size > 0);
     return { used: running.length, limit: RUNNING_PASSES_MAX, refusals: this.refusals };
+  }
+
+  /** The memory of the catch-up watches. An open stream also holds its decoded message, and buffers the next. */
+  get keptBytes(): number {
+    let bytes = 0;
+    for (const { latestBytes, end } of this.passes)
+      bytes += end.signal.aborted ? latestBytes : 2 * latestBytes + WINDOW_BYTES;
+    return bytes;
+  }
+
+  /** Ends paused catch-up watches while memory is short. The most recently used one stays, so that its watcher progresses. */
+  shrink(isShort: () => boolean): void {
+    const older = [...this.passes].sort((a, b) => a.usedMs - b.usedMs).slice(0, -1);
+    for (const pass of older) if (pass.subscribers.size === 0 && isShort()) this.drop(pass);
   }
 
   /**
@@ -139,6 +155,7 @@ export class EtcdHistory {
       subscribers: new Set(),
       end: new AbortController(),
       latest: [],
+      latestBytes: 0,
       after: next - 1,
       through: next - 1,
       usedMs: 0,
@@ -157,6 +174,7 @@ export class EtcdHistory {
       for await (const revisions of revisionsFrom(connection, envelope, this.parts, query)) {
         if (revisions.length === 0) continue;
         pass.latest = revisions;
+        pass.latestBytes = revisions.reduce((sum, revision) => sum + memoryOf(revision), 0);
         pass.after = pass.through;
         pass.through = revisions.at(-1)!.revision;
         pass.usedMs = etcd.clock.nowMs();

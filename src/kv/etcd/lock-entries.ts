@@ -6,7 +6,8 @@ import { belongsToQueue } from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
-import { CAUTIOUS_PAIRS, type EtcdPage, EtcdReader, type PageQuery } from "./reader.ts";
+import { CAUTIOUS_PAIRS } from "./policy.ts";
+import { type EtcdPage, EtcdReader, type PageQuery } from "./reader.ts";
 
 /** A lock entry ends with a slash and a hex number: Sundial's ticket, or an etcd lease id without leading zeros. */
 const HEX_SUFFIX = /\/([0-9a-f]{12,16})$/;

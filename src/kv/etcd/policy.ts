@@ -1,6 +1,6 @@
 /** The gateway's timeouts, budgets and thresholds. */
 import { assertPolicy } from "../../base/assert-policy.ts";
-import { KV_LEASE_MIN_MS, KV_WAIT_MAX_MS } from "../gen/kv.ts";
+import { KV_LEASE_MIN_MS, KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 
 // Connections to etcd
 
@@ -39,7 +39,7 @@ assertPolicy(SURVEY_MS < PROBE_TIMEOUT_MS, "a probe outlasts the survey that wai
 
 // The time of a call
 
-/** The limits on calls in flight, excluding calls that wait for changes. Further calls get KV_BUSY. */
+/** The limits on calls in flight, excluding calls that wait for changes or for room. Further calls get KV_BUSY. */
 export const IN_FLIGHT_MAX: { readonly calls: number; readonly bytes: number } = {
   calls: 2_048,
   bytes: 64 << 20,
@@ -58,6 +58,47 @@ export const WRITE_LAST_SHARE = 0.1;
 assertPolicy(
   2 * PING_AFTER_SHARE < 1 - WRITE_LAST_SHARE,
   "a write can still be sent after a hung member is abandoned",
+);
+
+// The memory of calls
+
+/** Calls with smaller arguments are admitted even if memory is short, so that renewals and deletes keep working. */
+export const LARGE_ARGUMENTS_BYTES: number = 16 << 10;
+/** The most results that are requested from etcd at a time, whatever the gateway's memory. This protects etcd. */
+export const RESULT_WINDOW_BYTES: number = 24 << 20;
+/** The most that a read of unknown size reserves. A page is meant to hold about 1 MiB. */
+export const RESERVATION_MAX_BYTES: number = 4 << 20;
+/** The limit on small reads in flight. It grows with the round-trip time, so that it does not limit the throughput. */
+export const READS_IN_FLIGHT = { least: 128, perRoundTripMs: 40, most: 1_536 };
+/** The estimated size of results doubles after each such period in which reads have not competed for room. */
+export const ESTIMATE_DOUBLING_MS = 250;
+/** The size from which a result counts as large. */
+export const LARGE_RESULT_BYTES: number = 64 << 10;
+/** The size at which a batch of reads aims after large values. A small read waits for its whole batch. */
+export const BATCH_BYTES: number = 1 << 20;
+/** A page size that fits the gateway's limits even with the largest values. etcd cannot limit a page by bytes. */
+export const CAUTIOUS_PAIRS = 16;
+/** One call may hold this much of results, however short memory is. */
+export const CALL_RESULTS_LEAST_BYTES: number = 24 << 20;
+/**
+ * The share of the request timeout for which a call waits for room. Clients abandon an attempt soon after that timeout
+ * without telling the server, so a later result would be read for nobody.
+ */
+export const ROOM_WAIT_SHARE: number = 2 / 3;
+/** How often the calls that wait for room are checked for their timeouts. */
+export const ROOM_CHECK_MS = 100;
+/** A result counts as unread if its reply has not been encoded after this time. */
+export const UNREAD_AFTER_MS = 50;
+/** A connection with this much of unread results gets no room for further reads. */
+export const UNREAD_PER_CONNECTION_BYTES: number = 1 << 20;
+/** The limit on all unread results, if the memory allows it. */
+export const UNREAD_MAX_BYTES: number = 256 << 20;
+
+assertPolicy(READS_IN_FLIGHT.most < IN_FLIGHT_MAX.calls, "reads leave room for other calls");
+assertPolicy(RESERVATION_MAX_BYTES < RESULT_WINDOW_BYTES, "several pages can be read at a time");
+assertPolicy(
+  (CAUTIOUS_PAIRS + 1) * KV_VALUE_MAX < CALL_RESULTS_LEAST_BYTES,
+  "a call can hold a cautious page",
 );
 
 // Conflicts between writes
@@ -98,8 +139,10 @@ assertPolicy(
 
 // Watches
 
-/** The size of the cache of recent changes, which serves watchers between two calls. Older changes come from etcd. */
+/** The largest size of the cache of recent changes, which serves watchers between calls. Older changes come from etcd. */
 export const FEED_KEPT_BYTES: number = 32 << 20;
+/** A watch message of this size is always received whole. A larger one is requested in fragments if memory is short. */
+export const WATCH_MESSAGE_LEAST_BYTES: number = 4 << 20;
 /** A watch counts as stalled if etcd has newer revisions but has sent none for this long. */
 export const FEED_STALLED_MS = 2_000;
 /** A change feed ends after being unused for this long. No call waits that long. */

@@ -10,10 +10,11 @@ import { bytesOf } from "../protocol/model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { GatheredReads, type ReadAnswer } from "./gathered-reads.ts";
+import { GatheredReads } from "./gathered-reads.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
-import { READS_AT_ONCE } from "./policy.ts";
+import { CAUTIOUS_PAIRS, READS_AT_ONCE } from "./policy.ts";
+import type { ReadAnswer } from "./read-batches.ts";
 import { SplitPoints, WINDOW_KEYS_MAX } from "./split-points.ts";
 import { StoredRights } from "./stored-rights.ts";
 
@@ -55,11 +56,6 @@ export interface EtcdPage {
   readonly pairs: EtcdPair[];
   readonly more: boolean;
 }
-
-/**
- * A page size that fits the gateway's message limit even with the largest values. etcd cannot limit a page by bytes.
- */
-export const CAUTIOUS_PAIRS = 16;
 
 /** Reads etcd at a fixed revision: the given revision, or otherwise the revision of its first response. */
 export class EtcdReader {
@@ -153,14 +149,18 @@ export class EtcdReader {
     let bytes = 0;
     const { latestPage, pairBytesByFolder } = this.parts;
     const folder = toLatin1(span.start.subarray(0, span.start.lastIndexOf(SLASH) + 1));
+    // Wait for room before choosing the first step, because other calls can find large values in the folder meanwhile.
+    const pairsAtFirst = Math.min(query.limit, this.firstStep(folder, limitBytes));
+    const waiting = this.call.claim?.reserve({ kind: "page", pairs: pairsAtFirst });
+    if (waiting !== undefined) await waiting;
     const knownBytes = pairBytesByFolder.get(folder);
-    const fitting = Math.floor(limitBytes / (knownBytes ?? latestPage.pairBytes)) + 1;
-    const firstStep = knownBytes === undefined ? Math.min(CAUTIOUS_PAIRS, fitting) : fitting;
-    for (let left = span, step = firstStep, stepMax = query.limit; ; ) {
+    for (let left = span, step = this.firstStep(folder, limitBytes), stepMax = query.limit; ; ) {
       const limit = Math.min(step, stepMax, query.limit - pairs.length);
       const reading = this.page(left, { ...query, limit });
       const page = await (limit === 1 ? reading : reading.catch(unless("RESPONSE_TOO_LARGE")));
       if (page === undefined) {
+        pairBytesByFolder.delete(folder);
+        latestPage.pairBytes = KV_VALUE_MAX;
         stepMax = Math.ceil(limit / CAUTIOUS_PAIRS / 2);
         continue;
       }
@@ -199,6 +199,14 @@ export class EtcdReader {
       else high = middle;
     }
     return high;
+  }
+
+  /** Returns the number of pairs that the first request for a page of a folder asks for. */
+  private firstStep(folder: string, limitBytes: number): number {
+    const { latestPage, pairBytesByFolder } = this.parts;
+    const knownBytes = pairBytesByFolder.get(folder);
+    const fitting = Math.floor(limitBytes / (knownBytes ?? latestPage.pairBytes)) + 1;
+    return knownBytes === undefined ? Math.min(CAUTIOUS_PAIRS, fitting) : fitting;
   }
 
   private async countEach(spans: readonly KeySpan[]): Promise<number[]> {

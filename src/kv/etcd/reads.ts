@@ -56,6 +56,7 @@ export function readAnswers(
         // A compaction fails a read of an explicit revision. A read of the current revision is retried instead.
         if (args.revision !== 0)
           throw new Refused(gone, compactedAt(await reader.oldest(args.revision)).message);
+        call.claim?.keepOnly(0);
       }
     };
   const listing = async (reader: EtcdReader, args: KvListArgs, call: EtcdCall): Promise<ResultOf<"list">> => {
@@ -187,8 +188,10 @@ async function levels(
       bytes += entry.length;
       const isFull = keys.length === limitOf(args) || bytes > limitBytes || call.leftMs < hurryMs;
       if (isFull && keys.length > 0) return { keys, next: keyOf(pair) };
-      keys.push(keyOf({ ...pair, key: entry }));
+      // Copy the key, so that it does not keep its page in memory.
+      keys.push(Buffer.from(keyOf({ ...pair, key: entry })));
     }
+    call.claim?.keepOnly(bytes);
     if (!more) return { keys };
     const last = keys.at(-1)!;
     if (isBackwards) end = last;

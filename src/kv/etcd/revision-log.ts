@@ -49,6 +49,9 @@ export function logAnswers(
       if (args.flags & KV_LOG_COMPLETE) return refusal(KvStatus.KV_INVALID, NO_INDEX);
       if (needsStamps(args)) return refusal(KvStatus.KV_NO_STAMPS, NO_STAMPS);
       const reader = new EtcdReader(parts, call, args.revision, args.consistency);
+      // The page's values come from watches. Reserve room for the page and for one response of a watch.
+      if (args.flags & KV_LOG_VALUES)
+        await call.claim?.reserve({ kind: "page", pairs: logLimitOf(args), bytes: 2 * limits.rangeBytes });
       await reader.read();
       const watched = { cluster: 0, spans: args.spans, flags: watchFlagsOf(args), waitMs: 0, gatherMs: 0 };
       const watch: Watch = async (from) => {

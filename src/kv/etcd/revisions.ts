@@ -1,6 +1,7 @@
 import { EventType } from "../gen/etcd.ts";
 import { type KvEvent, KvEventKind } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
+import type { ChangeMemory } from "./change-memory.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
 import { etcdErrorOf, hasCode, watchCompactedAt } from "./errors.ts";
 import { ACCESS_KEY, isReserved, uniqueRangeOfAllKeys } from "./keys.ts";
@@ -15,9 +16,13 @@ export interface EtcdChange extends KvEvent {
 }
 
 const TOKEN_CHECK_TIMEOUT_MS = 2_000;
+/** The key of a longer value gets a buffer of its own. */
+const SHORT_VALUE_BYTES = 1_024;
 
 export interface WatchParts extends EtcdParts {
   readonly random: Random;
+  /** The memory for changes. Without it, only the fixed limits apply. */
+  readonly changeMemory?: ChangeMemory;
 }
 
 /** All changes of one revision, without those of reserved keys. */
@@ -49,17 +54,30 @@ export async function* revisionsFrom(
   let { after } = query;
   const { timeline } = parts.etcd.pin;
   const before = timeline.progress;
+  const { changeMemory } = parts;
+  /** The sizes of the messages that have begun to arrive, and have not been decoded. */
+  const arriving: number[] = [];
+  const forget = (count: number): void => {
+    for (const bytes of arriving.splice(0, count)) changeMemory?.addArriving(-bytes);
+  };
   // Watch without etcd's `fragment` option first, because splitting a message of many small events
   // costs etcd minutes of CPU time.
   for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
+    const accepts = (bytes: number): boolean => {
+      if (!fragment && changeMemory?.hasRoomFor(bytes) === false) return false;
+      changeMemory?.addArriving(bytes);
+      arriving.push(bytes);
+      return true;
+    };
     try {
       for await (const [revisions, isWhole] of watchAll(
         connection,
-        envelope,
+        { ...envelope, accepts },
         parts,
         { ...query, after },
         fragment,
       )) {
+        forget(1);
         after = revisions.at(-1)?.revision ?? after;
         if (revisions.length > 0) timeline.advance(before, after);
         yield revisions;
@@ -67,6 +85,8 @@ export async function* revisionsFrom(
       }
     } catch (error) {
       if (fragment || !hasCode(error, "RESPONSE_TOO_LARGE")) throw error;
+    } finally {
+      forget(arriving.length);
     }
   }
 }
@@ -121,5 +141,7 @@ async function* watchAll(
  * small Buffer would keep a whole slab of Node's pool for as long as the feed caches the change.
  */
 function owned(keyValue: Uint8Array): EtcdPair {
-  return pairOf(new Uint8Array(keyValue));
+  const pair = pairOf(new Uint8Array(keyValue));
+  // A response without values must not keep a large value in memory through its key.
+  return pair.value.length <= SHORT_VALUE_BYTES ? pair : { ...pair, key: new Uint8Array(pair.key) };
 }

@@ -3,6 +3,8 @@ import { KvStatus } from "../gen/kv.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { Refused } from "./errors.ts";
 
+export const STOPPING = "this gateway is stopping; try another gateway";
+
 /** The calls that wait for something to happen. They end early when their caller hangs up or the gateway stops. */
 export class Waits {
   private readonly slots: WatcherSlots;
@@ -17,8 +19,7 @@ export class Waits {
    * Runs `wait` with a signal that ends it early. Rejects with `Refused` during shutdown, or if too many clients wait.
    */
   async run<T>(context: KvContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    if (this.isStopping)
-      throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; try another gateway");
+    if (this.isStopping) throw new Refused(KvStatus.KV_UNAVAILABLE, STOPPING);
     const leave = this.slots.enter(context);
     if (leave === undefined)
       throw new Refused(

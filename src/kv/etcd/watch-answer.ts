@@ -1,6 +1,7 @@
 import {
   KV_EVENTS_MAX,
   KV_WATCH_NO_LOCKS,
+  KV_WATCH_NO_VALUES,
   KV_WATCH_PREVIOUS,
   type KvEvent,
   KvEventKind,
@@ -92,7 +93,10 @@ export class WatchAnswer {
     return !(this.flags & KV_WATCH_NO_LOCKS && changed !== null && isLockEntry(changed));
   }
 
-  private shaped({ kind, pair, previous }: KvEvent): KvEvent {
+  private shaped(event: KvEvent): KvEvent {
+    const { kind, pair, previous } = event;
+    // Share the feed's object if possible, because thousands of watchers can get the same thousand events.
+    if (previous === null && !(this.flags & KV_WATCH_NO_VALUES)) return event;
     const before =
       previous !== null && this.flags & KV_WATCH_PREVIOUS ? shownPair(this.flags, previous) : null;
     return {

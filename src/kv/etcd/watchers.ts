@@ -1,17 +1,19 @@
 import { KV_WATCH_NO_LOCKS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
 import { Deadline } from "../platform/deadline.ts";
+import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
 import type { Gauges } from "../protocol/resources.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
+import { ChangeMemory } from "./change-memory.ts";
 import { hasCode, Refused } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
-import { FEED_IDLE_MS, FEED_KEPT_BYTES, HIDDEN_AFTER_MS } from "./policy.ts";
+import { FEED_IDLE_MS, HIDDEN_AFTER_MS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { EtcdReader } from "./reader.ts";
 import type { EtcdRevision, WatchParts } from "./revisions.ts";
@@ -24,6 +26,7 @@ const BEHIND = "timed out waiting for changes from etcd; retry, or try another g
 /** Serves KV_WATCH. Recent and future changes come from a shared feed, and older changes from etcd's history. */
 export class EtcdWatchers {
   private readonly parts: WatchParts;
+  private readonly memory: ChangeMemory;
   private readonly history: EtcdHistory;
   private readonly interrupted = new InterruptedWatches();
   private readonly waits: Waits;
@@ -38,9 +41,11 @@ export class EtcdWatchers {
    */
   private markedAfter = 0;
 
-  constructor(parts: WatchParts, waits: Waits, limitBytes: number) {
-    this.parts = parts;
-    this.history = new EtcdHistory(parts);
+  constructor(parts: WatchParts, waits: Waits, limitBytes: number, account?: MemoryAccount) {
+    this.memory = new ChangeMemory(account, () => this.feedBytes + this.history.keptBytes);
+    this.parts = { ...parts, changeMemory: this.memory };
+    this.history = new EtcdHistory(this.parts);
+    account?.onCheck(() => this.shrink());
     this.waits = waits;
     this.limitBytes = limitBytes;
   }
@@ -49,8 +54,8 @@ export class EtcdWatchers {
     return {
       etcd_catch_ups: () => this.history.use,
       etcd_change_cache: () => ({
-        used: [...this.feeds.values()].reduce((sum, { feed }) => sum + feed.keptBytes, 0),
-        limit: Math.max(1, this.feeds.size) * FEED_KEPT_BYTES,
+        used: this.feedBytes,
+        limit: Math.max(1, this.feeds.size) * this.memory.feedLimitBytes,
       }),
     };
   }
@@ -141,6 +146,17 @@ export class EtcdWatchers {
     this.history.clear(why);
   }
 
+  private get feedBytes(): number {
+    let bytes = 0;
+    for (const { feed } of this.feeds.values()) bytes += feed.keptBytes;
+    return bytes;
+  }
+
+  private shrink(): void {
+    for (const { feed } of this.feeds.values()) feed.fitInto(this.memory.feedLimitBytes);
+    this.history.shrink(() => this.memory.isOverdrawn);
+  }
+
   private async present(call: EtcdCall): Promise<number> {
     await new EtcdReader(this.parts, call).read();
     return call.revision;
@@ -176,7 +192,14 @@ export class EtcdWatchers {
       if (answer.isFull || (answer.hasNews && args.gatherMs === 0)) wake();
       else if (answer.hasNews && !hadNews) cleanUps.push(clock.after(Math.min(args.gatherMs, waitMs), wake));
     };
-    const cleanUps = [feed.listen({ spans: args.spans, onRevision }, wake), clock.after(waitMs, wake)];
+    // Stop gathering when the feed drops changes, because only this call would then keep them in memory.
+    const onShrink = (): void => {
+      if (answer.hasNews && args.from <= feed.after) wake();
+    };
+    const cleanUps = [
+      feed.listen({ spans: args.spans, onRevision, onShrink }, wake),
+      clock.after(waitMs, wake),
+    ];
     signal.addEventListener("abort", wake);
     try {
       if (feed.failure === undefined && !signal.aborted) await call.pauseFor(() => woken);

@@ -124,6 +124,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     const { etcd, rights, random } = this.parts;
     if (rights.isDoubtful) await this.reader().read();
     for (let tries = 0; this.call.leftMs > this.lastMs; tries++) {
+      this.call.claim?.keepOnly(0);
       const planned = await this.write.plan(this.reader(), tries === 0).catch(unless("COMPACTED"));
       const result = planned && (await ("ops" in planned ? this.commit(planned) : this.refuse(planned)));
       if (result !== undefined) return result;

@@ -67,7 +67,7 @@ export const SHARES: Readonly<Record<ShareName, ShareRow>> = {
   responses: { rank: Rank.PASSING, guaranteedMib: 6 },
   httpBodies: { rank: Rank.PASSING, guaranteedMib: 3 },
   etcdCalls: { rank: Rank.PASSING, guaranteedMib: 48, engine: "gateway" },
-  etcdCache: { rank: Rank.PASSING, guaranteedMib: 8, engine: "gateway" },
+  etcdCache: { rank: Rank.PASSING, guaranteedMib: 16, engine: "gateway" },
 };
 
 export const SHARE_NAMES = Object.keys(SHARES) as ShareName[];

@@ -45,6 +45,8 @@ export type ResourceName =
   | "snapshot_downloads"
   | "etcd_requests"
   | "etcd_request_memory"
+  | "etcd_results"
+  | "etcd_unread_results"
   | "etcd_catch_ups"
   | "etcd_change_cache";
 
@@ -201,6 +203,17 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   // The etcd gateway
   etcd_requests: { title: "requests to etcd", unit: "count", advice: SEND_LESS },
   etcd_request_memory: { title: "memory for requests to etcd", unit: "bytes", advice: SEND_LESS },
+  etcd_results: {
+    title: "memory for results from etcd",
+    unit: "bytes",
+    advice: "check that etcd responds, or read fewer large values at a time",
+    isNormallyFull: true,
+  },
+  etcd_unread_results: {
+    title: "results from etcd that clients have not read",
+    unit: "bytes",
+    advice: "find the clients that do not read their responses",
+  },
   etcd_catch_ups: {
     title: "watches that read etcd's history",
     unit: "count",

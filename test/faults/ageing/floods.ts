@@ -186,6 +186,8 @@ export const FLOODS: Readonly<Record<ResourceName, StartFlood | string>> = {
   snapshot_downloads: snapshotDownloads,
   etcd_requests: IN_FLIGHT,
   etcd_request_memory: IN_FLIGHT,
+  etcd_results: MAKES_ROOM,
+  etcd_unread_results: MAKES_ROOM,
   etcd_catch_ups: MAKES_ROOM,
   etcd_change_cache: MAKES_ROOM,
 };
