@@ -68,8 +68,17 @@ export const LARGE_ARGUMENTS_BYTES: number = 16 << 10;
 export const RESULT_WINDOW_BYTES: number = 24 << 20;
 /** The most that a read of unknown size reserves. A page is meant to hold about 1 MiB. */
 export const RESERVATION_MAX_BYTES: number = 4 << 20;
-/** The limit on small reads in flight. It grows with the round-trip time, so that it does not limit the throughput. */
-export const READS_IN_FLIGHT = { least: 128, perRoundTripMs: 40, most: 1_536 };
+/**
+ * The limit on small reads in flight. It grows with the round-trip time, so that it does not limit the throughput. It also
+ * grows with each small result while reads compete for room, until they have not done so for `keptMs`.
+ */
+export const READS_IN_FLIGHT = {
+  least: 128,
+  perRoundTripMs: 40,
+  perResult: 0.125,
+  keptMs: 1_000,
+  most: 1_536,
+};
 /** The estimated size of results doubles after each such period in which reads have not competed for room. */
 export const ESTIMATE_DOUBLING_MS = 250;
 /** The size from which a result counts as large. */

@@ -119,6 +119,10 @@ export class ResultBudget {
   private isSmallNext = false;
   /** When etcd last returned a result. */
   private progressMs = 0;
+  /** When a result last arrived while reads competed for room. */
+  private contendedMs = 0;
+  /** The number of further reads in flight that a sustained load of small reads has shown to be needed. */
+  private earnedReads = 0;
   private isCheckScheduled = false;
 
   constructor(etcd: Pick<EtcdClient, "clock" | "distanceMs">) {
@@ -166,6 +170,10 @@ export class ResultBudget {
     const isContended = this.waitingCalls > 0 || this.windowUsedBytes > this.windowBytes / 2;
     const mayFall = isContended && claim.reservedBytes > this.leastReservationBytes;
     this.noteSize(demand, bytes, mayFall);
+    if (isContended) this.contendedMs = this.progressMs;
+    if (bytes >= LARGE_RESULT_BYTES) this.earnedReads /= 2;
+    else if (isContended && this.earnedReads < READS_IN_FLIGHT.most)
+      this.earnedReads += READS_IN_FLIGHT.perResult;
     if (demand.key !== undefined) this.smallKeys.note(demand.key, bytes);
     claim.reader.isHeavy = bytes >= LARGE_RESULT_BYTES;
     // Calls that share a result keep their reservations, because each reply copies it.
@@ -230,12 +238,12 @@ export class ResultBudget {
   }
 
   /**
-   * The least that a read reserves. It limits the reads in flight to the number that the distance to etcd requires,
+   * The least that a read reserves. It limits the reads in flight to the number that the current load requires,
    * because etcd loads all their values even if the gateway then cancels them.
    */
   private get leastReservationBytes(): number {
     const { least, perRoundTripMs, most } = READS_IN_FLIGHT;
-    const reads = Math.min(most, Math.max(least, perRoundTripMs * this.etcd.distanceMs));
+    const reads = Math.min(most, Math.max(least, perRoundTripMs * this.etcd.distanceMs) + this.earnedReads);
     return Math.ceil(this.windowBytes / reads);
   }
 
@@ -246,7 +254,9 @@ export class ResultBudget {
 
   private tryToReserve(claim: ResultClaim, { kind, pairs, bytes: knownBytes }: Demand): boolean {
     if (claim.hasEnded) return true;
-    const estimatedBytes = Math.ceil(pairs * this.estimates[kind].bytesAt(this.etcd.clock.nowMs()));
+    const nowMs = this.etcd.clock.nowMs();
+    if (nowMs - this.contendedMs > READS_IN_FLIGHT.keptMs) this.earnedReads = 0;
+    const estimatedBytes = Math.ceil(pairs * this.estimates[kind].bytesAt(nowMs));
     const expectedBytes = knownBytes ?? Math.min(estimatedBytes, RESERVATION_MAX_BYTES);
     const bytes = Math.max(expectedBytes, this.leastReservationBytes);
     if (claim !== this.exempt && this.windowUsedBytes + bytes > this.windowBytes) {

@@ -99,12 +99,24 @@ test("competing small reads open the window as far as the distance to etcd requi
     const bench = new Bench(distanceMs);
     bench.start(3_000);
     for (let round = 0; round < 3; round++) bench.finish(bench.running, 100);
-    assert.ok(Math.abs(bench.running.length - reads) <= 1, `${bench.running.length} reads`);
+    const { length } = bench.running;
+    assert.ok(length >= reads && length < 1.5 * reads, `${length} reads`);
     while (bench.running.length > 0) bench.finish(bench.running, 100);
     await bench.time.advance(5_000);
     bench.start(900);
     assert.is(bench.running.length, LARGE_READS);
   }
+});
+
+test("a sustained load of small reads ends up not waiting", () => {
+  const bench = new Bench();
+  bench.start(500);
+  for (let round = 0; round < 30; round++) {
+    const { running } = bench;
+    bench.finish(running, 100);
+    bench.start(running.length);
+  }
+  assert.is(bench.budget.waitingCalls, 0);
 });
 
 test("the wait for room does not use up a call's timeout", async () => {
