@@ -101,7 +101,7 @@ async function peakArrivingBytes(work: () => Promise<unknown>): Promise<number> 
 testWithEtcd("every kind of large read waits for room", {}, ({ urls }) =>
   withGateway(urls, async ({ engine, call, exhaustMemory }) => {
     exhaustMemory();
-    const { limit } = engine.gauges.etcd_results!();
+    const { limit } = engine.gauges.etcd_results!()!;
     const { revision } = engine.header;
     const reads: Record<string, (key: string) => Promise<{ result: { status: KvStatus } }>> = {
       get: (key) => call("get", { ...NOW, key: B(key) }),
@@ -116,13 +116,13 @@ testWithEtcd("every kind of large read waits for room", {}, ({ urls }) =>
         const all = KEYS.map(async (key) => assert.is((await read(key)).result.status, KvStatus.KV_OK, name));
         if (name === "get") {
           const deletion = call("delete", { ...firstTurn(), key: B("none"), condition: ALWAYS });
-          assert.ok(engine.gauges.etcd_requests!().used < KEYS.length, "waiting calls are not in flight");
+          assert.ok(engine.gauges.etcd_requests!()!.used < KEYS.length, "waiting calls are not in flight");
           assert.is((await deletion).result.status, KvStatus.KV_NOT_FOUND);
         }
         await Promise.all(all);
       });
       assert.ok(2 * peakBytes <= limit!, `${name}: ${peakBytes} bytes`);
-      assert.is(engine.gauges.etcd_results!().used, 0, name);
+      assert.is(engine.gauges.etcd_results!()!.used, 0, name);
     }
   }),
 );
@@ -142,7 +142,7 @@ testWithEtcd(
         );
       });
       assert.ok(peakBytes < 12 * MIB, `${peakBytes} bytes`);
-      assert.is(engine.gauges.etcd_results!().used, 0);
+      assert.is(engine.gauges.etcd_results!()!.used, 0);
     }),
 );
 
@@ -161,9 +161,9 @@ testWithEtcd(
         return keys;
       };
       await keysSince(2);
-      assert.ok(engine.gauges.etcd_change_cache!().used > 8 * MIB);
+      assert.ok(engine.gauges.etcd_change_cache!()!.used > 8 * MIB);
       exhaustMemory();
-      const { used, limit } = engine.gauges.etcd_change_cache!();
+      const { used, limit } = engine.gauges.etcd_change_cache!()!;
       assert.ok(used <= limit! && limit! <= 2 * MIB);
       assert.is(await keysSince(2), KEYS.length);
     }),
