@@ -11,8 +11,8 @@
  */
 import { KvStatus } from "../gen/kv.ts";
 import type { Deadline } from "../platform/deadline.ts";
+import type { Clock } from "../platform/ports.ts";
 import type { KvContext } from "../protocol/handlers.ts";
-import type { EtcdClient } from "./client.ts";
 import { Refused } from "./errors.ts";
 import {
   CALL_RESULTS_LEAST_BYTES,
@@ -31,6 +31,12 @@ const COPIES = 2;
 
 const QUEUED = "the gateway is busy with other reads, and has not started this one; retry to keep its turn";
 const STALLED = "timed out waiting for etcd to respond to earlier reads; retry, or try another gateway";
+
+/** The part of `EtcdClient` that the budget needs. */
+interface EtcdLink {
+  readonly clock: Clock;
+  readonly distanceMs: number;
+}
 
 /** One client connection, as the budget sees it. */
 export class ResultReader {
@@ -97,7 +103,7 @@ export class ResultBudget {
   waitingCalls = 0;
   /** The number of calls that were refused because they had waited too long. */
   refusals = 0;
-  private readonly etcd: Pick<EtcdClient, "clock" | "distanceMs">;
+  private readonly etcd: EtcdLink;
   private readonly estimates: Record<ReadKind, SizeEstimate> = {
     pair: new SizeEstimate("pair"),
     page: new SizeEstimate("page"),
@@ -125,7 +131,7 @@ export class ResultBudget {
   private earnedReads = 0;
   private isCheckScheduled = false;
 
-  constructor(etcd: Pick<EtcdClient, "clock" | "distanceMs">) {
+  constructor(etcd: EtcdLink) {
     this.etcd = etcd;
   }
 
