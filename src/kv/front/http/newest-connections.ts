@@ -10,6 +10,10 @@ export const TOO_MANY_CONNECTIONS =
   "this server has too many HTTP connections; retry later, or try another server";
 
 const REFUSAL = closingResponse(new Problem("BUSY", TOO_MANY_CONNECTIONS));
+/** The share of a lowered limit by which the connections may exceed it before some are closed. */
+const SLACK_SHARE = 1 / 32;
+/** The number of the newest idle connections that a lowered limit spares, because they may belong to probes. */
+const SPARED_CONNECTIONS = 4;
 
 /**
  * Enforces the connection limit by closing the least recently used idle connection. If new connections were refused
@@ -22,14 +26,19 @@ export class NewestConnections {
   private readonly idle = new Set<Socket>();
   /** The number of active `keep` calls, for each connection that has ever had one. */
   private readonly keeps = new WeakMap<Socket, number>();
-  private readonly limit: number;
+  /** The connection limit while memory is plentiful. */
+  private readonly ceiling: number;
+  private limit: number;
+  private readonly sendsRefusal: boolean;
   private readonly slots: SharedSlots;
-  /** For each connection that `keep` protects, the function that frees its slot. */
-  private readonly freeSlot = new WeakMap<Socket, () => void>();
+  /** For each connection that `keep` protects, the function that frees its slot. The oldest request comes first. */
+  private readonly freeSlot = new Map<Socket, () => void>();
 
   /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */
   constructor(server: EventEmitter, limit: number, sendsRefusal: boolean) {
+    this.ceiling = limit;
     this.limit = limit;
+    this.sendsRefusal = sendsRefusal;
     this.slots = new SharedSlots(limit * ACTIVE_CONNECTIONS_SHARE, limit * RESERVED_SHARE);
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);
@@ -40,16 +49,33 @@ export class NewestConnections {
         this.forget(socket);
         if (this.byPeer.get(peer) === socket) this.byPeer.delete(peer);
       });
-      if (this.open.size <= limit) return;
-      const [oldest = socket] = this.idle;
-      if (sendsRefusal && oldest.bytesWritten === 0 && !this.keeps.has(oldest)) oldest.write(REFUSAL);
-      this.forget(oldest.destroy());
+      if (this.open.size > this.limit) this.evictOldest();
     });
+  }
+
+  get size(): number {
+    return this.open.size;
   }
 
   /** The open connections. Only those with a request in progress count towards a holder, because they cause refusals. */
   get use(): ResourceUse {
     return { ...this.slots.use, used: this.open.size, limit: this.limit };
+  }
+
+  /** Lowers the limit, or raises it again. If it is clearly exceeded, the least recently used idle connections close. */
+  setLimit(limit: number): void {
+    this.limit = Math.min(limit, this.ceiling);
+    this.slots.resize(this.limit * ACTIVE_CONNECTIONS_SHARE, this.limit * RESERVED_SHARE);
+    if (this.open.size <= this.limit * (1 + SLACK_SHARE)) return;
+    while (this.open.size > this.limit && this.idle.size > SPARED_CONNECTIONS) this.evictOldest();
+  }
+
+  /** Closes the connections whose requests have been in progress for longest, until `keptCount` of them remain. */
+  closeKept(keptCount: number): void {
+    for (const socket of this.freeSlot.keys()) {
+      if (this.freeSlot.size <= keptCount) return;
+      this.forget(socket.destroy());
+    }
   }
 
   used(peer: string): void {
@@ -75,13 +101,24 @@ export class NewestConnections {
       const remaining = this.keeps.get(socket)! - 1;
       this.keeps.set(socket, remaining);
       if (remaining > 0) return;
-      this.freeSlot.get(socket)?.();
+      this.unkeep(socket);
       if (this.open.has(socket)) this.idle.add(socket);
     };
   }
 
-  private forget(socket: Socket): void {
+  private evictOldest(): void {
+    const oldest: Socket = this.idle.values().next().value!;
+    if (this.sendsRefusal && oldest.bytesWritten === 0 && !this.keeps.has(oldest)) oldest.write(REFUSAL);
+    this.forget(oldest.destroy());
+  }
+
+  private unkeep(socket: Socket): void {
     this.freeSlot.get(socket)?.();
+    this.freeSlot.delete(socket);
+  }
+
+  private forget(socket: Socket): void {
+    this.unkeep(socket);
     this.open.delete(socket);
     this.idle.delete(socket);
   }
