@@ -103,7 +103,12 @@ function parseListenAddress(text: string): HostPort {
  */
 export async function openSite(
   { address, takesPlain = false, names: given, origins }: HttpSettings,
-  { certs, advertise, observation }: Pick<PortOptions, "certs" | "advertise" | "observation">,
+  {
+    certs,
+    advertise,
+    observation,
+    memory,
+  }: Pick<PortOptions, "certs" | "advertise" | "observation" | "memory">,
   api: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,
   onDenied: (denial: HttpDenial) => void,
@@ -127,6 +132,8 @@ export async function openSite(
       origins,
       onDenied,
       onConnection,
+      onSending: (bytes) => rpcPort()?.fairness.turns.noteSending(bytes),
+      memory,
       clients: observation?.clients,
       onError: errorsTo(onEvent),
     },

@@ -112,6 +112,23 @@ export const API_REQUESTS_MAX = 4_096;
 /** The limit on the requests of one connection whose responses have not been sent. */
 export const PIPELINE_MAX = 64;
 
+/** The connection limit never falls below this, however short memory is. */
+export const HTTP_CONNECTIONS_MIN = 32;
+/** The memory of an HTTP connection, as measured on Node.js 24. */
+export const HTTP_CONNECTION_BYTES: number = 16 << 10;
+/** The memory of an HTTPS connection. A third of it is buffer space that is resident only once the server is busy. */
+export const HTTPS_CONNECTION_BYTES: number = 136 << 10;
+/** The second input buffer that Node.js keeps for an HTTPS connection after a large request. */
+export const HTTPS_INPUT_BYTES: number = 64 << 10;
+/** The memory that a long poll, an event stream or a lock waiter adds to its connection. */
+export const HTTP_WAIT_BYTES: number = 24 << 10;
+/** The memory of a caller's in-process client. The RPC port counts the other end of its connection. */
+export const HTTP_CALLER_BYTES: number = 32 << 10;
+/** The data that Node.js has read from an upload by the time that it is paused. */
+export const HTTP_READ_AHEAD_BYTES: number = 128 << 10;
+/** The memory that an HTTPS connection keeps once it may write large parts. */
+export const HTTP_BULK_BYTES: number = 512 << 10;
+
 assertPolicy(
   LONG_POLL_SHARE + RESERVED_SHARE + USERS_RESERVED_SHARE < ACTIVE_CONNECTIONS_SHARE,
   "long polls leave connections for other requests",
@@ -149,14 +166,27 @@ assertPolicy(
 
 // HTTP memory
 
-/** The memory that all requests and responses of the API share. */
+/** The memory that all requests and responses of the API share, unless the server is short of memory. */
 export const HTTP_POOL_BYTES: number = 128 << 20;
 /** Requests and responses up to this size are always admitted, as part of a connection's overhead. */
 export const HTTP_FREE_BYTES: number = 16 << 10;
+/** The memory of the large bodies that have been received and not answered. More would only wait for the engine. */
+export const HTTP_WORKING_BYTES: number = 3 * WINDOW_BYTES;
+/** The longest time for which a body or a response waits for room. */
+export const HTTP_ROOM_WAIT_MS = 60_000;
+/** A client counts as stalled if it has read no part of its response for this many times `UPLOAD_CHECK_MS`. */
+export const HTTP_READER_STALLED_CHECKS = 40;
+/** The responses that wait for room are refused if no large response has made progress for this many checks. */
+export const HTTP_QUEUE_STALLED_CHECKS = 50;
 /** The maximum size of a JSON body, which is enough for the largest transaction in hexadecimal. */
 export const JSON_BYTES: number = 5 << 20;
 
 assertPolicy(2 * KV_VALUE_MAX < JSON_BYTES, "a JSON body can hold the largest value in hexadecimal");
+assertPolicy(HTTP_ROOM_WAIT_MS < HTTP_STALLED_MS, "a request that waits for room does not count as stalled");
+assertPolicy(
+  HTTP_READER_STALLED_CHECKS < HTTP_QUEUE_STALLED_CHECKS,
+  "stalled readers are closed before others are refused",
+);
 assertPolicy(JSON_BYTES < HTTP_POOL_BYTES, "the pool can hold the largest body");
 
 // Certificates

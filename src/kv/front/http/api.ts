@@ -1,10 +1,17 @@
 import type { ClientPort } from "../client-port.ts";
 import { SharedSlots } from "../fairness/shared-slots.ts";
 import { userOrHost } from "../monitor/client-name.ts";
-import { API_REQUESTS_MAX, LONG_POLL_SHARE, RESERVED_SHARE, USERS_RESERVED_SHARE } from "../policy.ts";
+import {
+  API_REQUESTS_MAX,
+  HTTP_FREE_BYTES,
+  LONG_POLL_SHARE,
+  RESERVED_SHARE,
+  USERS_RESERVED_SHARE,
+} from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { type Caller, Callers } from "./callers.ts";
 import type { HttpConnection } from "./connection.ts";
+import type { ApiLoad } from "./connection-memory.ts";
 import { answerOnce, type Idempotency, idempotencyKeyOf } from "./idempotency.ts";
 import { exceededJsonLimitAtStart } from "./json-limits.ts";
 import { MemoryBudget } from "./memory-budget.ts";
@@ -15,17 +22,20 @@ import { Query } from "./query.ts";
 import { encodedReply, problemReply, type Reply } from "./reply.ts";
 import { ReplySender } from "./reply-sender.ts";
 import type { HttpRequest } from "./request.ts";
+import { hasBody, NO_BODY, RequestBody } from "./request-body.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { nameOf, routeTo } from "./routes.ts";
 import type { HttpService } from "./server.ts";
 import { reconnectReply } from "./watches.ts";
 
 const LAST_ANSWERS_MS = 1_000;
+/** Decoded data up to this size needs no reservation, because its JSON can still be a small response. */
+const FREE_DATA_BYTES = 4 * HTTP_FREE_BYTES;
 
 /** The store over HTTP, as `idl/openapi.yaml` describes it. It is a client of the server that it runs in. */
-export class HttpApi implements HttpService {
+export class HttpApi implements HttpService, ApiLoad {
   readonly connectionsLimit: number;
-  private readonly budget = new MemoryBudget();
+  private readonly budget = new MemoryBudget(realClock);
   private readonly sender = new ReplySender(this.budget, (connection) =>
     this.callers?.reportRefusal(connection),
   );
@@ -33,20 +43,34 @@ export class HttpApi implements HttpService {
   private obstacle: string | undefined = "the server is starting and is still loading its data";
   private requests = 0;
   private readonly answering = new SharedSlots(API_REQUESTS_MAX, API_REQUESTS_MAX * RESERVED_SHARE);
-  private readonly waiting: SharedSlots;
+  private readonly waiting = new SharedSlots(0, 0);
   private onIdle: (() => void) | undefined;
 
   constructor(connectionsLimit: number) {
     this.connectionsLimit = connectionsLimit;
-    this.waiting = new SharedSlots(
-      this.connectionsLimit * LONG_POLL_SHARE,
-      this.connectionsLimit * RESERVED_SHARE,
-      this.connectionsLimit * USERS_RESERVED_SHARE,
-    );
+    this.fitWaitsInto(connectionsLimit);
+  }
+
+  get waitCount(): number {
+    return this.waiting.use.used;
+  }
+
+  get callerCount(): number {
+    return this.callers?.size ?? 0;
+  }
+
+  get queuedUploadCount(): number {
+    return this.budget.uploads.waitingCount;
+  }
+
+  fitWaitsInto(connections: number): void {
+    const limit = Math.min(connections, this.connectionsLimit);
+    this.waiting.resize(limit * LONG_POLL_SHARE, limit * RESERVED_SHARE, limit * USERS_RESERVED_SHARE);
   }
 
   open(port: ClientPort): void {
     const callers = new Callers(port);
+    this.budget.chargeTo(port.memory);
     port.resources.add({
       http_requests: () => this.answering.use,
       http_waits: () => this.waiting.use,
@@ -84,6 +108,7 @@ export class HttpApi implements HttpService {
     request.onEnd(this.onRequestEnd);
     const endAnswering = this.answering.take(connection.name);
     let releaseConnection: (() => void) | undefined;
+    let upload: RequestBody | undefined;
     try {
       if (endAnswering === undefined)
         throw new Problem("BUSY", "too many requests are in progress; retry later");
@@ -94,16 +119,11 @@ export class HttpApi implements HttpService {
       const caller = callers.of(connection, route.lane ?? "keys");
       request.onEnd(caller.retain());
       const idempotencyKey = idempotencyKeyOf(headers);
-      const onAccepted = request.expectsContinue ? () => request.response.writeContinue() : undefined;
-      const reading = this.budget.readBody(connection.name, request.message, route.bodyBytes ?? 0, {
-        onAccepted,
-        findEarlyProblem: takesJson(route) ? exceededJsonLimitAtStart : undefined,
-      });
-      const body = reading instanceof Promise ? await reading : reading;
-      if (body.length > 0) request.onEnd(() => this.budget.release(connection.name, body.length));
+      upload = this.bodyOf(request, route);
+      const body = upload === undefined ? NO_BODY : await upload.read();
       releaseConnection = keepConnection(connection);
       const answer = (idempotency?: Idempotency): Promise<Reply> =>
-        answerInLane(caller, route, {
+        this.answerInLane(request, caller, route, {
           kv: caller.kv,
           idempotency,
           name,
@@ -114,10 +134,12 @@ export class HttpApi implements HttpService {
           timeoutMs: callers.timeoutMs,
           beginWait: (waiters) => {
             endAnswering();
+            upload?.keepWhileWaiting();
             request.onEnd(connection.activity.beginWait(waiters));
             return this.beginWait(request, caller);
           },
           watchPages: caller.watchPages,
+          memory: this.sender.memoryOf(request),
           compute: caller.compute,
           retain: caller.retain,
         });
@@ -129,9 +151,64 @@ export class HttpApi implements HttpService {
       if (error instanceof Problem && error.code === "BUSY") callers.reportRefusal(connection);
       throw error;
     } finally {
+      upload?.release();
       releaseConnection?.();
       endAnswering?.();
     }
+  }
+
+  private bodyOf(request: HttpRequest, route: Route): RequestBody | undefined {
+    if (!hasBody(request.headers)) return undefined;
+    return new RequestBody(this.budget, request, route.bodyBytes ?? 0, {
+      onAccepted: request.expectsContinue ? () => request.response.writeContinue() : undefined,
+      findEarlyProblem: takesJson(route) ? exceededJsonLimitAtStart : undefined,
+    });
+  }
+
+  private async answerInLane(
+    http: HttpRequest,
+    { queue }: Caller,
+    route: Route,
+    request: ApiRequest,
+  ): Promise<Reply> {
+    if (queue?.tryAdmit(0) === false && !(await queue.wait(0, request.timeoutMs, undefined)))
+      throw new Problem(
+        "BUSY",
+        "too many requests of this kind from your address are in progress; retry later",
+      );
+    try {
+      for (;;) {
+        const outcome = await this.tryToAnswer(http, route, request);
+        if (typeof outcome !== "number") return outcome;
+        await request.memory.waitFor(outcome);
+        if (http.connection.socket.destroyed) throw DISCONNECTED;
+      }
+    } finally {
+      queue?.release(0);
+    }
+  }
+
+  /**
+   * Runs a route, and reserves the memory for its reply. If a read's reply does not fit, this returns the room that it
+   * needs. The reply is dropped, so that the request holds nothing while it waits to read again.
+   */
+  private async tryToAnswer(http: HttpRequest, route: Route, request: ApiRequest): Promise<Reply | number> {
+    const { memory } = request;
+    // Spread a burst of requests over several event loop turns. JSON routes call `compute` themselves for large bodies.
+    const start = (): Promise<Reply> => route.answer(request);
+    let reply = await (takesJson(route) ? start() : request.compute(start));
+    // A watch has moved past its page, and has reserved the memory itself.
+    if (route.lane === "watches") return reply;
+    const { isReadOnly = http.isSafe, dataBytes = 0 } = reply;
+    if (reply.buildJson !== undefined) {
+      if (dataBytes > FREE_DATA_BYTES && !tryHold(memory, dataBytes, isReadOnly))
+        return isReadOnly ? dataBytes : this.sender.dropped(http, reply);
+      const unencoded = reply;
+      reply = await request.compute(() => encodedReply(unencoded));
+    }
+    const bytes = http.method === "HEAD" ? 0 : (reply.body?.length ?? 0);
+    if (tryHold(memory, bytes, isReadOnly)) return reply;
+    return isReadOnly ? Math.max(bytes, dataBytes) : this.sender.dropped(http, reply);
   }
 
   private readonly onRequestEnd = (): void => {
@@ -178,18 +255,8 @@ function takesJson(route: Route): boolean {
   return route.method === "POST" && route.bodyBytes !== undefined;
 }
 
-async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest): Promise<Reply> {
-  if (queue?.tryAdmit(0) === false && !(await queue.wait(0, request.timeoutMs, undefined)))
-    throw new Problem(
-      "BUSY",
-      "too many requests of this kind from your address are in progress; retry later",
-    );
-  try {
-    // Spread a burst of requests over several event loop turns. JSON routes call `compute` themselves for large bodies.
-    const start = (): Promise<Reply> => route.answer(request);
-    const reply = await (takesJson(route) ? start() : request.compute(start));
-    return reply.buildJson === undefined ? reply : await request.compute(() => encodedReply(reply));
-  } finally {
-    queue?.release(0);
-  }
+/** Raises a response's reservation to `bytes`. A small response is counted only if its client leaves it unread. */
+function tryHold(memory: ApiRequest["memory"], bytes: number, isReadOnly: boolean): boolean {
+  if (bytes <= Math.max(memory.bytes, HTTP_FREE_BYTES)) return true;
+  return isReadOnly ? memory.tryHoldInTurn(bytes) : memory.tryHold(bytes);
 }

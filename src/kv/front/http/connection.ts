@@ -7,6 +7,7 @@ import type { Naming } from "../../platform/certs/identity.ts";
 import { HttpActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
 import type { Monitor } from "../monitor/monitor.ts";
+import type { PartWriter } from "./part-writer.ts";
 import { Pipeline } from "./pipeline.ts";
 import { Problem } from "./problem.ts";
 
@@ -34,12 +35,20 @@ export class HttpConnection {
   isClosing: boolean = false;
   /** The time from which the client must reconnect, or undefined if it has no certificate. See `reconnectAtMs`. */
   reconnectAtMs: number | undefined;
+  /** A body has waited for room and has a timeout of its own, so Node's timeout for the request does not apply. */
+  timesOwnUpload: boolean = false;
+  /** The client has announced a large body over TLS. */
+  hasUploaded: boolean = false;
+  /** The bytes that have been sent in parts over TLS. */
+  partsBytes: number = 0;
+  readonly writer: PartWriter;
   /** Protects this connection from eviction. See `NewestConnections.keep`. */
   readonly keep: () => (() => void) | undefined;
 
   constructor(
     socket: Socket,
     naming: Naming | undefined,
+    writer: PartWriter,
     keep: (peer: string, caller: string) => (() => void) | undefined,
   ) {
     // Lift the limit on listeners, because each pipelined request listens for the end of the connection.
@@ -50,6 +59,7 @@ export class HttpConnection {
     this.caller = `${this.address} ${this.tls?.peerCertificate && fingerprintsOf(this.tls.peerCertificate)}`;
     this.activity = new HttpActivity(socket);
     this.name = clientName(this, naming);
+    this.writer = writer;
     this.keep = () => keep(this.peer, this.name);
   }
 }

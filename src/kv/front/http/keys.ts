@@ -18,7 +18,7 @@ import { withOwnLease } from "./leases.ts";
 import { etagOf, Preconditions, preconditionFailed } from "./preconditions.ts";
 import { invalid, Problem } from "./problem.ts";
 import type { Query } from "./query.ts";
-import type { Headers, Reply } from "./reply.ts";
+import { type Headers, pairsBytes, type Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { READING, readingOf, readVersion } from "./times.ts";
 
@@ -110,7 +110,11 @@ async function getMetadata(request: ApiRequest, preconditions: Preconditions): P
   const headers = { etag: etagOf(entry.modRevision), [REVISION]: String(revision) };
   if (preconditions.isNotModified(entry.modRevision)) return { status: 304, headers };
   const [stamp] = await stampsOf(request, [entry]);
-  return { headers, buildJson: () => ({ ...markedEntryJson(entry, values), ...stamp }) };
+  return {
+    headers,
+    dataBytes: pairsBytes(entries),
+    buildJson: () => ({ ...markedEntryJson(entry, values), ...stamp }),
+  };
 }
 
 async function put(request: ApiRequest): Promise<Reply> {
@@ -239,6 +243,7 @@ async function list(request: ApiRequest): Promise<Reply> {
   const { entries, next, revision } = (await pages.next()).value!;
   const stamps = withStamps ? await stampsOf(request, entries) : [];
   return {
+    dataBytes: pairsBytes(entries),
     buildJson: () => ({
       revision,
       entries: entries.map((entry, at) => ({
@@ -258,6 +263,7 @@ async function history(request: ApiRequest): Promise<Reply> {
   const { changes, next, isCutOff } = page.value!;
   const stamps = await stampsOf(request, changes);
   return {
+    dataBytes: pairsBytes(changes),
     buildJson: () => ({
       changes: changes.map((change, at) => ({ ...changeJson(change, { values }), ...stamps[at] })),
       next,

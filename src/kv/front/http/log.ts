@@ -2,7 +2,7 @@ import type { TimePeriod } from "../../../base/time-period.ts";
 import { logEntryJson } from "../../client/keys/json-views.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import { Problem } from "./problem.ts";
-import type { Reply } from "./reply.ts";
+import { pairsBytes, type Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { READING, revisionOf, revisionOrTimeOf } from "./times.ts";
 
@@ -66,6 +66,7 @@ async function log(request: ApiRequest): Promise<Reply> {
     );
   const { entries, next, isCutOff } = (await kv.log({ ...options, revision }).next()).value!;
   return {
+    dataBytes: pairsBytes(entries.flatMap(({ changes }) => changes)),
     buildJson: () => ({
       // Revision 0 reads the current revision, so the first writes to an empty store can appear.
       revision: revision || (entries[0]?.revision ?? 0),

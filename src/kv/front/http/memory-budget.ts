@@ -1,139 +1,270 @@
-import type { IncomingMessage } from "node:http";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
+import type { Clock } from "../../platform/ports.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
 import { MemoryPool } from "../fairness/memory-pool.ts";
-import { HTTP_FREE_BYTES, HTTP_POOL_BYTES } from "../policy.ts";
-import { realClock } from "../real-ports.ts";
+import { UploadQueue } from "../fairness/upload-queue.ts";
+import {
+  HTTP_FREE_BYTES,
+  HTTP_POOL_BYTES,
+  HTTP_QUEUE_STALLED_CHECKS,
+  HTTP_READER_STALLED_CHECKS,
+  HTTP_ROOM_WAIT_MS,
+  HTTP_WORKING_BYTES,
+  UPLOAD_CHECK_MS,
+} from "../policy.ts";
 import { Problem } from "./problem.ts";
 
-/** The read limit per request and turn of the event loop. Node.js would otherwise read up to 2 MiB per connection. */
-const BYTES_PER_TURN = 32 << 10;
-/** The pause between reads of a rejected request body. It limits this useless work to about 10 MB per second. */
-const REJECTED_PAUSE_MS = 5;
-const NO_BODY = Buffer.alloc(0);
-
-export interface BodyHooks {
-  /** Called when the headers give no reason to reject the body. */
-  readonly onAccepted?: (() => void) | undefined;
-  /** Checks the first chunk. If it returns a problem, the body is read to its end, but not kept. */
-  readonly findEarlyProblem?: ((start: Buffer) => Problem | undefined) | undefined;
+/** A body or response whose memory is freed only when its client sends or reads more. */
+export interface Transfer {
+  readonly bytes: number;
+  isStalled(): boolean;
+  /** Fails the request, which frees its memory. */
+  giveUp(): void;
 }
 
-/** The memory for bodies that are being received, and for replies that their clients have not read. */
+interface Waiter {
+  readonly bytes: number;
+  readonly sinceCheck: number;
+  readonly resolve: (hasRoom: boolean) => void;
+}
+
+/**
+ * The memory for request bodies and responses, which is the share `httpBodies` of the server's account (ADR 59).
+ *
+ * - A large body waits unread in the `UploadQueue`.
+ * - The size of a response is known only after the read. If it does not fit, it is dropped. Its request waits here for
+ *   that much room, and then reads again.
+ * - Stalled transfers are given up when others need their memory.
+ */
 export class MemoryBudget {
+  readonly clock: Pick<Clock, "after" | "endOfTurn">;
+  readonly uploads: UploadQueue;
+  /** Time is counted in checks, so that a pause of this process is not blamed on a client. */
+  checks = 0;
+  /** The number of responses that hold more than `HTTP_FREE_BYTES`. */
+  largeResponses = 0;
   private readonly pool = new MemoryPool(HTTP_POOL_BYTES);
   private readonly heldBytes = new Map<string, number>();
+  private readonly receiving = new Set<Transfer>();
+  private readonly sending = new Set<Transfer>();
+  private readonly waiters = new Map<ResponseMemory, Waiter>();
+  private refusals = 0;
+  /** The check at which a large response last made progress. */
+  private progressCheck = 0;
+  private isCheckScheduled = false;
+  private isStartScheduled = false;
+
+  constructor(clock: Pick<Clock, "after" | "endOfTurn">) {
+    this.clock = clock;
+    this.uploads = new UploadQueue(clock, {
+      receivingBytes: () => this.pool.limitBytes / 2,
+      workingBytes: () => Math.min(this.pool.limitBytes / 2, HTTP_WORKING_BYTES),
+    });
+  }
 
   get use(): ResourceUse {
-    return { ...this.pool.use, holders: () => this.heldBytes };
+    return { ...this.pool.use, refusals: this.refusals, holders: () => this.heldBytes };
   }
 
-  /**
-   * Reserves memory, which must be released later. Returns false if the caller has used up its share.
-   * @param messageBytes  the size so far of the message that these bytes belong to
-   */
-  take(caller: string, bytes: number, messageBytes: number = bytes): boolean {
-    if (messageBytes > HTTP_FREE_BYTES && !this.pool.admits(this.heldBytes.get(caller) ?? 0, bytes))
-      return false;
-    this.add(caller, bytes);
-    return true;
+  /** Makes the pool follow its share of the account. */
+  chargeTo(account: MemoryAccount): void {
+    const share = account.open("httpBodies", () => this.pool.usedBytes);
+    account.onCheck(() => this.pool.fitInto(share.limitBytes));
   }
 
-  release(caller: string, bytes: number): void {
-    this.add(caller, -bytes);
-  }
-
-  private add(caller: string, bytes: number): void {
+  /** Counts memory whether it fits or not. A negative number frees memory. */
+  add(caller: string, bytes: number): void {
+    if (bytes === 0) return;
     const heldBytes = (this.heldBytes.get(caller) ?? 0) + bytes;
     this.pool.usedBytes += bytes;
     if (heldBytes === 0) this.heldBytes.delete(caller);
     else this.heldBytes.set(caller, heldBytes);
+    if (bytes < 0) this.scheduleStart();
+  }
+
+  /** Whether the caller may take `bytes` more. */
+  admits(caller: string, bytes: number): boolean {
+    return this.pool.admits(this.heldBytes.get(caller) ?? 0, bytes);
+  }
+
+  /** Counts a refusal, and returns its problem. */
+  refuse(): Problem {
+    this.refusals += 1;
+    return new Problem("BUSY", "too many large requests and responses are in progress; retry later");
+  }
+
+  /** Whether new large responses must wait behind the others, which might otherwise never find enough room. */
+  get isQueueing(): boolean {
+    return this.waiters.size > 0 && this.isShort;
+  }
+
+  /** Watches a transfer for a stall, until the returned function is called. */
+  watch(direction: "receiving" | "sending", transfer: Transfer): () => void {
+    this[direction].add(transfer);
+    this.scheduleCheck();
+    return () => void this[direction].delete(transfer);
+  }
+
+  noteProgress(): void {
+    this.progressCheck = this.checks;
+  }
+
+  /** Resolves to true once `response` holds `bytes`, or to false if the wait is hopeless or was cancelled. */
+  enqueue(response: ResponseMemory, bytes: number): Promise<boolean> {
+    if (this.waiters.size === 0) this.noteProgress();
+    return new Promise((resolve) => {
+      this.waiters.set(response, { bytes, sinceCheck: this.checks, resolve });
+      this.scheduleStart();
+      this.scheduleCheck();
+    });
+  }
+
+  dequeue(response: ResponseMemory, hasRoom: boolean): void {
+    this.waiters.get(response)?.resolve(hasRoom);
+    this.waiters.delete(response);
+  }
+
+  /** Whether the account has lowered the pool's limit. */
+  private get isShort(): boolean {
+    return this.pool.limitBytes < HTTP_POOL_BYTES;
+  }
+
+  private scheduleStart(): void {
+    if (this.isStartScheduled || this.waiters.size === 0) return;
+    this.isStartScheduled = true;
+    this.clock.endOfTurn(() => {
+      this.isStartScheduled = false;
+      this.startWaiting();
+    });
+  }
+
+  private startWaiting(): void {
+    for (const [response, { bytes }] of this.waiters) {
+      if (response.tryHold(bytes)) {
+        this.dequeue(response, true);
+        this.noteProgress();
+      } else if (this.isShort) return;
+    }
+  }
+
+  private scheduleCheck(): void {
+    if (this.isCheckScheduled || this.waiters.size + this.receiving.size + this.sending.size === 0) return;
+    this.isCheckScheduled = true;
+    this.clock.after(UPLOAD_CHECK_MS, () => this.check());
+  }
+
+  private check(): void {
+    const { limitBytes } = this.pool;
+    this.isCheckScheduled = false;
+    this.checks += 1;
+    this.startWaiting();
+    this.giveUpStalled(this.receiving, this.waiters.size > 0 ? limitBytes / 4 : limitBytes, 1);
+    // With the full pool, unread responses stay until `HTTP_STALLED_MS`, and requests that need their room are refused.
+    if (this.isQueueing) this.giveUpStalled(this.sending, limitBytes / 4, 0);
+    else if (this.isShort) this.giveUpStalled(this.sending, limitBytes, 1);
+    this.refuseHopeless();
+    this.scheduleCheck();
+  }
+
+  /** Refuses the responses that have waited too long, or all of them if only stalled clients hold the room. */
+  private refuseHopeless(): void {
+    if (this.waiters.size === 0) return;
+    // A response that is still being read or encoded does not depend on its client.
+    const sent = [...this.sending].filter(({ bytes }) => bytes > HTTP_FREE_BYTES);
+    if (this.largeResponses > sent.length) this.noteProgress();
+    const isStalled = this.checks - this.progressCheck >= HTTP_QUEUE_STALLED_CHECKS;
+    for (const [response, { sinceCheck }] of this.waiters) {
+      if (!isStalled && (this.checks - sinceCheck) * UPLOAD_CHECK_MS < HTTP_ROOM_WAIT_MS) break;
+      this.dequeue(response, false);
+    }
   }
 
   /**
-   * Reads a request body and reserves memory as it arrives. On success, the caller must release that memory.
-   * @throws Problem
+   * Gives up the largest stalled transfers, until the rest hold at most `keptBytes`.
+   * @param keptCount  how many are kept in any case, because one transfer of the largest size can exceed a small pool
    */
-  readBody(
-    caller: string,
-    request: IncomingMessage,
-    limitBytes: number,
-    { onAccepted, findEarlyProblem }: BodyHooks = {},
-  ): Promise<Buffer> | Buffer {
-    const {
-      "content-length": length = "0",
-      "transfer-encoding": chunked,
-      "content-encoding": coding = "identity",
-    } = request.headers;
-    if (length === "0" && chunked === undefined) return NO_BODY;
-    const tooLarge = (): Problem =>
-      new Problem(
-        "TOO_LARGE",
-        limitBytes === 0
-          ? "this request must not have a body"
-          : `the body exceeds the limit of ${limitBytes} bytes`,
-      );
-    return new Promise((resolve, reject) => {
-      if (Number(length) > limitBytes) throw tooLarge();
-      if (coding.toLowerCase() !== "identity")
-        throw new Problem(
-          "INVALID",
-          `Content-Encoding ${coding} is not supported; send the body uncompressed`,
-          {
-            status: 415,
-            headers: { "accept-encoding": "identity" },
-          },
-        );
-      if (chunked !== undefined && chunked.toLowerCase() !== "chunked")
-        throw new Problem("INVALID", `Transfer-Encoding ${chunked} is not supported; use only chunked`, {
-          status: 501,
-        });
-      if ("content-range" in request.headers)
-        throw new Problem("INVALID", "Content-Range is not supported; send the whole body");
-      onAccepted?.();
-      // Copy the chunks into one buffer, because each retained chunk costs about a hundred bytes of overhead.
-      let body: Buffer = NO_BODY;
-      let bytes = 0;
-      let receivedBytes = 0;
-      let earlyProblem: Problem | undefined;
-      const end = (problem: Problem | undefined = earlyProblem): void => {
-        request.off("data", add).off("end", end).off("close", cutOff);
-        if (problem === undefined) return void resolve(body.subarray(0, bytes));
-        this.release(caller, bytes);
-        reject(problem);
-      };
-      const cutOff = (): void => end(new Problem("INVALID", "the request body is incomplete"));
-      const add = (chunk: Buffer): void => {
-        if (receivedBytes === 0 && chunk.length !== Number(length)) earlyProblem = findEarlyProblem?.(chunk);
-        receivedBytes += chunk.length;
-        if (receivedBytes > limitBytes) return void end(tooLarge());
-        if (earlyProblem !== undefined) return;
-        if (!this.take(caller, chunk.length, receivedBytes)) return void end(budgetExceeded());
-        if (receivedBytes > body.length) {
-          const grownBytes = Math.min(2 * bytes, Number(length) || limitBytes);
-          body = Buffer.concat([body], Math.max(receivedBytes, grownBytes));
-        }
-        chunk.copy(body, bytes);
-        bytes = receivedBytes;
-      };
-      request.on("data", add).on("end", end).on("close", cutOff);
-      limitBytesPerTurn(request, () => earlyProblem !== undefined);
-    });
+  private giveUpStalled(transfers: ReadonlySet<Transfer>, keptBytes: number, keptCount: number): void {
+    if (this.pool.usedBytes <= keptBytes) return;
+    const stalled = [...transfers].filter((one) => one.isStalled()).sort((a, b) => a.bytes - b.bytes);
+    let stalledBytes = stalled.reduce((sum, { bytes }) => sum + bytes, 0);
+    while (stalledBytes > keptBytes && stalled.length > keptCount) {
+      const largest = stalled.pop()!;
+      stalledBytes -= largest.bytes;
+      largest.giveUp();
+    }
   }
 }
 
-function limitBytesPerTurn(request: IncomingMessage, isRejected: () => boolean): void {
-  let bytes = 0;
-  const resume = (): void => void request.resume();
-  request.on("data", (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes < BYTES_PER_TURN) return;
-    bytes = 0;
-    request.pause();
-    if (isRejected()) realClock.after(REJECTED_PAUSE_MS, resume);
-    else realClock.endOfTurn(resume);
-  });
-}
+/** The memory of one request's response: first the data that was read for it, and then its encoded form. */
+export class ResponseMemory {
+  bytes = 0;
+  private readonly budget: MemoryBudget;
+  private readonly caller: string;
+  private progressCheck = 0;
+  private hasEnded = false;
 
-export function budgetExceeded(): Problem {
-  return new Problem("BUSY", "too many large requests and responses are in progress; retry later");
+  constructor(budget: MemoryBudget, caller: string) {
+    this.budget = budget;
+    this.caller = caller;
+  }
+
+  /** Changes the reserved memory, if it fits. A small response always fits, and so does the only large one. */
+  tryHold(bytes: number): boolean {
+    const { budget } = this;
+    const fits =
+      bytes <= Math.max(this.bytes, HTTP_FREE_BYTES) ||
+      budget.largeResponses === Number(this.isLarge) ||
+      budget.admits(this.caller, bytes - this.bytes);
+    if (fits) this.hold(bytes);
+    return fits;
+  }
+
+  /** Like `tryHold`, for data that can be read again. It does not overtake the responses that wait for room. */
+  tryHoldInTurn(bytes: number): boolean {
+    if (bytes > HTTP_FREE_BYTES && !this.isLarge && this.budget.isQueueing) return false;
+    return this.tryHold(bytes);
+  }
+
+  /**
+   * Frees the reserved memory, and waits until it can reserve `bytes`.
+   * @throws Problem if the responses that hold the room make no progress, or the wait is too long
+   */
+  async waitFor(bytes: number): Promise<void> {
+    this.hold(0);
+    if (this.hasEnded || !(await this.budget.enqueue(this, bytes))) throw this.budget.refuse();
+  }
+
+  /** Waits for a write, and calls `close` if the client stops reading while others need the memory. */
+  async whileSending(sending: Promise<void>, close: () => void): Promise<void> {
+    const { budget } = this;
+    const isStalled = (): boolean => budget.checks - this.progressCheck >= HTTP_READER_STALLED_CHECKS;
+    this.progressCheck = budget.checks;
+    const unwatch = budget.watch("sending", { bytes: this.bytes, isStalled, giveUp: close });
+    await sending;
+    unwatch();
+  }
+
+  noteProgress(): void {
+    this.progressCheck = this.budget.checks;
+    if (this.isLarge) this.budget.noteProgress();
+  }
+
+  /** Frees the memory for good. A watch that outlasts its request can then no longer reserve any. */
+  end(): void {
+    this.hold(0);
+    this.hasEnded = true;
+    this.budget.dequeue(this, false);
+  }
+
+  private get isLarge(): boolean {
+    return this.bytes > HTTP_FREE_BYTES;
+  }
+
+  private hold(bytes: number): void {
+    if (this.hasEnded) return;
+    const { budget } = this;
+    budget.largeResponses += Number(bytes > HTTP_FREE_BYTES) - Number(this.isLarge);
+    budget.add(this.caller, bytes - this.bytes);
+    this.bytes = bytes;
+  }
 }

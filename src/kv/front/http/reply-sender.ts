@@ -1,9 +1,9 @@
-import { STREAM_KEEP_ALIVE_MS } from "../policy.ts";
+import { HTTP_FREE_BYTES, STREAM_KEEP_ALIVE_MS } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import type { HttpConnection } from "./connection.ts";
-import { budgetExceeded, type MemoryBudget } from "./memory-budget.ts";
+import { type MemoryBudget, ResponseMemory } from "./memory-budget.ts";
 import { Problem } from "./problem.ts";
-import { bodyOf, type NextEvents, problemReply, type Reply, writeReply, written } from "./reply.ts";
+import { bodyOf, type NextEvents, problemReply, type Reply, writeReply } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 
 /** Security headers that stop a browser from executing a stored value, caching it or exposing it to another site. */
@@ -29,26 +29,56 @@ export class ReplySender {
     this.budget = budget;
   }
 
-  /** Sends a reply. Returns a promise if it has not been sent completely yet. */
-  send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
-    const { connection } = request;
-    const { events, isReadOnly = request.isSafe } = reply;
-    if (events !== undefined) return this.stream(request, events);
-    const body = bodyOf(reply);
-    const bytes = request.method === "HEAD" ? 0 : Buffer.byteLength(body);
-    if (!this.reserve(connection, bytes))
-      return this.send(request, problemReply(isReadOnly ? budgetExceeded() : RESPONSE_DROPPED));
-    request.onEnd(() => this.budget.release(connection.name, bytes));
-    return writeReply(request, SAFETY, reply, body);
+  /** Returns the memory of a request's response. It is freed when the request ends. */
+  memoryOf(request: HttpRequest): ResponseMemory {
+    request.memory ??= new ResponseMemory(this.budget, request.connection.name);
+    return request.memory;
   }
 
-  private reserve(connection: HttpConnection, bytes: number): boolean {
-    const isReserved = this.budget.take(connection.name, bytes);
-    if (!isReserved) {
-      connection.activity.refusals += 1;
-      this.onRefused(connection);
+  /** Sends a reply. Returns a promise if it has not been sent completely yet. */
+  send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
+    if (reply.events !== undefined) return this.stream(request, reply.events);
+    const memory = this.memoryOf(request);
+    const body = bodyOf(reply);
+    const bytes = request.method === "HEAD" ? 0 : Buffer.byteLength(body);
+    if (bytes > HTTP_FREE_BYTES && !memory.tryHold(bytes))
+      return this.send(request, this.dropped(request, reply));
+    const sending = writeReply(request, SAFETY, reply, body, () => memory.noteProgress());
+    if (sending === undefined) return undefined;
+    memory.tryHold(bytes);
+    return memory.whileSending(sending, () => this.closeStalled(request.connection));
+  }
+
+  /** Returns the reply that replaces a reply for which there is no memory. */
+  dropped(request: HttpRequest, { isReadOnly = request.isSafe }: Reply): Reply {
+    const busy = this.refuse(request.connection);
+    return problemReply(isReadOnly ? busy : RESPONSE_DROPPED);
+  }
+
+  private refuse(connection: HttpConnection): Problem {
+    connection.activity.refusals += 1;
+    this.onRefused(connection);
+    return this.budget.refuse();
+  }
+
+  private closeStalled(connection: HttpConnection): void {
+    if (connection.socket.destroyed) return;
+    this.refuse(connection);
+    connection.socket.destroy();
+  }
+
+  /** Sends a part of an event stream. Resolves to false if there is no memory for it. */
+  private async sendEvents(request: HttpRequest, bytes: Uint8Array): Promise<boolean> {
+    const { connection } = request;
+    const memory = this.memoryOf(request);
+    if (!memory.tryHold(bytes.length)) {
+      this.refuse(connection);
+      return false;
     }
-    return isReserved;
+    const sending = connection.writer.write(request, bytes, () => memory.noteProgress());
+    await memory.whileSending(sending, () => this.closeStalled(connection));
+    memory.tryHold(0);
+    return true;
   }
 
   /** Sends server-sent events. The stream ends if the memory budget runs out, and the client can then resume it. */
@@ -64,10 +94,7 @@ export class ReplySender {
     // idle.
     const sendNext = async (): Promise<boolean> => {
       const bytes = await events();
-      if (bytes === undefined || !this.reserve(connection, bytes.length)) return false;
-      await written(request, (done) => response.write(bytes, done));
-      this.budget.release(connection.name, bytes.length);
-      return true;
+      return bytes !== undefined && this.sendEvents(request, bytes);
     };
     try {
       let isOpen = request.method !== "HEAD";

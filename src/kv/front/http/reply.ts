@@ -1,4 +1,5 @@
 import { STATUS_CODES } from "node:http";
+import { written } from "./part-writer.ts";
 import type { Problem } from "./problem.ts";
 import type { HttpRequest } from "./request.ts";
 
@@ -21,11 +22,22 @@ export interface Reply {
   readonly json?: object;
   /** Builds JSON that may be large. It runs within the caller's share of CPU time. */
   readonly buildJson?: () => object;
+  /** The memory of the data that `buildJson` refers to. Default: 0. */
+  readonly dataBytes?: number;
   readonly body?: Uint8Array | string;
   readonly events?: NextEvents;
 }
 
 const PROBLEM_JSON = "application/problem+json";
+/** The memory overhead of one decoded key-value pair. */
+const PAIR_BYTES = 512;
+
+/** Returns the memory of decoded pairs. */
+export function pairsBytes(
+  pairs: readonly { readonly key: Uint8Array; readonly value?: Uint8Array | undefined }[],
+): number {
+  return pairs.reduce((bytes, { key, value }) => bytes + PAIR_BYTES + key.length + (value?.length ?? 0), 0);
+}
 
 export function plain(status: number, text: string): Reply {
   return { status, contentType: "text/plain; charset=utf-8", body: `${text}\n` };
@@ -62,22 +74,39 @@ export function bodyOf({ json, body = "" }: Reply): Uint8Array | string {
 /**
  * Sends a reply. Returns a promise only if the operating system has not accepted all of it yet.
  * @param commonHeaders  alternating names and values, which is the form that costs Node.js the least CPU time
+ * @param onProgress  called after each part of a large body
  */
 export function writeReply(
   request: HttpRequest,
   commonHeaders: readonly string[],
   reply: Reply,
   body: Uint8Array | string = bodyOf(reply),
+  onProgress?: () => void,
 ): Promise<void> | undefined {
-  const { response } = request;
+  const { connection, response } = request;
+  const { writer } = connection;
+  const bytes = Buffer.byteLength(body);
   const { status = 200, headers, json, contentType } = reply;
   const fields = commonHeaders.slice();
   for (const name in headers) fields.push(name, headers[name]!);
   if (status !== 204 && status !== 304) {
     fields.push("content-type", contentType ?? (json ? "application/json" : "application/octet-stream"));
-    fields.push("content-length", String(Buffer.byteLength(body)));
+    fields.push("content-length", String(bytes));
   }
   response.writeHead(status, fields);
+  if (bytes <= writer.firstPartBytes(connection) || request.method === "HEAD")
+    return endReply(request, status, body);
+  return writer
+    .write(request, typeof body === "string" ? Buffer.from(body) : body, onProgress)
+    .then(() => endReply(request, status, ""));
+}
+
+function endReply(
+  request: HttpRequest,
+  status: number,
+  body: Uint8Array | string,
+): Promise<void> | undefined {
+  const { response } = request;
   if (status >= 400 && wouldCloseDuringUpload(request)) endAfterUpload(request, body);
   else response.end(body);
   return response.writableFinished ? undefined : written(request, (done) => response.once("finish", done));
@@ -94,18 +123,4 @@ function wouldCloseDuringUpload({ message, response, expectsContinue }: HttpRequ
 function endAfterUpload({ message, response }: HttpRequest, body: Uint8Array | string): void {
   response.write(body);
   message.once("end", () => response.end()).resume();
-}
-
-/** Waits for a write's callback, or for the connection to break, in which case Node.js drops the callback. */
-export function written({ connection }: HttpRequest, write: (done: () => void) => void): Promise<void> {
-  const { socket } = connection;
-  return new Promise((resolve) => {
-    const done = (): void => {
-      socket.off("close", done);
-      resolve();
-    };
-    socket.on("close", done);
-    if (socket.destroyed) done();
-    else write(done);
-  });
 }

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { HttpConnection } from "./connection.ts";
+import type { ResponseMemory } from "./memory-budget.ts";
 
 /** Matches the scheme and host of a request target that is an absolute URL (RFC 9112 §3.2.2). */
 const SCHEME_AND_HOST = /^https?:\/\/[^/?]*/i;
@@ -18,6 +19,8 @@ export class HttpRequest {
   readonly isForApi: boolean;
   /** The client sends its body only after `100 Continue`. */
   readonly expectsContinue: boolean;
+  /** The memory of the response, once the API has started to handle the request. */
+  memory: ResponseMemory | undefined;
   private readonly cleanups: (() => void)[] = [];
 
   constructor(connection: HttpConnection, response: ServerResponse, expectsContinue: boolean) {
@@ -51,5 +54,6 @@ export class HttpRequest {
 
   end(): void {
     while (this.cleanups.length > 0) this.cleanups.pop()!();
+    this.memory?.end();
   }
 }

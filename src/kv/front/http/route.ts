@@ -4,6 +4,7 @@ import type { Clock } from "../../platform/ports.ts";
 import type { Waiters } from "../../protocol/procedure-row.ts";
 import type { Lane } from "./callers.ts";
 import type { Idempotency } from "./idempotency.ts";
+import type { ResponseMemory } from "./memory-budget.ts";
 import type { Query } from "./query.ts";
 import type { Reply } from "./reply.ts";
 import type { Store } from "./store.ts";
@@ -21,6 +22,8 @@ export interface ApiRequest {
   readonly body: Buffer;
   /** Bounds the pages that the caller's watches have read but not yet encoded. */
   readonly watchPages: CallQueue;
+  /** The memory of the response, within the budget that all callers share. */
+  readonly memory: Pick<ResponseMemory, "bytes" | "tryHold" | "tryHoldInTurn" | "waitFor">;
   /** The cluster's clock, from which ages count back. */
   readonly clock: Pick<Clock, "timeOfDayMs">;
   /** How long the server may take for a call. */

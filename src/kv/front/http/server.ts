@@ -9,6 +9,7 @@ import { describeSystemError } from "../../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../../oncrpc/contain.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
 import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
 import type { Gauges } from "../../protocol/resources.ts";
 import type { ClientTable } from "../monitor/client-table.ts";
@@ -17,8 +18,10 @@ import { PIPELINE_MAX, SITE_CONNECTIONS_LIMIT } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
 import { HttpConnection, peerOf, requireTrusted, type Socket } from "./connection.ts";
+import { type ApiLoad, ConnectionMemory } from "./connection-memory.ts";
 import { createListener, type IdentitySource, parserProblem } from "./listener.ts";
 import { NewestConnections } from "./newest-connections.ts";
+import { PartWriter } from "./part-writer.ts";
 import { DISCONNECTED, invalid, Problem, problemOf } from "./problem.ts";
 import { reconnectAtMs } from "./renewal.ts";
 import { closingResponse, type Reply } from "./reply.ts";
@@ -48,7 +51,7 @@ export interface HttpDenial {
 
 export interface HttpOptions {
   /** The data API. Without it, the HTTP server neither shows nor changes keys. */
-  readonly api?: (HttpService & { readonly connectionsLimit: number }) | undefined;
+  readonly api?: (HttpService & ApiLoad & { readonly connectionsLimit: number }) | undefined;
   readonly address: HostPort;
   /** The server's certificates for HTTPS. Default: plain HTTP. */
   readonly certificates?: IdentitySource | undefined;
@@ -59,6 +62,10 @@ export interface HttpOptions {
   readonly onError: OnConnectionError;
   readonly onDenied?: (denial: HttpDenial) => void;
   readonly onConnection?: () => void;
+  /** See `TurnBudget.noteSending`. */
+  readonly onSending?: (bytes: number) => void;
+  /** The account to which the connections are charged. By default, only their number is limited. */
+  readonly memory?: MemoryAccount | undefined;
   /** Where to list the clients. By default, they are not listed. */
   readonly clients?: ClientTable | undefined;
 }
@@ -75,6 +82,8 @@ export class HttpServer {
   /** The browser policies for connections without and with TLS. One port can have both kinds. */
   private readonly policies: Readonly<Record<"plain" | "tls", BrowserPolicy>>;
   private readonly newest: NewestConnections;
+  private readonly writer: PartWriter;
+  private readonly memory: ConnectionMemory | undefined;
   private readonly connections = new WeakMap<Socket, HttpConnection>();
 
   /** Starts an HTTP server. Rejects with `KvServerError` (`CANNOT_LISTEN`). */
@@ -106,6 +115,16 @@ export class HttpServer {
       api?.connectionsLimit ?? SITE_CONNECTIONS_LIMIT,
       hasApi && !hasTls,
     );
+    this.writer = new PartWriter(options.onSending);
+    this.memory =
+      options.memory &&
+      new ConnectionMemory({
+        account: options.memory,
+        connections: this.newest,
+        writer: this.writer,
+        api,
+        hasTls,
+      });
     this.server.on("connection", () => options.onConnection?.());
     this.server.on("request", (_message, response) => this.accept(response, false));
     this.server.on("checkExpectation", (_message, response) => this.accept(response, false));
@@ -144,6 +163,7 @@ export class HttpServer {
     const request = new HttpRequest(connection, response, expectsContinue);
     const service = (request.isForApi && this.options.api) || this.site;
     this.newest.used(connection.peer);
+    this.memory?.noteRequest(request);
     connection.activity.calls += 1;
     unsent.push(response);
     if (connection.isClosing) return void request.message.resume();
@@ -177,7 +197,7 @@ export class HttpServer {
   private connectionOf(socket: Socket): HttpConnection {
     let connection = this.connections.get(socket);
     if (connection === undefined) {
-      connection = new HttpConnection(socket, this.options.clients?.naming, (peer, caller) =>
+      connection = new HttpConnection(socket, this.options.clients?.naming, this.writer, (peer, caller) =>
         this.newest.keep(peer, caller),
       );
       const shown = connection.tls?.peerCertificate;
@@ -185,6 +205,7 @@ export class HttpServer {
         shown && reconnectAtMs(this.site.endingFirstOf(shown) ?? shown, realClock.timeOfDayMs());
       this.connections.set(socket, connection);
       this.list(connection);
+      this.memory?.noteConnection(connection);
     }
     return connection;
   }
@@ -226,7 +247,9 @@ export class HttpServer {
 
   private closeBroken(error: Error, socket: Socket): void {
     const problem = parserProblem(error);
-    const [oldest] = this.connections.get(socket)?.unsent ?? [];
+    const connection = this.connections.get(socket);
+    if (problem?.status === 408 && connection?.timesOwnUpload) return;
+    const [oldest] = connection?.unsent ?? [];
     // Send no error response while an earlier request is unanswered. The client would take it as the response to that
     // request, which may have been applied.
     const isMisleading = oldest !== undefined && (oldest.req.complete || oldest.headersSent);

@@ -11,7 +11,7 @@ import type { KvBranch } from "../../gen/kv.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
-import type { Reply } from "./reply.ts";
+import { pairsBytes, type Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
 import { datedPeriodOf } from "./times.ts";
@@ -48,15 +48,19 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
 
 async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise<Reply> {
   let isReadOnly = false;
+  let dataBytes = 0;
   const txn: Transaction = new KvTransaction(async (branches) => {
     isReadOnly = onlyReads(branches);
     const resolved = times.size === 0 ? branches : await withRevisions(kv, branches, times);
-    return kv.transact(resolved, {}, idempotency?.session);
+    const ok = await kv.transact(resolved, {}, idempotency?.session);
+    dataBytes = pairsBytes(ok.results.flatMap(({ pairs }) => pairs));
+    return ok;
   });
   const { views, times } = await compute(() => addBody(txn, body));
   const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
   return {
     isReadOnly,
+    dataBytes,
     buildJson: () => ({
       succeeded: branch === 0,
       revision,

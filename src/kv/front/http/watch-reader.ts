@@ -2,11 +2,13 @@ import type { CallQueue } from "../../client/calls/call-queue.ts";
 import type { KvBatch, KvWatchOptions, Watch, WatchPage } from "../../client/watches/watch.ts";
 import type { WatchLine } from "../../client/watches/watch-lines.ts";
 import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import { HTTP_FREE_BYTES } from "../policy.ts";
+import { pairsBytes } from "./reply.ts";
 import type { ApiRequest } from "./route.ts";
 import type { WatchStore } from "./store.ts";
 
-/** The memory overhead of one decoded key-value pair. */
-const PAIR_BYTES = 512;
+/** The factor by which a page can grow when it is encoded. JSON needs six bytes for a control character. */
+const ENCODED_FACTOR = 6;
 /** The memory to reserve for a page of watch results before its size is known. */
 const FULL_PAGE_BYTES = 2 * KV_VALUE_MAX;
 
@@ -15,7 +17,8 @@ type Encode<Encoded> = (batches: readonly KvBatch[]) => Encoded;
 
 /**
  * Reads a watch within its caller's budgets. One write can wake thousands of watches, and their pages then wait for CPU
- * time. A watch whose page does not fit in the caller's queue drops it, and reads it again when there is room.
+ * time. A watch whose page does not fit in the caller's queue or in the server's memory drops it,
+ * and reads it again when there is room.
  *
  * This is not a generator, because a suspended generator would keep its last page in memory.
  */
@@ -26,17 +29,23 @@ export class WatchReader<Encoded extends object> {
   private readonly line: WatchLine;
   private readonly signal: AbortSignal;
   private readonly queue: CallQueue;
+  private readonly memory: ApiRequest["memory"];
+  /** The memory that the last page needed, if it was dropped because the server had no room for it. */
+  private lackingBytes = 0;
   private readonly compute: ApiRequest["compute"];
   private readonly encode: Encode<Encoded>;
 
   /** Starts a watch that lasts until the HTTP request ends. */
   constructor(
-    request: Pick<ApiRequest, "beginWait" | "compute" | "watchPages"> & { readonly kv: WatchStore },
+    request: Pick<ApiRequest, "beginWait" | "compute" | "memory" | "watchPages"> & {
+      readonly kv: WatchStore;
+    },
     options: KvWatchOptions,
     encode: Encode<Encoded>,
   ) {
     const { kv } = request;
     this.queue = request.watchPages;
+    this.memory = request.memory;
     this.compute = request.compute;
     this.encode = encode;
     this.signal = request.beginWait({ watches: 1 });
@@ -53,8 +62,9 @@ export class WatchReader<Encoded extends object> {
   async next(waitMs?: () => number): Promise<Encoded> {
     try {
       for (;;) {
+        this.memory.tryHold(0);
         let encoded = await this.readIfRoom(waitMs?.());
-        if (encoded === "must queue") encoded = await this.queueAndRead();
+        while (encoded === "must queue") encoded = await this.queueAndRead();
         if (encoded !== "empty") return encoded;
       }
     } catch (error) {
@@ -69,19 +79,31 @@ export class WatchReader<Encoded extends object> {
     this.isEstablished = true;
     if (this.queue.isFull) return "must queue";
     const bytes = pageBytes(page);
+    if (!this.tryHold(bytes)) return "must queue";
     this.queue.tryAdmit(bytes);
     return this.consume(page).finally(() => this.queue.release(bytes));
   }
 
-  private async queueAndRead(): Promise<Encoded | "empty"> {
+  private async queueAndRead(): Promise<Encoded | "empty" | "must queue"> {
     const { queue, signal } = this;
     while (!queue.tryAdmit(FULL_PAGE_BYTES) && !(await queue.wait(FULL_PAGE_BYTES, KV_WAIT_MAX_MS, signal)))
       signal.throwIfAborted();
     try {
-      return await this.consume(await this.watch.read(this.line, 0));
+      if (this.lackingBytes > 0) await this.memory.waitFor(this.lackingBytes);
+      const page = await this.watch.read(this.line, 0);
+      return this.tryHold(pageBytes(page)) ? await this.consume(page) : "must queue";
     } finally {
       queue.release(FULL_PAGE_BYTES);
     }
+  }
+
+  /** Reserves the server's memory for a page. The response takes over this reservation. */
+  private tryHold(pageBytes: number): boolean {
+    const bytes = pageBytes > HTTP_FREE_BYTES ? ENCODED_FACTOR * pageBytes : pageBytes;
+    const isHeld = this.memory.tryHoldInTurn(bytes);
+    this.lackingBytes = isHeld ? 0 : bytes;
+    if (!isHeld) this.memory.tryHold(0);
+    return isHeld;
   }
 
   private consume(page: WatchPage): Promise<Encoded | "empty"> {
@@ -94,6 +116,5 @@ export class WatchReader<Encoded extends object> {
 }
 
 function pageBytes(page: WatchPage): number {
-  const pairs = "pairs" in page ? page.pairs : page.events.map(({ pair }) => pair);
-  return pairs.reduce((bytes, { key, value }) => bytes + PAIR_BYTES + key.length + value.length, 0);
+  return pairsBytes("pairs" in page ? page.pairs : page.events.map(({ pair }) => pair));
 }

@@ -3,17 +3,24 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
 import { BYTES_IN_FLIGHT_MAX } from "../../../../src/kv/client/policy.ts";
+import { MemoryBudget, ResponseMemory } from "../../../../src/kv/front/http/memory-budget.ts";
 import { Query } from "../../../../src/kv/front/http/query.ts";
 import type { ApiRequest } from "../../../../src/kv/front/http/route.ts";
 import { WatchReader } from "../../../../src/kv/front/http/watch-reader.ts";
 import { WATCH_ROUTES } from "../../../../src/kv/front/http/watches.ts";
+import { HTTP_POOL_BYTES } from "../../../../src/kv/front/policy.ts";
+import { realClock } from "../../../../src/kv/front/real-ports.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import { withStoppedTime } from "../../../support/stopped-time.ts";
+import { turns } from "../../../support/until.ts";
 
 const VALUE_BYTES = 1_000;
 const ROOM_BYTES = 4 * VALUE_BYTES;
 const WATCHES = 12;
+
+const newMemory = (budget = new MemoryBudget(realClock), caller = "ann") =>
+  new ResponseMemory(budget, caller);
 
 for (const [name, options, expected] of [
   ["new changes", {}, ["changes 1"]],
@@ -28,6 +35,7 @@ for (const [name, options, expected] of [
     const request = {
       kv,
       watchPages: new CallQueue({ nowMs: () => 0, after: () => () => {} }),
+      memory: newMemory(),
       beginWait: () => new AbortController().signal,
       compute: <Result>(work: () => Result) => new Promise<void>((resolve) => steps.push(resolve)).then(work),
     };
@@ -59,6 +67,37 @@ for (const [name, options, expected] of [
   });
 }
 
+test("the watches of all callers share the server's memory, and read their pages again when there is room", () =>
+  withStoppedTime(async () => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const budget = new MemoryBudget(realClock);
+    const unread = newMemory(budget);
+    unread.tryHold(2 * HTTP_POOL_BYTES);
+    await cluster.complete(kv.put("k", Buffer.alloc(20_000)), "written");
+    const request = {
+      kv,
+      watchPages: new CallQueue({ nowMs: () => 0, after: () => () => {} }),
+      memory: newMemory(budget, "bob"),
+      beginWait: () => new AbortController().signal,
+      compute: async <Result>(work: () => Result) => work(),
+    };
+    const encoded: string[] = [];
+    const reader = new WatchReader(request, { key: "k", withState: true }, (batches) => {
+      encoded.push(...batches.map(({ kind }) => kind));
+      return batches;
+    });
+    const page = reader.next();
+    await cluster.advance(1_000);
+    assert.equal([encoded, request.memory.bytes], [[], 0]);
+    unread.end();
+    await turns();
+    await cluster.complete(page, "the page is read again");
+    assert.equal(encoded, ["state", "ready"]);
+    kv.close();
+  }));
+
 function answer(
   kv: object,
   routePath: string,
@@ -69,6 +108,7 @@ function answer(
   const request: Partial<Omit<ApiRequest, "kv">> & { kv: typeof kv } = {
     kv,
     watchPages,
+    memory: newMemory(),
     query: new Query(search, route.parameters),
     headers: {},
     timeoutMs: 1_000,
