@@ -36,6 +36,8 @@ export interface Upload {
 
 /** The resources that one call holds. */
 export interface CallReservation {
+  /** Whether the call's result may be large. Delaying its reply would save no memory, and would hide it from the limits. */
+  readonly holdsResult: boolean;
   /** Called when the call has been executed, but its reply cannot be written yet. */
   executed(): void;
   /** Sets the one listener that `release` calls. A handler uses it to free what its result holds. */

@@ -21,6 +21,8 @@ export const LONG_POLL_SHARE: number = 7 / 8;
 export const CONNECTION_BYTES: number = 16 << 10;
 /** The memory of a connection with TLS. */
 export const TLS_CONNECTION_BYTES: number = 80 << 10;
+/** Node.js reads TLS data into a buffer of this size for each connection. It takes memory once a large request has filled it. */
+export const TLS_INPUT_BYTES: number = 64 << 10;
 
 // CPU time
 
@@ -65,6 +67,8 @@ export const QUEUE_STALLED_MS = 1_500;
 export const OVERTAKING_CALLS_MAX = 64;
 /** The result size assumed for a new connection, until real results are seen. It is deliberately high. */
 export const FIRST_RESULT_BYTES: number = 128 << 10;
+/** The expected results of all transactions in the engine, as a share of the memory for unread responses. */
+export const RESULTS_SHARE: number = 1 / 2;
 /** The memory that a connection may use even when the pool is full. It is enough for one small call of any kind. */
 export const POOL_GUARANTEED_BYTES: number = 40 * 1024;
 /** The pool has an extra reserve of half its size. A connection may hold this share of the remaining reserve. */
@@ -118,8 +122,6 @@ export const HTTP_CONNECTIONS_MIN = 32;
 export const HTTP_CONNECTION_BYTES: number = 16 << 10;
 /** The memory of an HTTPS connection. A third of it is buffer space that is resident only once the server is busy. */
 export const HTTPS_CONNECTION_BYTES: number = 136 << 10;
-/** The second input buffer that Node.js keeps for an HTTPS connection after a large request. */
-export const HTTPS_INPUT_BYTES: number = 64 << 10;
 /** The memory that a long poll, an event stream or a lock waiter adds to its connection. */
 export const HTTP_WAIT_BYTES: number = 24 << 10;
 /** The memory of a caller's in-process client. The RPC port counts the other end of its connection. */

@@ -2,7 +2,13 @@ import { UPLOAD_BYTES } from "../../oncrpc/policy.ts";
 import type { RpcServer } from "../../oncrpc/server/server.ts";
 import type { MemoryAccount, MemoryShare } from "../platform/memory-account.ts";
 import type { Fairness } from "./fairness/fairness.ts";
-import { CONNECTION_BYTES, DELAYED_REFUSALS_SHARE, TLS_CONNECTION_BYTES } from "./policy.ts";
+import {
+  CONNECTION_BYTES,
+  DELAYED_REFUSALS_SHARE,
+  RESULTS_SHARE,
+  TLS_CONNECTION_BYTES,
+  TLS_INPUT_BYTES,
+} from "./policy.ts";
 import type { WatcherSlots } from "./watcher-slots.ts";
 
 export interface PortMemoryParts {
@@ -25,8 +31,8 @@ export class PortMemory {
   private readonly uploads: MemoryShare;
   private readonly requests: MemoryShare;
   private readonly responses: MemoryShare;
-  /** The connections without TLS on a port that offers it, as of the last count. */
-  private plainConnections = 0;
+  /** The connections that cost less or more than usual on a port with TLS, as of the last count. */
+  private counts: ReturnType<Fairness["countConnections"]> = { plain: 0, tlsUploaders: 0 };
 
   constructor(parts: PortMemoryParts) {
     const { account, rpc, fairness } = parts;
@@ -38,20 +44,21 @@ export class PortMemory {
     this.polls = account.open("polls", () => pollingPool.usedBytes + refusedPool.usedBytes);
     this.uploads = account.open("uploads", () => unfinished.usedBytes + this.readAheadBytes);
     this.requests = account.open("requests", () => activePool.usedBytes + inFlight.waitingBytes);
-    this.responses = account.open("responses", () => unread.usedBytes);
+    this.responses = account.open("responses", () => unread.usedBytes + fairness.window.resultBytes);
     account.onCheck(() => this.adapt());
   }
 
-  /** Counts the connections without TLS. That looks at every connection, so call it rarely. */
+  /** Counts the kinds of connections. That looks at every connection, so call it rarely. */
   recount(): void {
-    if (this.parts.hasTls) this.plainConnections = this.parts.fairness.countPlainConnections();
+    if (this.parts.hasTls) this.counts = this.parts.fairness.countConnections();
   }
 
   private get connectionsBytes(): number {
     const { rpc, hasTls } = this.parts;
     const count = rpc.connectionCount;
-    const secured = hasTls ? Math.max(0, count - this.plainConnections) : 0;
-    return secured * TLS_CONNECTION_BYTES + (count - secured) * CONNECTION_BYTES;
+    const secured = hasTls ? Math.max(0, count - this.counts.plain) : 0;
+    const inputBytes = Math.min(secured, this.counts.tlsUploaders) * TLS_INPUT_BYTES;
+    return secured * TLS_CONNECTION_BYTES + inputBytes + (count - secured) * CONNECTION_BYTES;
   }
 
   /** Node.js reads once more from a socket that was paused, and keeps that data. */
@@ -77,5 +84,6 @@ export class PortMemory {
       allUnsentLimitBytes: this.responses.limitBytes,
       allWaitingLimitBytes: requestBytes,
     });
+    fairness.window.resultLimitBytes = RESULTS_SHARE * rpc.buffers.unread.limitBytes;
   }
 }

@@ -20,7 +20,7 @@ import {
   RPC_VERSION,
 } from "../gen/rpc.ts";
 import type { SecuredCall } from "../gss-context.ts";
-import { isPromise, writeResult } from "../late-result.ts";
+import { isPromise, LateResult, writeResult } from "../late-result.ts";
 import { CallHeader, CallStatus } from "../message/call-header.ts";
 import { leniencyFor, withEnumRemedy, withRpcDefaults } from "../message/leniency.ts";
 import type { WriterLeniency } from "../message/lenient-writer.ts";
@@ -320,7 +320,8 @@ export class Dispatcher {
    * the call, and all its other calls wait for this reply, so the reply is then written at once.
    */
   private replyInTurn(procedure: AnyProcedure, call: ServedCall, result: unknown): void {
-    if (this.queue !== undefined || call.origin.mayReply(call.message)) {
+    const isHeld = call.reservation?.holdsResult === true && !(result instanceof LateResult);
+    if (this.queue !== undefined || isHeld || call.origin.mayReply(call.message)) {
       this.finish(procedure, call, result, this.reply);
       return;
     }

@@ -18,7 +18,6 @@ import { awaitChange, WATCHER_TIMEOUT_MS } from "./watcher.ts";
 const LAST_FRAGMENT = 0x8000_0000;
 /** More responses than the kernel's socket buffers hold. */
 const UNREAD_GETS = 6;
-const GETS_PER_CLIENT = 2;
 const STALLED_BODY = LARGE_VALUE.subarray(0, 1_000_000);
 
 export interface LoadContext {
@@ -107,8 +106,8 @@ function largeGets(context: LoadContext): Load {
     async connect(index) {
       const kv = await connectedClient(context, SMALL_KEY);
       return async () => {
-        for (let get = 0; get < GETS_PER_CLIENT; get++)
-          await context.tally.record("read", kv.get(largeKey(index)));
+        await context.tally.record("read", kv.get(largeKey(index)));
+        await context.tally.record("read in a transaction", kv.txn().get(largeKey(index)).commit());
       };
     },
   };

@@ -44,7 +44,7 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
     [1, count].map((keys) => ({
       title: `${count} clients get 1 MiB from a gateway, ${keys === 1 ? "all the same key" : "each another key"}`,
       layout: { members: 0, hasGateway: true, hasTls: false },
-      measure: (site, clients) => measureGatewayReads(site.gateway!, clients, count, keys),
+      measure: (site, clients) => measureGatewayReads(site, clients, count, keys),
     })),
 };
 
@@ -133,14 +133,11 @@ async function measureUploads(server: LimitedServer, clients: Clients, puts: num
   console.log(`  ratio of the throughputs: ${((await throughputOf(puts)) / baseline).toFixed(2)}`);
 }
 
-async function measureGatewayReads(
-  gateway: LimitedServer,
-  clients: Clients,
-  count: number,
-  keys: number,
-): Promise<void> {
+async function measureGatewayReads(site: Site, clients: Clients, count: number, keys: number): Promise<void> {
+  const gateway = site.gateway!;
   const writer = clients.kv([gateway]);
   await runPool({ count: keys, concurrency: FEW_CLIENTS }, (at) => writer.put(`large/${at}`, LARGE_VALUE));
+  console.log(`  etcd's peak while the values were written: ${site.etcdPeak.mib} MiB`);
   const kvs = await connectAll(count, () => clients.kv([gateway], GET_TIMEOUT_MS));
   const read = async (kv: KvClient, key: string): Promise<void> => {
     if (!(await kv.get(key))?.value.equals(LARGE_VALUE)) throw new Error(`${key} has the wrong value`);

@@ -1,6 +1,6 @@
 import type { ConnectionBudget, Upload } from "../../../oncrpc/connection-budget.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
-import { KV_PROGRAM } from "../../gen/kv.ts";
+import { KV_PROGRAM, KV_VALUE_MAX } from "../../gen/kv.ts";
 import type { Naming } from "../../platform/certs/identity.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import { ClientActivity } from "../monitor/client-activity.ts";
@@ -52,6 +52,8 @@ export interface SharedBudgets {
 export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly activity: ClientActivity = new ClientActivity();
   engineBytes = 0;
+  /** Whether the connection has begun to send a large request. */
+  hasUploaded = false;
   /** The number of lease renewals in flight that skipped the `WorkWindow`'s queue. */
   overtakingCalls = 0;
   /** The cost of the calls in flight, apart from long polls. */
@@ -68,6 +70,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   private readonly share: TurnShare;
   private readonly resume: () => void;
   private isOutOfMemory = false;
+  private hasHadResult = false;
 
   constructor(shared: SharedBudgets, connection: RpcConnection, resume: () => void) {
     this.shared = shared;
@@ -78,6 +81,11 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
 
   get isThrottled(): boolean {
     return this.share.isThrottled;
+  }
+
+  /** The size to reserve for the next result: the largest value, until the connection has had a result. */
+  get cautiousResultBytes(): number {
+    return this.hasHadResult ? this.expectedResultBytes : KV_VALUE_MAX;
   }
 
   takeStep(): boolean {
@@ -100,6 +108,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 
   beginUpload(bytes: number): Upload {
+    this.hasUploaded = true;
     // Room becomes free in the middle of other connections' work, so resume this connection afterwards.
     return this.shared.uploads.begin(bytes, () => queueMicrotask(this.resume));
   }
@@ -109,6 +118,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 
   noteResult(bytes: number): void {
+    this.hasHadResult = true;
     this.expectedResultBytes = Math.max(bytes, Math.floor(this.expectedResultBytes * RESULT_DECAY));
   }
 

@@ -119,12 +119,15 @@ export class Fairness {
     return { used: this.clients.length, holders: () => this.holders(() => 1) };
   }
 
-  /** The number of open connections that have made calls without TLS. */
-  countPlainConnections(): number {
-    let count = 0;
-    for (const { connection, activity } of this.open)
-      if (connection.tls === undefined && activity.calls > 0) count += 1;
-    return count;
+  /** Counts the open connections that have made calls without TLS, and those that have uploaded with TLS. */
+  countConnections(): { readonly plain: number; readonly tlsUploaders: number } {
+    let plain = 0;
+    let tlsUploaders = 0;
+    for (const { connection, activity, hasUploaded } of this.open) {
+      if (connection.tls === undefined) plain += Number(activity.calls > 0);
+      else tlsUploaders += Number(hasUploaded);
+    }
+    return { plain, tlsUploaders };
   }
 
   get gauges(): Gauges {
@@ -190,12 +193,13 @@ export class Fairness {
       const holdsData = procedure.holdsData?.(args, isEager) ?? false;
       const endWait = isPoll && waiters ? client.activity.beginWait(waiters(args)) : undefined;
       const onEnd = isUpload ? this.uploads.work(bytes) : endWait;
-      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData, onEnd });
+      const claim = { pool, account, bytes, holdsData, sharesResultRoom: holdsData && !isEager, onEnd };
+      const call = new Reservation(this.window, client, claim);
       context.reservation = call;
       // A read-only long poll causes no work while it waits, so it does not count towards the engine's work limit.
       if (isPoll && !isWrite) return handler(args, context);
       if (priority === "ping") return handler(args, context);
-      if (this.window.admits(client, bytes)) {
+      if (this.window.admits(client, call)) {
         call.start();
         return handler(args, context);
       }
@@ -217,7 +221,7 @@ export class Fairness {
     client.report("queue");
     return new Promise((resolve) => {
       this.window.enqueue(client, {
-        bytes: call.bytes,
+        demand: call,
         deadlineMs: clock.nowMs() + queueTimeoutMs,
         patienceMs,
         start() {
@@ -244,6 +248,7 @@ export class Fairness {
       account,
       bytes,
       holdsData: false,
+      sharesResultRoom: false,
       onEnd: undefined,
     });
     return sleep(clock, delayMs, this.stopping.signal).then(() => busy);

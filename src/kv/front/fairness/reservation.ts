@@ -11,6 +11,8 @@ export interface Claim {
   readonly bytes: number;
   /** Whether the engine loads stored values for this call before its reply is written. */
   readonly holdsData: boolean;
+  /** Whether the front bounds that result across connections. A gateway bounds its results itself. */
+  readonly sharesResultRoom: boolean;
   /** Ends a long poll's count in its connection's `ClientActivity`, or a large call's count in the `UploadQueue`. */
   readonly onEnd: (() => void) | undefined;
 }
@@ -23,6 +25,7 @@ export class Reservation implements CallReservation {
   private isInWindow = false;
   private hasOvertaken = false;
   private expectedResultBytes = 0;
+  private sharedResultBytes = 0;
   private releaseListener: (() => void) | undefined;
 
   constructor(window: WorkWindow, client: ClientBudget, claim: Claim) {
@@ -37,13 +40,23 @@ export class Reservation implements CallReservation {
     return this.claim.bytes;
   }
 
+  /** The room for results that the call needs to start now. */
+  get resultBytes(): number {
+    return this.claim.sharesResultRoom ? this.client.cautiousResultBytes : 0;
+  }
+
+  get holdsResult(): boolean {
+    return this.sharedResultBytes > 0;
+  }
+
   start(): void {
     const { client } = this;
     this.isInWindow = true;
     this.window.enter(client, this.bytes);
     if (!this.claim.holdsData) return;
-    // Charge the expected result to this connection only, so that a client that stops reading cannot use up the
-    // engine's shared capacity.
+    // A client that stops reading cannot keep this room, because the reply is written as soon as there is a result.
+    this.sharedResultBytes = this.resultBytes;
+    this.window.resultBytes += this.sharedResultBytes;
     this.expectedResultBytes = client.expectedResultBytes;
     client.engineBytes += this.expectedResultBytes;
   }
@@ -77,6 +90,7 @@ export class Reservation implements CallReservation {
     client.activity.bytes += replyBytes ?? 0;
     if (this.expectedResultBytes === 0) return;
     client.engineBytes -= this.expectedResultBytes;
+    this.window.resultBytes -= this.sharedResultBytes;
     if (replyBytes !== undefined) client.noteResult(replyBytes);
     this.window.scheduleStart();
   }

@@ -15,8 +15,15 @@ export interface WindowUser {
   engineBytes: number;
 }
 
-export interface QueuedCall {
+/** What a call needs in order to start. */
+export interface Demand {
   readonly bytes: number;
+  /** The expected size of a result that the engine builds before the reply is written, or 0. */
+  readonly resultBytes: number;
+}
+
+export interface QueuedCall {
+  readonly demand: Demand;
   readonly deadlineMs: number;
   /** How much longer the call may wait, as long as the queue advances. */
   readonly patienceMs: number;
@@ -34,6 +41,9 @@ export class WorkWindow {
   private readonly clock: Clock;
   private readonly queue = new RoundRobinQueue<WindowUser, QueuedCall>();
   usedBytes = 0;
+  /** The expected results of the calls in the engine, and their limit. One result always fits. */
+  resultBytes = 0;
+  resultLimitBytes: number = Number.POSITIVE_INFINITY;
   private lastCaller: WindowUser | undefined;
   private sharedUntilMs = 0;
   private lastStartMs = Number.NEGATIVE_INFINITY;
@@ -45,11 +55,11 @@ export class WorkWindow {
   }
 
   /** Notes a new call, and returns whether it may start without waiting. */
-  admits(connection: WindowUser, bytes: number): boolean {
+  admits(connection: WindowUser, { bytes, resultBytes }: Demand): boolean {
     if (connection !== (this.lastCaller ?? connection))
       this.sharedUntilMs = this.clock.nowMs() + ALONE_AFTER_MS;
     this.lastCaller = connection;
-    if (this.queue.has(connection)) return false;
+    if (this.queue.has(connection) || !this.hasRoomForResult(resultBytes)) return false;
     // Beyond its connection's guaranteed allowance, a new call may not take capacity that queued calls are about to
     // get.
     return isGuaranteed(connection, bytes) || (!this.isStartScheduled && this.hasRoomFor(connection));
@@ -81,8 +91,9 @@ export class WorkWindow {
 
   private startQueued(): void {
     this.isStartScheduled = false;
-    const mayStart = (connection: WindowUser, { bytes }: QueuedCall): boolean =>
-      isGuaranteed(connection, bytes) || this.hasRoomFor(connection);
+    const mayStart = (connection: WindowUser, { demand }: QueuedCall): boolean =>
+      this.hasRoomForResult(demand.resultBytes) &&
+      (isGuaranteed(connection, demand.bytes) || this.hasRoomFor(connection));
     let hasAdvanced = false;
     for (const call of this.queue.takeWhile(mayStart)) {
       call.start();
@@ -94,6 +105,10 @@ export class WorkWindow {
   private hasRoomFor({ engineBytes }: WindowUser): boolean {
     if (Math.max(this.usedBytes, engineBytes) >= WINDOW_BYTES) return false;
     return engineBytes < WINDOW_SHARE_BYTES || this.clock.nowMs() >= this.sharedUntilMs;
+  }
+
+  private hasRoomForResult(bytes: number): boolean {
+    return bytes === 0 || this.resultBytes === 0 || this.resultBytes + bytes <= this.resultLimitBytes;
   }
 
   private scheduleExpiry(): void {

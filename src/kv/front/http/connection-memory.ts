@@ -9,8 +9,8 @@ import {
   HTTP_READ_AHEAD_BYTES,
   HTTP_WAIT_BYTES,
   HTTPS_CONNECTION_BYTES,
-  HTTPS_INPUT_BYTES,
   LONG_POLL_SHARE,
+  TLS_INPUT_BYTES,
 } from "../policy.ts";
 import type { HttpConnection, Socket } from "./connection.ts";
 import type { NewestConnections } from "./newest-connections.ts";
@@ -62,7 +62,7 @@ export class ConnectionMemory {
     if (connection.tls === undefined || connection.hasUploaded) return;
     connection.hasUploaded =
       "transfer-encoding" in headers || Number(headers["content-length"]) > HTTP_FREE_BYTES;
-    if (connection.hasUploaded) this.adjust(connection.socket, HTTPS_INPUT_BYTES);
+    if (connection.hasUploaded) this.adjust(connection.socket, TLS_INPUT_BYTES);
   }
 
   private adjust(socket: Socket, bytes: number): void {

@@ -4,11 +4,12 @@ import * as assert from "uvu/assert";
 import { Fairness } from "../../../../src/kv/front/fairness/fairness.ts";
 import { withHandlers } from "../../../../src/kv/front/guard.ts";
 import { PROMPT_REFUSALS, SENDING_BYTES_MAX, SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
-import { KV_NULL, KV_VALUE_MAX, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
+import { KV_NULL, KV_VALUE_MAX, KvOpKind, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { handlersFrom, kvService } from "../../../../src/kv/protocol/handlers.ts";
 import { type KvName, NAMES, nameOf, PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
 import { refusal } from "../../../../src/kv/protocol/refusal.ts";
 import {
+  type ByteStream,
   type CallContext,
   memoryTransport,
   type Procedure,
@@ -134,6 +135,14 @@ class Bench {
 
   kv(peer: string): KvV1Client {
     return new KvV1Client(this.rpc(peer));
+  }
+
+  /** Returns a client whose connection takes no response. */
+  deaf(peer: string): KvV1Client {
+    const serve = (stream: ByteStream) => this.server.serve(Object.assign(stream, { write: () => false }));
+    const client = new RpcClient(memoryTransport(serve, { peer }));
+    this.clients.push(client);
+    return new KvV1Client(client);
   }
 
   async close(): Promise<void> {
@@ -316,6 +325,34 @@ benchTest("a large call outlasts the request timeout while the queue advances", 
   }
   for (const response of await load) assert.equal(response, SERVED);
 });
+
+benchTest(
+  "transactions that read share the room for results, which a client cannot keep by not reading",
+  async (bench) => {
+    const op = {
+      kind: KvOpKind.KV_OP_GET,
+      key: KEY,
+      end: Buffer.of(),
+      value: Buffer.of(),
+      lease: Buffer.alloc(8),
+      number: 0,
+    };
+    const txn = { session: PUT.session, sequence: 0, branches: [{ checks: [], ops: [op] }] };
+    const result = new EncodedResult(new Uint8Array(2 * KV_VALUE_MAX));
+    const finishes: (() => void)[] = [];
+    bench.fairness.window.resultLimitBytes = 4 * KV_VALUE_MAX;
+    bench.engine = (name) =>
+      name === "txn" ? new Promise((resolve) => finishes.push(() => resolve(result))) : SERVED;
+    for (const client of times(5, (at) => bench.deaf(`client:${at}`)))
+      times(2, () => client.txn(txn).catch(() => {}));
+    await until("all calls have arrived", () => finishes.length + bench.throttled.queue === 10);
+    assert.is(finishes.length, 4);
+    assert.equal(await bench.kv("quiet").put(PUT), SERVED);
+    for (let at = 0; at < 10; at++) (await eventually("the next call starts", () => finishes[at]))();
+    await until("all results are in the output", () => bench.fairness.window.resultBytes === 0);
+    assert.ok(bench.unreadBytes >= 10 * KV_VALUE_MAX);
+  },
+);
 
 benchTest("large responses are produced no faster than their parts leave", async (bench) => {
   let mostUnreadBytes = 0;
