@@ -16,6 +16,8 @@ export interface ConnectionBudget {
   hasMemory(): boolean;
   /** Whether this call, or its reply, may skip ahead of the work that is queued on the connection. */
   mayOvertake(call: Uint8Array): boolean;
+  /** Whether a full server should rather close other connections than this one. */
+  readonly isPrecious: boolean;
   /** Registers a large record that has begun to arrive. The budget resumes the connection when there is room for it. */
   beginUpload(bytes: number): Upload;
   /** Reports output that is on its way: it has just been produced, or a part of it has just been written. */

@@ -59,7 +59,7 @@ export class BufferCollector {
   }
 }
 
-type Collect = (options?: { readonly type: "minor" }) => void;
+type Collect = (options?: { readonly type: "minor" | "major"; readonly flavor?: "last-resort" }) => void;
 
 /** Returns the heap of this process. */
 export async function processHeap(): Promise<ProcessHeap> {
@@ -84,6 +84,13 @@ export async function processHeap(): Promise<ProcessHeap> {
       ),
     collectAll() {
       collect ??= exposeCollector();
+      collect();
+    },
+    pageBytes: () => getHeapStatistics().total_physical_size,
+    releasePages() {
+      collect ??= exposeCollector();
+      // Node.js 20 does not know this flavor, and returns its pages after an ordinary collection.
+      collect({ type: "major", flavor: "last-resort" });
       collect();
     },
   };

@@ -3,12 +3,17 @@
  * memory that the keys have taken.
  */
 import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
-import { GARBAGE_SHARE_MAX } from "../policy.ts";
+import type { Clock } from "../../kv/platform/ports.ts";
+import { GARBAGE_SHARE_MAX, PAGE_RELEASE_PAUSE_MS } from "../policy.ts";
 
 export interface OldHeap {
   /** Returns the memory of the old generation and of all buffers, including garbage. */
   oldBytes(): number;
   collectAll(): void;
+  /** Returns the memory of the heap's pages that are in use, which is more than the objects in them need. */
+  pageBytes(): number;
+  /** Collects all garbage, compacts the heap, and returns its free pages to the system. It takes several collections. */
+  releasePages(): void;
 }
 
 /** Runs a full collection whenever the account is nearly used up, and the heap has grown enough since the last one. */
@@ -26,5 +31,29 @@ export function limitGarbage(
     if (grownBytes < garbageBytes || grownBytes < account.freeBytes) return;
     heap.collectAll();
     lowestBytes = bytes;
+  });
+}
+
+/**
+ * Returns the heap's free pages just before the memory is exhausted. V8 keeps the pages of its largest heap for as long
+ * as the server is busy, and the keys cannot use them.
+ */
+export function releaseFreePages(
+  account: Pick<MemoryAccount, "plan" | "headroomBytes" | "onCheck">,
+  heap: OldHeap,
+  clock: Pick<Clock, "nowMs">,
+): void {
+  const worthwhileBytes = GARBAGE_SHARE_MAX * account.plan.totalBytes;
+  let mostBytes = 0;
+  let releasedToBytes = heap.pageBytes();
+  let nextReleaseMs = Number.NEGATIVE_INFINITY;
+  account.onCheck(() => {
+    mostBytes = Math.max(mostBytes, heap.pageBytes());
+    if (account.headroomBytes > worthwhileBytes || mostBytes - releasedToBytes < worthwhileBytes) return;
+    if (clock.nowMs() < nextReleaseMs) return;
+    heap.releasePages();
+    releasedToBytes = heap.pageBytes();
+    mostBytes = releasedToBytes;
+    nextReleaseMs = clock.nowMs() + PAGE_RELEASE_PAUSE_MS;
   });
 }

@@ -22,7 +22,7 @@ import { collectBuffersEarly, processHeap } from "./buffer-collection.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
 import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
-import { limitGarbage } from "./garbage-limit.ts";
+import { limitGarbage, releaseFreePages } from "./garbage-limit.ts";
 import { limitHeapGrowth } from "./heap-growth.ts";
 import { type HttpSettings, newApi, openSite, whereText } from "./http-option.ts";
 import { type LogFormat, ServerLog } from "./server-log.ts";
@@ -120,6 +120,7 @@ async function tuneCollector(memory: MemoryAccount): ReturnType<typeof limitHeap
   const heap = await processHeap();
   collectBuffersEarly(heap);
   limitGarbage(memory, heap);
+  releaseFreePages(memory, heap, realClock);
   return limitHeapGrowth();
 }
 

@@ -200,6 +200,15 @@ assertPolicy(
   "everything that was written can be loaded",
 );
 
+// The measured memory
+
+/** A server that has exhausted its memory takes new state only while it has this much less than it once had. */
+export const STATE_REFILL_SLACK_BYTES: number = 2 << 20;
+/** The leader asks the voters for their memory whenever the state has changed by this much. */
+export const GROWTH_ASK_BYTES: number = 2 << 20;
+/** Writes that need more memory get KV_BUSY for this long, and then KV_NO_SPACE. */
+export const FROZEN_LASTS_AFTER_MS = 2_000;
+
 // The log
 
 /** The default size of a log segment. Every segment is kept open, so it also determines the number of open files. */
@@ -333,7 +342,9 @@ export const CLEANING_PACE = 1.25;
 export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
 /** The memory that is budgeted for a lease: its row, its index entries, and its copies in a checkpoint or snapshot. */
 export const LEASE_MEMORY_BYTES = 110;
-/** The same for attaching a key to a lease. */
+/** The part of that memory for a lease's copy in a snapshot. */
+export const LEASE_COPY_BYTES = 36;
+/** The memory that is budgeted for attaching a key to a lease. */
 export const ATTACHED_KEY_MEMORY_BYTES = 40;
 
 assertPolicy(

@@ -27,6 +27,7 @@ interface Holder {
   readonly rank: Rank;
   readonly guaranteedBytes: number;
   readonly usedBytes: () => number;
+  readonly unallocatedBytes: (() => number) | undefined;
   /** The use when the memory became exhausted, or Infinity while it is not exhausted. */
   frozenBytes: number;
 }
@@ -46,6 +47,8 @@ export class MemoryAccount {
   private readonly listeners: (() => void)[] = [];
   /** The measured memory that no estimate explains: garbage, fragmentation, and errors of the estimates. */
   private missedBytes = 0;
+  /** The memory that is budgeted and may be allocated at any time, as of the last check. */
+  private unallocatedBytes = 0;
   private cancelCheck: (() => void) | undefined;
 
   /** @param measure  returns the process's memory without mapped files */
@@ -54,9 +57,19 @@ export class MemoryAccount {
     this.measure = measure;
   }
 
-  /** Whether the process has left no more than the least page cache. Then no share may grow beyond its guarantee. */
+  /** How much the measured memory may grow until it is exhausted. */
+  get headroomBytes(): number {
+    return this.plan.exhaustedBytes - this.measuredBytes - this.unallocatedBytes;
+  }
+
+  /** Whether the measured memory is so near the limit that no share may grow beyond its guarantee. */
   get isExhausted(): boolean {
     return this.headroomBytes <= 0;
+  }
+
+  /** Whether the process has begun to take the memory that is set aside for the page cache. */
+  get isCritical(): boolean {
+    return this.measuredBytes >= this.plan.totalBytes - this.plan.pageCacheBytes;
   }
 
   /** The common memory that no share uses. It is negative if the account is overdrawn. */
@@ -67,11 +80,18 @@ export class MemoryAccount {
   /**
    * Opens a share, in place of an earlier one with that name.
    * @param usedBytes  returns the share's use. It must be cheap, and must not ask for any share's limit.
+   * @param unallocatedBytes  returns the part of that use which the measurement cannot show, because it is allocated on demand
    */
-  open(name: ShareName, usedBytes: () => number): MemoryShare {
+  open(name: ShareName, usedBytes: () => number, unallocatedBytes?: () => number): MemoryShare {
     const guaranteedBytes = this.plan.guaranteedBytes[name];
     const { rank } = SHARES[name];
-    const holder = { rank, guaranteedBytes, usedBytes, frozenBytes: Number.POSITIVE_INFINITY };
+    const holder = {
+      rank,
+      guaranteedBytes,
+      usedBytes,
+      unallocatedBytes,
+      frozenBytes: Number.POSITIVE_INFINITY,
+    };
     this.holders.set(name, holder);
     const limitBytes = (): number => this.limitOf(holder);
     return {
@@ -80,12 +100,6 @@ export class MemoryAccount {
         return limitBytes();
       },
     };
-  }
-
-  /** Whether the memory is exhausted, and a share has grown since that began. */
-  hasOutgrown(name: ShareName): boolean {
-    const holder = this.isExhausted ? this.holders.get(name) : undefined;
-    return holder !== undefined && holder.usedBytes() > holder.frozenBytes;
   }
 
   /** Calls `listener` after each check, so that the owner of a share can free memory or start work that has waited. */
@@ -107,6 +121,8 @@ export class MemoryAccount {
   /** Measures the process, and updates the limits. */
   check(): void {
     this.measuredBytes = this.measure();
+    this.unallocatedBytes = 0;
+    for (const holder of this.holders.values()) this.unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
     const { isExhausted } = this;
     let explainedBytes = this.plan.runtimeBytes;
     for (const holder of this.holders.values()) {
@@ -116,12 +132,8 @@ export class MemoryAccount {
       if (!isExhausted) holder.frozenBytes = Number.POSITIVE_INFINITY;
       else if (holder.frozenBytes === Number.POSITIVE_INFINITY) holder.frozenBytes = usedBytes;
     }
-    this.missedBytes = Math.max(0, this.measuredBytes - explainedBytes);
+    this.missedBytes = Math.max(0, this.measuredBytes + this.unallocatedBytes - explainedBytes);
     for (const listener of this.listeners) listener();
-  }
-
-  private get headroomBytes(): number {
-    return this.plan.totalBytes - this.plan.pageCacheBytes - this.measuredBytes;
   }
 
   private limitOf(holder: Holder): number {

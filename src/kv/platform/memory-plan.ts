@@ -14,6 +14,8 @@ const GARBAGE_BYTES = 24 * MIB;
 const REPLICATION_BYTES = 32 * MIB;
 /** The least page cache: the program's code, and data that is being written. */
 const PAGE_CACHE_BYTES = 32 * MIB;
+/** What the measured memory can still grow by when nothing new is admitted: the guarantees, and entries on their way. */
+const OVERSHOOT_BYTES = 40 * MIB;
 
 export type Engine = "native" | "gateway";
 
@@ -80,6 +82,8 @@ export interface MemoryPlan {
   readonly runtimeBytes: number;
   readonly replicationBytes: number;
   readonly pageCacheBytes: number;
+  /** The measured memory from which nothing may grow beyond its guarantee. */
+  readonly exhaustedBytes: number;
   /** The memory that each share can use whatever the others hold. */
   readonly guaranteedBytes: Readonly<Record<ShareName, number>>;
   /** The rest, which the shares take in the order of their ranks. */
@@ -105,6 +109,7 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
     runtimeBytes,
     replicationBytes,
     pageCacheBytes,
+    exhaustedBytes: totalBytes - pageCacheBytes - scaled(OVERSHOOT_BYTES),
     guaranteedBytes,
     commonBytes: Math.max(0, commonBytes),
   };

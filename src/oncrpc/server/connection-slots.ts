@@ -45,7 +45,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
     if (this.connections.size < this.limit) return "slot";
     const { counted } = this;
     if (counted.length < this.limit) return "slot";
-    const idle = idlest(counted);
+    const idle = idlest(dispensableOf(counted));
     const isEvictable = idle !== undefined && !(idle.hasReceived && this.isNew(idle));
     const dispensable = isEvictable ? idle : counted.find((one) => one.hasPeerEnded);
     if (dispensable !== undefined) {
@@ -66,7 +66,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
       return;
     const { counted } = this;
     if (counted.length <= this.limit + slack) return;
-    const quietest = counted.sort((a, b) => a.activeMs - b.activeMs);
+    const quietest = dispensableOf(counted).sort((a, b) => a.activeMs - b.activeMs);
     for (const connection of quietest.slice(0, counted.length - this.limit + slack)) this.drop(connection);
   }
 
@@ -113,6 +113,12 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   private isNew(connection: ServerConnection): boolean {
     return performance.now() - this.connections.get(connection)! < this.newConnectionMs;
   }
+}
+
+/** Leaves out the precious connections, unless they are so many that they could keep all others out. */
+function dispensableOf(connections: ServerConnection[]): ServerConnection[] {
+  const ordinary = connections.filter(({ budget }) => budget?.isPrecious !== true);
+  return 2 * ordinary.length >= connections.length ? ordinary : connections;
 }
 
 function idlest(connections: readonly ServerConnection[]): ServerConnection | undefined {

@@ -153,6 +153,16 @@ benchTest("when the state grows, the quietest connections close, and other serve
   assert.not.ok([peer, ...active].some((client) => bench.disconnected.has(client)));
 });
 
+benchTest("a connection that renews a lease outlasts a crowd on a full server", async (bench) => {
+  const holder = bench.rpc();
+  await new KvV1Client(holder).leaseRenew({ leases: [Buffer.alloc(8)] });
+  await Promise.all(times(800, () => bench.rpc().call(KV_NULL, undefined)));
+  bench.fill();
+  const { refusals } = bench.resource("connections");
+  await until("the clients have noticed", () => bench.disconnected.size === refusals);
+  assert.ok(refusals! > 0 && !bench.disconnected.has(holder));
+});
+
 benchTest("the large calls of other servers wait for no room", async (bench) => {
   const peers = times(12, () => bench.rpc());
   for (const peer of peers) await peer.call(ECHO, new Uint8Array(0));

@@ -67,13 +67,22 @@ test("while the memory is exhausted, a share may refill what it frees, but may n
   bench.extraBytes += 100 * MIB;
   account.check();
   assert.is(connections.limitBytes, 100 * MIB);
-  assert.not.ok(account.hasOutgrown("state"));
-  used.state = 1;
-  assert.ok(account.hasOutgrown("state"));
   bench.extraBytes = 0;
   account.check();
-  assert.not.ok(account.hasOutgrown("state"));
   assert.ok(connections.limitBytes > 300 * MIB);
+});
+
+test("memory that is allocated on demand counts as if it had been measured", () => {
+  const account = new MemoryAccount(PLAN, () => PLAN.exhaustedBytes - 10 * MIB);
+  account.check();
+  assert.not.ok(account.isExhausted);
+  account.open(
+    "state",
+    () => 300 * MIB,
+    () => 10 * MIB,
+  );
+  account.check();
+  assert.ok(account.isExhausted);
 });
 
 test("the memory is measured more often the nearer it is to the limit", () => {
@@ -89,7 +98,7 @@ test("the memory is measured more often the nearer it is to the limit", () => {
     });
     return delay;
   });
-  assert.equal(delaysMs, [212, 62, 10, 10]);
+  assert.equal(delaysMs, [192, 42, 10, 10]);
 });
 
 test.run();

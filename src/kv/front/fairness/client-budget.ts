@@ -52,6 +52,8 @@ export interface SharedBudgets {
 export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly activity: ClientActivity = new ClientActivity();
   engineBytes = 0;
+  /** Whether the connection's last call, apart from pings, renewed a lease or a lock. */
+  isPrecious = false;
   /** Whether the connection has begun to send a large request. */
   hasUploaded = false;
   /** The number of lease renewals in flight that skipped the `WorkWindow`'s queue. */

@@ -178,6 +178,7 @@ export class Fairness {
       const message = context.message!;
       client.activity.calls += 1;
       client.activity.bytes += message.length;
+      if (priority !== "ping") client.isPrecious = priority === "renewal";
       const isEager = this.options.isEager();
       const bytes = baseCost(message.length) + cost(args, isEager);
       const isPoll = waitMs !== undefined && waitMs(args) > 0;

@@ -202,7 +202,7 @@ function auxiliaryHandlers(
   const { snapshots, hashCheck } = parts;
   const { store, states } = parts.machine;
   return {
-    health: forMembers(parts, () => ({ status: RAFT_OK, alarms: parts.health.alarms })),
+    health: forMembers(parts, () => ({ status: RAFT_OK, alarms: parts.health.alarmsForLeader })),
 
     room: forMembers(parts, async () => {
       const bytes = await parts.room.measure();

@@ -14,12 +14,12 @@ import {
   type WriteName,
 } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import type { GrowthGate, GrowthRefusal } from "../node/growth-gate.ts";
 import type { ServerHealth } from "../node/health/server-health.ts";
 import type { LeaseCapacity, LeaseRefusal } from "../node/lease-capacity.ts";
 import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { DiskReserve } from "../node/space/disk-reserve.ts";
-import type { StateMemory } from "../node/state-memory.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
@@ -37,8 +37,8 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
-  /** Refuses more state while the process is out of memory. By default, nothing is refused for that reason. */
-  readonly stateMemory?: Pick<StateMemory, "isFrozen" | "refuseGrowth">;
+  /** Refuses more state while a voter is out of memory. By default, nothing is refused for that reason. */
+  readonly growth?: GrowthGate;
   readonly quota: CapacityLimit;
   readonly leaseCapacity: LeaseCapacity;
   readonly reserve: Pick<DiskReserve, "isReached" | "obstacleTo" | "admitted">;
@@ -147,12 +147,15 @@ function refusalOfGrowth(
   name: WriteName,
   args: ArgsOf<WriteName>,
   { adds }: SpaceEffect,
-  { machine, stateMemory }: RouteParts,
-): Extract<WriteAnswer, { message: string }> | undefined {
-  if (stateMemory?.isFrozen !== true) return undefined;
-  const isNewLease = name === "leaseGrant" && !hasLease(machine, args as ArgsOf<"leaseGrant">);
-  const grows = isNewLease || (adds && !isWayOut(machine, name, args) && !isApplied(machine, args));
-  return grows ? stateMemory.refuseGrowth() : undefined;
+  { machine, growth }: RouteParts,
+): GrowthRefusal | undefined {
+  const isGrant = name === "leaseGrant";
+  const frozen = growth !== undefined && (adds || isGrant) ? growth.findFrozen() : 0;
+  if (frozen === 0) return undefined;
+  const needsNoMemory = isGrant
+    ? hasLease(machine, args as ArgsOf<"leaseGrant">)
+    : isWayOut(machine, name, args) || isApplied(machine, args);
+  return needsNoMemory ? undefined : growth!.refuse(frozen);
 }
 
 function hasLease({ leases }: StateMachine, { lease }: ArgsOf<"leaseGrant">): boolean {

@@ -1,19 +1,17 @@
-import { KvStatus } from "../../gen/kv.ts";
 import { type MemoryAccount, UNLIMITED_SHARE } from "../../platform/memory-account.ts";
-import { refusal } from "../../protocol/refusal.ts";
+import { LEASE_COPY_BYTES, STATE_REFILL_SLACK_BYTES } from "../policy.ts";
 import { SESSION_IDLE_LIMIT_MS } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { leaseBytesOf } from "./lease-capacity.ts";
 import type { LogTime } from "./log-time.ts";
-
-const EXHAUSTED =
-  "the leader has used up its memory; nothing was written, but reads and deletes still work; retry later; if this lasts, restart that server, or give the servers more memory";
 
 export interface StateMemoryParts {
   readonly machine: Pick<StateMachine, "store" | "leases" | "sessions">;
   readonly logTime: Pick<LogTime, "nowMs">;
   /** The server's account. Without it, only the separate limits on keys, leases and sessions apply. */
   readonly account: MemoryAccount | undefined;
+  /** Whether a backup is open, which holds a copy of the leases and sessions. */
+  readonly isCopied: () => boolean;
 }
 
 /**
@@ -26,10 +24,19 @@ export class StateMemory {
   private readonly limitBytes: number;
   private mostKeyBytes = 0;
   private mostLeaseBytes = 0;
+  private mostUsedBytes = 0;
 
   constructor(parts: StateMemoryParts) {
     this.parts = parts;
-    this.limitBytes = (parts.account?.open("state", () => this.heldBytes()) ?? UNLIMITED_SHARE).limitBytes;
+    const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
+    const share = parts.account?.open("state", () => this.heldBytes(), unallocatedBytes);
+    this.limitBytes = (share ?? UNLIMITED_SHARE).limitBytes;
+  }
+
+  /** The memory that is budgeted for the current keys, leases and sessions. */
+  get usedBytes(): number {
+    const { store, leases, sessions } = this.parts.machine;
+    return store.indexBytes + leaseBytesOf(leases) + sessions.archivedBytes;
   }
 
   /** The memory that leases and sessions leave for keys. */
@@ -42,20 +49,24 @@ export class StateMemory {
     return Math.max(0, this.limitBytes - this.parts.machine.store.indexBytes - this.sessionBytes);
   }
 
-  /** Whether the state must not grow, because the process's measured memory is at its limit. */
+  /** Whether the state must not grow, because the measured memory is exhausted. It may refill what deletes have freed. */
   get isFrozen(): boolean {
-    return this.parts.account?.hasOutgrown("state") === true;
+    const { account } = this.parts;
+    if (account?.isExhausted !== true) return false;
+    return account.isCritical || this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
   }
 
-  /** Returns and counts the refusal of a write while the state is frozen. */
-  refuseGrowth(): { readonly status: typeof KvStatus.KV_BUSY; readonly message: string } {
-    this.parts.account!.refusals += 1;
-    return refusal(KvStatus.KV_BUSY, EXHAUSTED);
+  /** Whether there is memory for a further copy of the leases and sessions. The first copy is part of their budget. */
+  get hasRoomForAnotherCopy(): boolean {
+    const { account } = this.parts;
+    return (
+      account === undefined || this.copyBytes <= Math.max(account.headroomBytes, STATE_REFILL_SLACK_BYTES)
+    );
   }
 
-  private get usedBytes(): number {
-    const { store, leases, sessions } = this.parts.machine;
-    return store.indexBytes + leaseBytesOf(leases) + sessions.archivedBytes;
+  private get copyBytes(): number {
+    const { leases, sessions } = this.parts.machine;
+    return leases.size * LEASE_COPY_BYTES + sessions.archiveUse.used;
   }
 
   /** Returns the memory that the state holds. Keys and leases reuse what they free, but no other part can use it. */
@@ -63,6 +74,7 @@ export class StateMemory {
     const { store, leases, sessions } = this.parts.machine;
     this.mostKeyBytes = Math.max(this.mostKeyBytes, store.indexBytes);
     this.mostLeaseBytes = Math.max(this.mostLeaseBytes, leaseBytesOf(leases));
+    this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
     return this.mostKeyBytes + this.mostLeaseBytes + sessions.archivedBytes;
   }
 

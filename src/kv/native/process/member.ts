@@ -33,6 +33,7 @@ import { ImageKeeper, type ImageKeeperParts } from "../node/background/image-kee
 import { type CheckEvents, SelfChecks } from "../node/background/self-checks.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { FeatureLevels } from "../node/feature-levels.ts";
+import { GrowthGate } from "../node/growth-gate.ts";
 import { FollowerHealth } from "../node/health/follower-health.ts";
 import { Handover } from "../node/health/handover.ts";
 import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
@@ -170,7 +171,7 @@ export class Member implements KnownRights {
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
     this.logTime = new LogTime(clock);
-    this.stateMemory = new StateMemory({ machine, logTime: this.logTime, account: options.memory });
+    this.stateMemory = this.makeStateMemory();
     this.memory = this.makeKeyMemory();
     this.leaseCapacity = this.makeLeaseCapacity();
     this.quota = new Quota(machine);
@@ -200,15 +201,7 @@ export class Member implements KnownRights {
     const { images } = options;
     this.images = images && new ImageKeeper({ ...images, store, memory, clock });
     this.checkpointer = this.makeCheckpointer();
-    const { checkpointer } = this;
-    this.snapshots = new ClientSnapshots({
-      machine,
-      checkpointer,
-      clock,
-      random,
-      pieceBytes,
-      requestTimeoutMs,
-    });
+    this.snapshots = this.makeClientSnapshots();
     const install = async (snapshot: FetchedSnapshot): Promise<boolean> => {
       const isInstalled = await this.installer.install(snapshot);
       if (isInstalled) this.checks.scrubber.start();
@@ -331,6 +324,22 @@ export class Member implements KnownRights {
     return this.options.snapshotPieceBytes ?? PIECE_BYTES;
   }
 
+  private makeStateMemory(): StateMemory {
+    const { machine, memory: account } = this.options;
+    return new StateMemory({
+      machine,
+      logTime: this.logTime,
+      account,
+      isCopied: () => this.snapshots.areOpen,
+    });
+  }
+
+  private makeGrowthGate(): GrowthGate {
+    const { membership, memory: account, clock } = this.options;
+    const { stateMemory: state, followers } = this;
+    return new GrowthGate({ self: membership.self.server, state, followers, account, clock });
+  }
+
   private makeKeyMemory(): KeyMemory {
     const { machine, keyMemoryBytes: limitBytes } = this.options;
     const leftBytes = (): number => this.stateMemory.forKeysBytes;
@@ -428,6 +437,21 @@ export class Member implements KnownRights {
     });
   }
 
+  private makeClientSnapshots(): ClientSnapshots {
+    const { checkpointer, pieceBytes } = this;
+    const { machine, clock, random, requestTimeoutMs } = this.options;
+    const hasRoomForAnother = (): boolean => this.stateMemory.hasRoomForAnotherCopy;
+    return new ClientSnapshots({
+      machine,
+      checkpointer,
+      clock,
+      random,
+      pieceBytes,
+      hasRoomForAnother,
+      requestTimeoutMs,
+    });
+  }
+
   private makeHealth(): ServerHealth {
     const { log, machine, disk, backlogLimitBytes, electionTimeoutMs, events } = this.options;
     return new ServerHealth({
@@ -435,6 +459,7 @@ export class Member implements KnownRights {
       log,
       machine,
       memory: this.memory,
+      isStateFrozen: () => this.stateMemory.isFrozen,
       peers: this.peers,
       disk,
       room: this.room,
@@ -519,7 +544,7 @@ export class Member implements KnownRights {
       detector: this.detector,
       levels: this.levels,
       memory: this.memory,
-      stateMemory: this.stateMemory,
+      growth: this.makeGrowthGate(),
       quota: this.quota,
       leaseCapacity: this.leaseCapacity,
       reserve: this.reserve,

@@ -20,6 +20,8 @@ export interface ClientSnapshotsParts {
   readonly random: Random;
   /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
+  /** Whether there is memory for the state items of a further snapshot. Default: there is. */
+  readonly hasRoomForAnother?: () => boolean;
   /** How long an answer may wait for a checkpoint. */
   readonly requestTimeoutMs: number;
 }
@@ -33,6 +35,11 @@ export interface NoSnapshot {
 const TOO_MANY: NoSnapshot = {
   status: KvStatus.KV_BUSY,
   message: `${OPEN_SNAPSHOTS_MAX} snapshots are being read from this server already`,
+};
+const NO_MEMORY: NoSnapshot = {
+  status: KvStatus.KV_BUSY,
+  message:
+    "this server has no memory for a further snapshot; wait until the others have been read, or ask another server",
 };
 const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
 const FULL: NoSnapshot = {
@@ -75,9 +82,10 @@ export class ClientSnapshots {
   async openNow(isLastGoodEnough: boolean): Promise<KvSnapshotOpenOk | NoSnapshot> {
     this.open.dropIdle();
     for (const id of this.explained) if (!this.open.has(id)) this.explained.delete(id);
-    if (this.open.size + this.opening >= OPEN_SNAPSHOTS_MAX) {
+    const count = this.open.size + this.opening;
+    if (count >= OPEN_SNAPSHOTS_MAX || (count > 0 && this.parts.hasRoomForAnother?.() === false)) {
       this.refusals += 1;
-      return TOO_MANY;
+      return count >= OPEN_SNAPSHOTS_MAX ? TOO_MANY : NO_MEMORY;
     }
     this.opening += 1;
     try {

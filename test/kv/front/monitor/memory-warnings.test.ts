@@ -42,8 +42,8 @@ test("the first measurement above each threshold is reported", () => {
   const bench = new Bench();
   assert.equal(bench.measure([50, 409]), []);
   assert.equal(bench.measure([410]), ["memoryNearLimit"]);
-  assert.equal(bench.measure([479]), []);
-  assert.equal(bench.measure([480]), ["memoryExhausted"]);
+  assert.equal(bench.measure([439]), []);
+  assert.equal(bench.measure([440]), ["memoryExhausted"]);
 });
 
 test("a jump past both thresholds is reported once", () => {

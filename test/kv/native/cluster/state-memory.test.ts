@@ -1,7 +1,8 @@
 /** Keys and leases on one account, in a cluster. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvStatus } from "../../../../src/kv/gen/kv.ts";
+import { KV_ALARM_MEMORY_FULL, KvStatus } from "../../../../src/kv/gen/kv.ts";
+import { FROZEN_LASTS_AFTER_MS } from "../../../../src/kv/native/policy.ts";
 import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
@@ -43,25 +44,40 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
   kv.close();
 });
 
-test("a leader whose measured memory is exhausted lets the state grow no further, until that has passed", async () => {
-  let measuredBytes = 500 * MIB;
-  const memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), () => measuredBytes);
-  const { cluster, kv, put } = await clusterWith(memory);
-  await put("first");
-  memory.check();
+for (const role of ["leader", "follower"])
+  test(`the state grows no further while the measured memory of a ${role} is exhausted`, async () => {
+    const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL });
+    let exhaustedId = 0;
+    for (const server of cluster.servers) {
+      const measure = () => (server.id === exhaustedId ? 460 : 100) * MIB;
+      server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
+    }
+    await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
+    const leader = await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: [leader.address] });
+    const exhaust = async (id: number) => {
+      exhaustedId = id;
+      for (const { memory } of cluster.servers) memory!.check();
+      await cluster.advance(1_500);
+    };
+    const put = async () =>
+      (await cluster.complete(cluster.client().callPut(leader.id, "k", "v"), "put")).result;
+    assert.is((await put()).status, KvStatus.KV_OK);
 
-  let result = await put("second");
-  for (let at = 0; at < 2_000 && result.status === KvStatus.KV_OK; at++)
-    result = await put(String(at).padEnd(4_000, "x"));
+    await exhaust(role === "leader" ? leader.id : cluster.followers()[0]!.id);
 
-  assert.equal([result.status, memory.refusals], [KvStatus.KV_BUSY, 1]);
-  await cluster.complete(kv.delete("first"), "a delete");
-  const lock = await cluster.complete(kv.lock("job"), "a lock");
-  await cluster.complete(lock.release(), "its release");
-  measuredBytes = 400 * MIB;
-  memory.check();
-  assert.is((await put("third")).status, KvStatus.KV_OK);
-  kv.close();
-});
+    assert.is((await put()).status, KvStatus.KV_BUSY);
+    await cluster.advance(FROZEN_LASTS_AFTER_MS);
+    const lasting = await put();
+    assert.is(lasting.status, KvStatus.KV_NO_SPACE);
+    assert.match("message" in lasting ? lasting.message : "", `server ${exhaustedId} has used up its memory`);
+    assert.ok(cluster.server(exhaustedId).node.health.alarms & KV_ALARM_MEMORY_FULL);
+    await cluster.complete(kv.delete("k"), "a delete");
+    const lock = await cluster.complete(kv.lock("job"), "a lock");
+    await cluster.complete(lock.release(), "its release");
+    await exhaust(0);
+    assert.is((await put()).status, KvStatus.KV_OK);
+    kv.close();
+  });
 
 test.run();

@@ -16,16 +16,23 @@ function bench() {
     get archivedBytes() {
       return archive.bytesSince(Number.NEGATIVE_INFINITY);
     },
+    archiveUse: { used: 0 },
     archivedBytesSince: (timeMs: number) => archive.bytesSince(timeMs),
   };
   const machine = { store: { indexBytes: 0 }, leases: { size: 0, keyCount: 0 }, sessions };
   const time = { nowMs: 0 };
-  const account = new MemoryAccount(PLAN, () => 0);
+  const process = { bytes: 0 };
+  const account = new MemoryAccount(PLAN, () => process.bytes);
   const logTime = { nowMs: () => time.nowMs };
-  const state = new StateMemory({ machine, logTime, account } as unknown as StateMemoryParts);
+  const state = new StateMemory({
+    machine,
+    logTime,
+    account,
+    isCopied: () => false,
+  } as unknown as StateMemoryParts);
   const leftBytes = () => state.forKeysBytes;
   const keys = new KeyMemory({ store: machine.store, limitBytes: () => 400 * MIB, leftBytes });
-  return { archive, machine, time, account, keys };
+  return { archive, machine, time, process, account, state, keys };
 }
 
 test("sessions take memory from the keys until they expire, although only the next write removes them", () => {
@@ -46,6 +53,31 @@ test("the memory of deleted keys is free for new keys, but not for connections",
   machine.store.indexBytes = 0;
   assert.not.ok(keys.isFull);
   assert.is(account.open("connections", () => 0).limitBytes, PLAN.guaranteedBytes.connections);
+});
+
+test("with exhausted memory, the state may refill what deletes have freed, unless the page cache is at stake", () => {
+  const { machine, process, account, state } = bench();
+  const isFrozenAt = (keysMib: number, measuredMib: number): boolean => {
+    machine.store.indexBytes = keysMib * MIB;
+    process.bytes = measuredMib * MIB;
+    account.check();
+    return state.isFrozen;
+  };
+  assert.equal(
+    [isFrozenAt(200, 430), isFrozenAt(210, 450), isFrozenAt(150, 450), isFrozenAt(150, 480)],
+    [false, true, false, true],
+  );
+});
+
+test("a second copy of many leases needs room of its own", () => {
+  const { machine, process, account, state } = bench();
+  machine.leases.size = 1_000_000;
+  const hasRoomAt = (measuredMib: number): boolean => {
+    process.bytes = measuredMib * MIB;
+    account.check();
+    return state.hasRoomForAnotherCopy;
+  };
+  assert.equal([hasRoomAt(300), hasRoomAt(400)], [true, false]);
 });
 
 test.run();

@@ -1,5 +1,11 @@
 import type { LogIndex, Raft, ServerId, Term } from "../../../../raft/index.ts";
-import { KV_ALARM_BEHIND, KV_ALARM_BLOCKED, KV_ALARM_DISK_FULL } from "../../../gen/kv.ts";
+import {
+  KV_ALARM_AT_LIMIT,
+  KV_ALARM_BEHIND,
+  KV_ALARM_BLOCKED,
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_MEMORY_FULL,
+} from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { type Health, healthOf } from "../../../protocol/health.ts";
 import type { Peer } from "../peers/peer.ts";
@@ -7,6 +13,8 @@ import { Lag } from "./lag.ts";
 
 const FOLLOWER_CHECK_MS = 1_000;
 const ALARM_AFTER_CHECKS = 10;
+/** The alarms with which a member reports that it has no memory for more state. See RAFT_HEALTH in `idl/raft.x`. */
+export const STATE_FROZEN: number = KV_ALARM_MEMORY_FULL | KV_ALARM_AT_LIMIT;
 
 /** The health of a voter that keeps up with the log, but whose release does not report its health. */
 const UNREPORTED = { state: "unreported", cause: "none" } as const;
@@ -64,6 +72,25 @@ export class FollowerHealth {
     return 2 * unable >= voters.length ? refusal : undefined;
   }
 
+  /** A voter that has reported that it has no memory for more state, or 0 if there is none. */
+  get frozenVoter(): ServerId {
+    for (const [server, { alarms }] of this.voters)
+      if (typeof alarms === "number" && (alarms & STATE_FROZEN) === STATE_FROZEN) return server;
+    return 0;
+  }
+
+  /** Asks the voters for their health now, instead of at the next check. */
+  askForAlarms(): void {
+    for (const [server, voter] of this.voters) {
+      void this.parts.peers
+        .get(server)
+        ?.healthAlarms()
+        .then((alarms) => {
+          voter.alarms = alarms;
+        });
+    }
+  }
+
   /** Returns a voter's health, or undefined if it has not responded. */
   of(server: ServerId): VoterHealth | undefined {
     const peer = this.parts.peers.get(server);
@@ -108,9 +135,6 @@ export class FollowerHealth {
         alarms: null,
       };
       this.voters.set(server, voter);
-      void peer.healthAlarms().then((alarms) => {
-        voter.alarms = alarms;
-      });
       voter.lag.sample(commitIndex);
       const isLagging = voter.lag.isLate(this.matchIndexOf(server));
       if (isLagging && !voter.wasLagging)
@@ -119,6 +143,7 @@ export class FollowerHealth {
         );
       voter.wasLagging = isLagging;
     }
+    this.askForAlarms();
   }
 
   private matchIndexOf(server: ServerId): LogIndex {

@@ -28,6 +28,7 @@ import type { KeyMemory } from "../key-memory.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
 import { Backlog } from "./backlog.ts";
+import { STATE_FROZEN } from "./follower-health.ts";
 import { Lag } from "./lag.ts";
 import { SyncDelays } from "./sync-delays.ts";
 
@@ -49,6 +50,8 @@ export interface ServerHealthParts {
   readonly log: Pick<Log, "shortage" | "hasRoomFor" | "durableIndex" | "lastIndex">;
   readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
   readonly memory: Pick<KeyMemory, "isFull" | "isExhausted">;
+  /** Whether the measured memory has no room for more state. Default: it has. */
+  readonly isStateFrozen?: () => boolean;
   readonly peers: Pick<Peers, "isOneWay">;
   readonly disk: DiskCondition | undefined;
   readonly room: Pick<DiskRoom, "isUsedUp">;
@@ -86,12 +89,17 @@ export class ServerHealth {
 
   /** The KV_ALARM_ flags that encode the health, for clients and for the leader. */
   get alarms(): number {
-    const { memory } = this.parts;
+    const { memory, isStateFrozen } = this.parts;
     return (
       (this.faultAlarms() || this.delayAlarms()) |
-      (memory.isFull ? KV_ALARM_MEMORY_FULL : 0) |
+      (memory.isFull || isStateFrozen?.() === true ? KV_ALARM_MEMORY_FULL : 0) |
       (this.shortage === "space" ? 0 : this.lowSpaceAlarms())
     );
+  }
+
+  /** The same for the leader, which also needs to know whether this server can take more state. */
+  get alarmsForLeader(): number {
+    return this.alarms | (this.parts.isStateFrozen?.() === true ? STATE_FROZEN : 0);
   }
 
   /** The resource that this server lacks, or null if there is no shortage. */

@@ -1,0 +1,62 @@
+import type { ServerId } from "../../../raft/index.ts";
+import { KvStatus } from "../../gen/kv.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import { FROZEN_LASTS_AFTER_MS, GROWTH_ASK_BYTES } from "../policy.ts";
+import type { FollowerHealth } from "./health/follower-health.ts";
+import type { StateMemory } from "./state-memory.ts";
+
+export interface GrowthGateParts {
+  readonly self: ServerId;
+  readonly state: Pick<StateMemory, "isFrozen" | "usedBytes">;
+  readonly followers: Pick<FollowerHealth, "frozenVoter" | "askForAlarms">;
+  readonly account: Pick<MemoryAccount, "refusals"> | undefined;
+  readonly clock: Pick<Clock, "nowMs">;
+}
+
+export interface GrowthRefusal {
+  readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_NO_SPACE;
+  readonly message: string;
+}
+
+/**
+ * On the leader, stops the state from growing while a voter has exhausted its measured memory (ADR 59). That voter must
+ * apply whatever is committed, and the memory that its clients have used often cannot hold keys.
+ */
+export class GrowthGate {
+  private readonly parts: GrowthGateParts;
+  /** The size of the state when the voters were last asked. */
+  private askedAtBytes = 0;
+  private closedSinceMs: number | undefined;
+
+  constructor(parts: GrowthGateParts) {
+    this.parts = parts;
+  }
+
+  /** Returns the voter that has no memory for more state, or 0 if there is none. Call it for each write that adds state. */
+  findFrozen(): ServerId {
+    const { self, state, followers } = this.parts;
+    const { usedBytes } = state;
+    // The regular check of the voters' health is too rare for a bulk load.
+    if (Math.abs(usedBytes - this.askedAtBytes) >= GROWTH_ASK_BYTES) {
+      this.askedAtBytes = usedBytes;
+      followers.askForAlarms();
+    }
+    const server = state.isFrozen ? self : followers.frozenVoter;
+    if (server === 0) this.closedSinceMs = undefined;
+    return server;
+  }
+
+  /** Returns and counts a refusal. Clients retry through a short peak of memory, but not through a lasting shortage. */
+  refuse(server: ServerId): GrowthRefusal {
+    const { self, account, clock } = this.parts;
+    if (server === self && account !== undefined) account.refusals += 1;
+    this.closedSinceMs ??= clock.nowMs();
+    const isLasting = clock.nowMs() - this.closedSinceMs >= FROZEN_LASTS_AFTER_MS;
+    return refusal(
+      isLasting ? KvStatus.KV_NO_SPACE : KvStatus.KV_BUSY,
+      `server ${server} has used up its memory; nothing was written, but reads and deletes still work; give it more memory, restart it to free what its clients have used, or delete keys and discard history (kv_client compact)`,
+    );
+  }
+}
