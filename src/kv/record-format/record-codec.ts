@@ -85,7 +85,6 @@ function decodeFrom<T>(codec: Codec<T>, bytes: Uint8Array, start: number, end: n
   reader.reset(bytes, start, end);
   const value = codec.decode(reader);
   reader.finish();
-  reader.release();
   return value;
 }
 

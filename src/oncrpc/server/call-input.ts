@@ -83,6 +83,7 @@ export class CallInput extends RecordReader implements Holding {
 
   /** Returns false if the incomplete record must wait for room. Call it only when all complete records have started. */
   mayContinue(): boolean {
+    if (this.beganMs === undefined && this.upload === undefined) return true;
     if (this.isUploadComplete) this.endUpload();
     if (!this.isUpload) return true;
     // A call that could not start would take the room of other connections' uploads.

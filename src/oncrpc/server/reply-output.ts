@@ -125,7 +125,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
 
   private get usedBytes(): number {
     if (this.isExempt) return 0;
-    if (!this.isBlocked) return this.unsentBytes;
+    if (!this.isBlocked) return this.writer.position;
     // `allUnsentLimitBytes` limits unsent bytes. An owner with a budget needs the memory instead.
     return this.unsentBytes + this.behindBytes + (this.budget === undefined ? 0 : this.spentBytes);
   }

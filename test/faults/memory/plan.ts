@@ -34,7 +34,7 @@ export interface Plan {
 /** More than a server in 512 MiB accepts. A server with more memory gets no more, and so does not refuse. */
 const KEYS_MIB_MAX = 300;
 /** The number of leases and sessions together. With the larger number, they leave the keys less than their own limit. */
-const LEASES_AND_SESSIONS = [150_000, 150_000, 1_200_000];
+const LEASES_AND_SESSIONS = [100_000, 100_000, 100_000, 100_000, 1_200_000];
 
 const CLIENTS: Readonly<Record<LoadName, readonly [min: number, max: number]>> = {
   "idle connections": [600, 1_600],

@@ -17,8 +17,18 @@ export interface StateMemoryParts {
 /**
  * Charges keys, leases and sessions to the server's account, and limits their sum (ADR 59). Every member holds the same
  * state, so the leader's refusal protects all members that have as much memory.
+ *
+ * Every write reads the public fields, so they are computed only when the account checks the memory.
  */
 export class StateMemory {
+  /** The memory that is budgeted for the current keys, leases and sessions. */
+  usedBytes = 0;
+  /** The memory that leases and sessions leave for keys. */
+  forKeysBytes: number;
+  /** The memory that keys and sessions leave for leases. */
+  forLeasesBytes: number;
+  /** Whether the state must not grow, because the measured memory is exhausted. It may refill what deletes have freed. */
+  isFrozen = false;
   private readonly parts: StateMemoryParts;
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
   private readonly limitBytes: number;
@@ -27,33 +37,14 @@ export class StateMemory {
   private mostUsedBytes = 0;
 
   constructor(parts: StateMemoryParts) {
+    const { account } = parts;
     this.parts = parts;
     const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
-    const share = parts.account?.open("state", () => this.heldBytes(), unallocatedBytes);
+    const share = account?.open("state", () => this.heldBytes(), unallocatedBytes);
     this.limitBytes = (share ?? UNLIMITED_SHARE).limitBytes;
-  }
-
-  /** The memory that is budgeted for the current keys, leases and sessions. */
-  get usedBytes(): number {
-    const { store, leases, sessions } = this.parts.machine;
-    return store.indexBytes + leaseBytesOf(leases) + sessions.archivedBytes;
-  }
-
-  /** The memory that leases and sessions leave for keys. */
-  get forKeysBytes(): number {
-    return Math.max(0, this.limitBytes - leaseBytesOf(this.parts.machine.leases) - this.sessionBytes);
-  }
-
-  /** The memory that keys and sessions leave for leases. */
-  get forLeasesBytes(): number {
-    return Math.max(0, this.limitBytes - this.parts.machine.store.indexBytes - this.sessionBytes);
-  }
-
-  /** Whether the state must not grow, because the measured memory is exhausted. It may refill what deletes have freed. */
-  get isFrozen(): boolean {
-    const { account } = this.parts;
-    if (account?.isExhausted !== true) return false;
-    return account.isCritical || this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
+    this.forKeysBytes = this.limitBytes;
+    this.forLeasesBytes = this.limitBytes;
+    account?.onCheck(() => this.update(account));
   }
 
   /** Whether there is memory for a further copy of the leases and sessions. The first copy is part of their budget. */
@@ -74,18 +65,27 @@ export class StateMemory {
     const { store, leases, sessions } = this.parts.machine;
     this.mostKeyBytes = Math.max(this.mostKeyBytes, store.indexBytes);
     this.mostLeaseBytes = Math.max(this.mostLeaseBytes, leaseBytesOf(leases));
-    this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
     return this.mostKeyBytes + this.mostLeaseBytes + sessions.archivedBytes;
   }
 
+  private update(account: MemoryAccount): void {
+    const { store, leases, sessions } = this.parts.machine;
+    const keyBytes = store.indexBytes;
+    const leaseBytes = leaseBytesOf(leases);
+    this.usedBytes = keyBytes + leaseBytes + sessions.archivedBytes;
+    this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
+    const leftBytes = this.limitBytes - this.liveSessionBytes;
+    this.forKeysBytes = Math.max(0, leftBytes - leaseBytes);
+    this.forLeasesBytes = Math.max(0, leftBytes - keyBytes);
+    const isAtPeak = this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
+    this.isFrozen = account.isExhausted && (isAtPeak || account.isCritical);
+  }
+
   /** Only a write removes expired sessions, so they must not be the reason why writes are refused. */
-  private get sessionBytes(): number {
+  private get liveSessionBytes(): number {
     const { machine, logTime } = this.parts;
-    const { archivedBytes } = machine.sessions;
-    if (archivedBytes === 0 || this.usedBytes <= this.limitBytes) return archivedBytes;
     const nowMs = logTime.nowMs();
-    return nowMs === undefined
-      ? archivedBytes
-      : machine.sessions.archivedBytesSince(nowMs - SESSION_IDLE_LIMIT_MS);
+    if (nowMs === undefined) return machine.sessions.archivedBytes;
+    return machine.sessions.archivedBytesSince(nowMs - SESSION_IDLE_LIMIT_MS);
   }
 }

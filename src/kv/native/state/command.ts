@@ -121,7 +121,6 @@ export class CommandDecoder {
       throw new XdrError("XDR_BAD_UNION", `no write has the procedure number ${proc}`, "command.proc");
     const args = write.args.decode(reader);
     reader.finish("command");
-    reader.release();
     return { logTimeMs, rightsVersion, clockMs, user, name: write.name, args };
   }
 }

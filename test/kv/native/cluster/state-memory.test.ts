@@ -26,6 +26,7 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
   const plan = { ...memoryPlan(512 * MIB, "native"), commonBytes: 3 * MIB };
   const { cluster, server, kv, put } = await clusterWith(new MemoryAccount(plan, () => 0));
   await cluster.complete(kv.put("expiring", "v", { ttlMs: 3_600_000 }), "a key with a lease");
+  server.memory!.check();
   const { key_memory, lease_memory } = server.node.gauges;
   assert.is(key_memory!()!.limit, 3 * MIB - lease_memory!()!.used);
   assert.is(lease_memory!()!.limit, 3 * MIB - key_memory!()!.used);

@@ -36,13 +36,15 @@ function bench() {
 }
 
 test("sessions take memory from the keys until they expire, although only the next write removes them", () => {
-  const { archive, machine, time, keys } = bench();
+  const { archive, machine, time, account, keys } = bench();
   machine.store.indexBytes = PLAN.commonBytes - 50;
   assert.not.ok(keys.isFull);
   archive.add("session1", { sequence: 1, last: new Uint8Array(4) }, { lastUsedMs: 0, lastUsedIndex: 1 });
   time.nowMs = SESSION_IDLE_LIMIT_MS;
+  account.check();
   assert.ok(keys.isFull);
   time.nowMs += 1;
+  account.check();
   assert.not.ok(keys.isFull);
 });
 

@@ -40,6 +40,8 @@ interface Voter {
  * entries, because a working connection does not prove that entries arrive.
  */
 export class FollowerHealth {
+  /** A voter that has reported that it has no memory for more state, or 0 if there is none. */
+  frozenVoter: ServerId = 0;
   private readonly parts: FollowerHealthParts;
   /** The voters that were reachable at the last check in this term. */
   private voters = new Map<ServerId, Voter>();
@@ -72,13 +74,6 @@ export class FollowerHealth {
     return 2 * unable >= voters.length ? refusal : undefined;
   }
 
-  /** A voter that has reported that it has no memory for more state, or 0 if there is none. */
-  get frozenVoter(): ServerId {
-    for (const [server, { alarms }] of this.voters)
-      if (typeof alarms === "number" && (alarms & STATE_FROZEN) === STATE_FROZEN) return server;
-    return 0;
-  }
-
   /** Asks the voters for their health now, instead of at the next check. */
   askForAlarms(): void {
     for (const [server, voter] of this.voters) {
@@ -87,6 +82,7 @@ export class FollowerHealth {
         ?.healthAlarms()
         .then((alarms) => {
           voter.alarms = alarms;
+          this.findFrozenVoter();
         });
     }
   }
@@ -112,6 +108,7 @@ export class FollowerHealth {
     const { raft, clock } = this.parts;
     if (raft.role !== "leader" || raft.term !== this.checkedTerm) {
       this.voters.clear();
+      this.frozenVoter = 0;
       this.nextCheckMs = 0;
     }
     if (raft.role !== "leader" || clock.nowMs() < this.nextCheckMs) return;
@@ -143,7 +140,14 @@ export class FollowerHealth {
         );
       voter.wasLagging = isLagging;
     }
+    this.findFrozenVoter();
     this.askForAlarms();
+  }
+
+  private findFrozenVoter(): void {
+    const isFrozen = ({ alarms }: Voter): boolean =>
+      typeof alarms === "number" && (alarms & STATE_FROZEN) === STATE_FROZEN;
+    this.frozenVoter = [...this.voters].find(([, voter]) => isFrozen(voter))?.[0] ?? 0;
   }
 
   private matchIndexOf(server: ServerId): LogIndex {
