@@ -33,6 +33,9 @@ export class MemoryPool {
     const freeBytes = this.limitBytes - this.usedBytes - bytes;
     const reserveBytes = POOL_RESERVE_SHARE * (freeBytes + RESERVE_FACTOR * this.limitBytes);
     if (heldBytes + bytes <= Math.max(freeBytes, reserveBytes, POOL_GUARANTEED_BYTES)) return true;
+    // A pool that has shrunk can be too small for a single call, which must not be refused for ever.
+    if (heldBytes === 0 && this.usedBytes < this.limitBytes && this.limitBytes < this.ceilingBytes)
+      return true;
     this.refusals += 1;
     return false;
   }

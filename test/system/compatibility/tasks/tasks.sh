@@ -128,7 +128,7 @@ http GET /livez && http GET /readyz
 metrics
 
 ## Status
-kv_client status -o json | shape
+kv_client status -o json | jq '(.. | .resources? | arrays) |= INDEX(.name)' | shape
 until_ok kv_client status --check
 kv_client whoami -o json
 
