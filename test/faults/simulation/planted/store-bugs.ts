@@ -34,9 +34,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "changes of sessions are lost with a checkpoint that failed",
     file: "src/kv/native/store/checkpoint-writer.ts",
-    find: "for (const { id, state } of changes) this.unsaved.set(toLatin1(id), state);",
-    replace:
-      "this.unsaved.clear();\n    for (const { id, state } of changes) this.unsaved.set(toLatin1(id), state);",
+    find: "for (const { id, state } of changes)\n",
+    replace: "this.unsaved.clear();\n    for (const { id, state } of changes)\n",
   },
   {
     name: "checklist 9: the log begins anew before the snapshot is on disk",
