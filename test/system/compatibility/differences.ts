@@ -38,7 +38,20 @@ const OLDER_STATUS_ROWS = [
   "9004  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
 ];
 
+/** The new rows of the table of resources, by the row that follows them. A released test expects a gauge for each row. */
+const NEW_RESOURCES = {
+  "heap: {": "memory: 0, ",
+  "history: {": "held_key_memory: 0, ",
+  "etcd_catch_ups: {": "etcd_results: 0, etcd_unread_results: 0, ",
+};
+
 export const TEST_EDITS: readonly TestEdit[] = [
+  ...Object.entries(NEW_RESOURCES).map(([next, rows]) => ({
+    cites: "addition",
+    file: "released/src/kv/protocol/resources.ts",
+    released: next,
+    today: rows + next,
+  })),
   ...OLDER_STATUS_ROWS.map((row) => ({
     cites: "status-shows-own-memory",
     file: "test/cli/kv-client/status.test.ts",

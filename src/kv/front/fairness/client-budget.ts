@@ -1,4 +1,5 @@
 import type { ConnectionBudget, Upload } from "../../../oncrpc/connection-budget.ts";
+import { UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
 import { KV_PROGRAM, KV_VALUE_MAX } from "../../gen/kv.ts";
 import type { Naming } from "../../platform/certs/identity.ts";
@@ -116,6 +117,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 
   noteSending(bytes: number): void {
+    this.share.hasSentBulk ||= bytes > UPLOAD_BYTES;
     this.shared.turns.noteSending(bytes);
   }
 

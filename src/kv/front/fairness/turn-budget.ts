@@ -27,6 +27,7 @@ export class TurnBudget {
   private running: TurnShare | undefined;
   private runningSinceMs = 0;
   private hasNewConnection = false;
+  private favoursNewest = false;
   /** When clients' work paused for new connections, or undefined if it is not paused. */
   private pausedSinceMs: number | undefined;
 
@@ -112,7 +113,7 @@ export class TurnBudget {
     // A paused turn begins with its budget used up.
     this.usedMs = isPaused ? TURN_MS : 0;
     if (isPaused) this.openTurn();
-    else if (this.throttled.size > 0) this.resumeLightestFirst();
+    else if (this.throttled.size > 0) this.resumeThrottled();
   };
 
   /** Starts, continues or ends the pause for new connections. Returns whether it covers the next turn. */
@@ -128,15 +129,28 @@ export class TurnBudget {
     return false;
   }
 
-  private resumeLightestFirst(): void {
+  private resumeThrottled(): void {
     this.openTurn();
     for (const share of this.throttled) share.enterTurn(this.turn);
-    for (const share of [...this.throttled].sort((a, b) => a.pastMs - b.pastMs)) {
+    for (const share of this.nextOrder()) {
       if (this.usedMs >= RESUME_MS) return;
       this.throttled.delete(share);
       share.resume();
       this.endSteps();
     }
+  }
+
+  /**
+   * Returns the throttled shares, lightest first. The clients of a fleet that starts together all look light until their
+   * large responses have been made. Every other time, the light shares that came last therefore go first, so that a
+   * small call does not wait for that whole burst.
+   */
+  private nextOrder(): TurnShare[] {
+    const lightestFirst = [...this.throttled].sort((a, b) => a.pastMs - b.pastMs);
+    this.favoursNewest = !this.favoursNewest;
+    if (!this.favoursNewest) return lightestFirst;
+    const light = [...this.throttled].filter(({ isLight }) => isLight);
+    return [...light.reverse(), ...lightestFirst.filter(({ isLight }) => !isLight)];
   }
 }
 
@@ -147,6 +161,8 @@ export class TurnShare {
   /** The time used in earlier turns, of which recent turns count most. */
   pastMs = 0;
   isThrottled = false;
+  /** Whether the client has received large output, most of whose cost is not measured in steps. */
+  hasSentBulk = false;
   private turn = 0;
   private readonly budget: TurnBudget;
   private readonly onThrottled: () => void;
@@ -157,6 +173,10 @@ export class TurnShare {
     this.budget = budget;
     this.onThrottled = onThrottled;
     this.onResume = onResume;
+  }
+
+  get isLight(): boolean {
+    return this.pastMs < SLICE_MS && !this.hasSentBulk;
   }
 
   /** Runs synchronous work as one step: at once if there is time, and otherwise in a later turn, in order. */

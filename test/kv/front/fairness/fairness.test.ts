@@ -200,6 +200,25 @@ benchTest(
   },
 );
 
+benchTest("a small read does not wait for a fleet whose first reads are all costly", async (bench) => {
+  const barrier = new Promise(setImmediate);
+  let made = 0;
+  bench.engine = async (_name, { peer }) => {
+    await barrier;
+    // Even starting a call takes some time, which makes the newest caller look heaviest.
+    if (peer === "late") bench.nowMs += 0.01;
+    return new LateResult(() => {
+      made += 1;
+      return peer === "late" ? SERVED : bench.work(SERVED);
+    });
+  };
+  const fleet = Promise.all(times(500, (at) => bench.kv(`fleet:${at}`).get(GET)));
+  while (made < 20) await new Promise(setImmediate);
+  await bench.kv("late").get(GET);
+  assert.ok(made < 100, `it waited for ${made} responses`);
+  await fleet;
+});
+
 benchTest("a renewal overtakes the waiting calls of its own connection", async (bench) => {
   bench.engine = async () => new LateResult(() => bench.work(SERVED));
   const client = bench.kv("heavy");
