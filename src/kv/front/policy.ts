@@ -93,6 +93,10 @@ export const UPLOAD_CHECK_MS = 25;
 export const FAST_UPLOAD_BYTES: number = 64 << 10;
 /** An upload loses its room if it is slower than the slowest supported link for this many checks. */
 export const UPLOAD_STALLED_CHECKS = 20;
+/** An upload up to this size need not wait for larger ones. */
+export const MODEST_UPLOAD_BYTES: number = 256 << 10;
+/** The room for such uploads beyond the share of the running uploads. It fits into the rest of the smallest share. */
+export const MODEST_UPLOADS_ROOM_BYTES: number = 512 << 10;
 /** The share of the memory for uploads that running uploads may reserve. The rest is for those that wait or have stalled. */
 export const RUNNING_UPLOADS_SHARE: number = 3 / 4;
 /** The share of the pool for requests that large requests may use. The rest remains for other requests. */

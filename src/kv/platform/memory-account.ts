@@ -1,3 +1,4 @@
+import { GrowthAllowance } from "./growth-allowance.ts";
 import { type MemoryPlan, Rank, SHARES, type ShareName } from "./memory-plan.ts";
 import type { Clock } from "./ports.ts";
 
@@ -28,8 +29,8 @@ interface Holder {
   readonly guaranteedBytes: number;
   readonly usedBytes: () => number;
   readonly unallocatedBytes: (() => number) | undefined;
-  /** The use when the memory became exhausted, or Infinity while it is not exhausted. */
-  frozenBytes: number;
+  /** Limits the share's growth while the memory is exhausted. */
+  allowance: GrowthAllowance | undefined;
 }
 
 /**
@@ -62,7 +63,7 @@ export class MemoryAccount {
     return this.plan.exhaustedBytes - this.measuredBytes - this.unallocatedBytes;
   }
 
-  /** Whether the measured memory is so near the limit that no share may grow beyond its guarantee. */
+  /** Whether the measured memory is so near the limit that a share may grow only into memory that the process has already. */
   get isExhausted(): boolean {
     return this.headroomBytes <= 0;
   }
@@ -85,12 +86,12 @@ export class MemoryAccount {
   open(name: ShareName, usedBytes: () => number, unallocatedBytes?: () => number): MemoryShare {
     const guaranteedBytes = this.plan.guaranteedBytes[name];
     const { rank } = SHARES[name];
-    const holder = {
+    const holder: Holder = {
       rank,
       guaranteedBytes,
       usedBytes,
       unallocatedBytes,
-      frozenBytes: Number.POSITIVE_INFINITY,
+      allowance: undefined,
     };
     this.holders.set(name, holder);
     const limitBytes = (): number => this.limitOf(holder);
@@ -100,6 +101,12 @@ export class MemoryAccount {
         return limitBytes();
       },
     };
+  }
+
+  /** Whether the memory is exhausted, and a share has used up its `GrowthAllowance`. */
+  hasOutgrown(name: ShareName): boolean {
+    const holder = this.holders.get(name);
+    return holder?.allowance !== undefined && holder.usedBytes() >= holder.allowance.limitBytes;
   }
 
   /** Calls `listener` after each check, so that the owner of a share can free memory or start work that has waited. */
@@ -128,17 +135,18 @@ export class MemoryAccount {
     for (const holder of this.holders.values()) {
       const usedBytes = holder.usedBytes();
       explainedBytes += usedBytes;
-      // A share may refill what it frees meanwhile. The allocator reuses that memory, but rarely returns it to the system.
-      if (!isExhausted) holder.frozenBytes = Number.POSITIVE_INFINITY;
-      else if (holder.frozenBytes === Number.POSITIVE_INFINITY) holder.frozenBytes = usedBytes;
+      if (isExhausted) holder.allowance ??= new GrowthAllowance(usedBytes, this.measuredBytes);
+      else holder.allowance = undefined;
+      holder.allowance?.update(usedBytes, this.measuredBytes, !this.isCritical);
     }
     this.missedBytes = Math.max(0, this.measuredBytes + this.unallocatedBytes - explainedBytes);
     for (const listener of this.listeners) listener();
   }
 
   private limitOf(holder: Holder): number {
-    const { rank, guaranteedBytes, frozenBytes } = holder;
-    return Math.max(guaranteedBytes, Math.min(guaranteedBytes + this.roomAt(rank, holder), frozenBytes));
+    const { rank, guaranteedBytes, allowance } = holder;
+    const allowedBytes = allowance?.limitBytes ?? Number.POSITIVE_INFINITY;
+    return Math.max(guaranteedBytes, Math.min(guaranteedBytes + this.roomAt(rank, holder), allowedBytes));
   }
 
   /**

@@ -82,7 +82,7 @@ export interface MemoryPlan {
   readonly runtimeBytes: number;
   readonly replicationBytes: number;
   readonly pageCacheBytes: number;
-  /** The measured memory from which nothing may grow beyond its guarantee. */
+  /** The measured memory from which nothing beyond the guarantees may make it rise further. */
   readonly exhaustedBytes: number;
   /** The memory that each share can use whatever the others hold. */
   readonly guaranteedBytes: Readonly<Record<ShareName, number>>;

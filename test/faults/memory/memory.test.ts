@@ -1,4 +1,4 @@
-// test-budget-s: 70
+// test-budget-s: 90
 // test-limit-ms: 400000
 /** The short form of `npm run memory-limits`: a fixed plan in half the memory, without a gateway. */
 import { test } from "uvu";

@@ -55,7 +55,7 @@ test("memory that the estimates miss holds back uploads, but neither connections
   assert.is(uploads.limitBytes, uploadsBytes);
 });
 
-test("while the memory is exhausted, a share may refill what it frees, but may not grow", () => {
+test("while the memory is exhausted, a share may refill what it frees, and grow by one step", () => {
   const bench = new Bench();
   const { used, account, connections } = bench;
   used.connections = 100 * MIB;
@@ -66,10 +66,27 @@ test("while the memory is exhausted, a share may refill what it frees, but may n
   used.connections = 0;
   bench.extraBytes += 100 * MIB;
   account.check();
-  assert.is(connections.limitBytes, 100 * MIB);
+  assert.is(connections.limitBytes, 105 * MIB);
   bench.extraBytes = 0;
   account.check();
   assert.ok(connections.limitBytes > 300 * MIB);
+});
+
+/** Returns by how many MiB the state grows in exhausted memory, of which this much is free for reuse. */
+function growthIn(reusableMib: number): number {
+  const bench = new Bench();
+  bench.extraBytes = PLAN.exhaustedBytes - PLAN.runtimeBytes;
+  let grownMib = 0;
+  for (bench.account.check(); !bench.account.hasOutgrown("state"); bench.account.check()) {
+    grownMib += 1;
+    bench.used.state += MIB;
+    if (grownMib <= reusableMib) bench.extraBytes -= MIB;
+  }
+  return grownMib;
+}
+
+test("after a burst, the state grows into the memory that the allocator has kept, and stops when the process grows", () => {
+  assert.equal([0, 60].map(growthIn), [5, 65]);
 });
 
 test("memory that is allocated on demand counts as if it had been measured", () => {

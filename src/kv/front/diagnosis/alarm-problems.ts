@@ -78,6 +78,7 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_MEMORY_FULL,
     text: "has no memory for more keys, so puts are rejected",
     advice: (report, up) =>
+      adviceOnExhaustion(report) ??
       adviceOnHeldKeys(report, up) ??
       "delete keys (kv_client du counts them by prefix) and compact the history (kv_client compact), or give it more memory and a larger --key-memory-mib",
     isSerious: true,
@@ -172,4 +173,11 @@ export function alarmProblems(up: readonly UpReport[]): Problem[] {
       return { server: of, text, advice, isSerious: one.isSerious === true };
     }),
   );
+}
+
+/** Returns the advice for a server whose memory is used up although its keys are within their limit. */
+function adviceOnExhaustion({ resources }: UpReport): string | undefined {
+  const keys = resources?.find(({ name }) => name === "key_memory");
+  if (keys === undefined || keys.limit === null || keys.used > keys.limit) return undefined;
+  return "its keys are within their limit, so restart it to free what its clients have used, and give it more memory if this recurs";
 }

@@ -2,7 +2,13 @@ import type { Upload } from "../../../oncrpc/connection-budget.ts";
 import { SLOWEST_BYTES_PER_MS } from "../../platform/liveness/policy.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
-import { FAST_UPLOAD_BYTES, UPLOAD_CHECK_MS, UPLOAD_STALLED_CHECKS } from "../policy.ts";
+import {
+  FAST_UPLOAD_BYTES,
+  MODEST_UPLOAD_BYTES,
+  MODEST_UPLOADS_ROOM_BYTES,
+  UPLOAD_CHECK_MS,
+  UPLOAD_STALLED_CHECKS,
+} from "../policy.ts";
 
 /** An upload counts as stalled if it receives less than this in `UPLOAD_STALLED_CHECKS` checks. */
 const LEAST_PROGRESS_BYTES = SLOWEST_BYTES_PER_MS * UPLOAD_CHECK_MS * UPLOAD_STALLED_CHECKS;
@@ -16,7 +22,9 @@ export interface UploadLimits {
 
 /**
  * Decides when a large request is read (ADR 59). Until then, TCP holds back its data, so the request costs little memory
- * and is never refused after its upload. Requests start in the order of their arrival.
+ * and is never refused after its upload. Requests start in the order of their arrival, with two exceptions that keep
+ * slow clients from blocking others. A modest request has some room of its own. And the room of a stalled upload goes to
+ * the newest request, because those that came with the stalled one may well stall too.
  *
  * | state | what it holds | transitions |
  * |---|---|---|
@@ -67,7 +75,7 @@ export class UploadQueue {
 
   /** Starts an upload, or queues it. */
   enter(upload: QueuedUpload): void {
-    if (this.waiting.size === 0 && this.hasRoomFor(upload)) this.start(upload);
+    if ((this.waiting.size === 0 || isModest(upload)) && this.hasRoomFor(upload)) this.start(upload);
     else this.waiting.add(upload);
     this.scheduleCheck();
   }
@@ -81,9 +89,10 @@ export class UploadQueue {
     this.startWaiting();
   }
 
-  private hasRoomFor({ bytes }: QueuedUpload): boolean {
+  private hasRoomFor(upload: QueuedUpload): boolean {
     const { limits, runningBytes } = this;
-    if (runningBytes > 0 && runningBytes + bytes > limits.receivingBytes()) return false;
+    const receivingBytes = limits.receivingBytes() + (isModest(upload) ? MODEST_UPLOADS_ROOM_BYTES : 0);
+    if (runningBytes > 0 && runningBytes + upload.bytes > receivingBytes) return false;
     // Requests that stay unanswered, because their clients do not read, must not stop all other uploads.
     const isOverdue = this.waiting.size > 0 && this.checksSinceStart >= UPLOAD_STALLED_CHECKS;
     return isOverdue || this.workingBytes + baseCost(this.fastBytes) < limits.workingBytes();
@@ -121,6 +130,7 @@ export class UploadQueue {
     this.isCheckScheduled = false;
     this.checksSinceStart += 1;
     this.fastBytes = 0;
+    const runningCount = this.running.size;
     for (const upload of this.running) {
       upload.check();
       if (upload.isFast) this.fastBytes += upload.bytes;
@@ -128,9 +138,23 @@ export class UploadQueue {
       this.running.delete(upload);
       this.runningBytes -= upload.bytes;
     }
+    if (this.running.size < runningCount) this.favourNewest();
     this.startWaiting();
     this.scheduleCheck();
   }
+
+  /** Moves the newest waiting upload to the head of the queue. */
+  private favourNewest(): void {
+    const older = [...this.waiting].slice(0, -1);
+    for (const upload of older) {
+      this.waiting.delete(upload);
+      this.waiting.add(upload);
+    }
+  }
+}
+
+function isModest({ bytes }: QueuedUpload): boolean {
+  return bytes <= MODEST_UPLOAD_BYTES;
 }
 
 class QueuedUpload implements Upload {

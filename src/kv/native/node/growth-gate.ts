@@ -56,7 +56,7 @@ export class GrowthGate {
     const isLasting = clock.nowMs() - this.closedSinceMs >= FROZEN_LASTS_AFTER_MS;
     return refusal(
       isLasting ? KvStatus.KV_NO_SPACE : KvStatus.KV_BUSY,
-      `server ${server} has used up its memory; nothing was written, but reads and deletes still work; give it more memory, restart it to free what its clients have used, or delete keys and discard history (kv_client compact)`,
+      `server ${server} has used up its memory; nothing was written, but reads and deletes still work; restart it to free what its clients have used, and give it more memory if this recurs`,
     );
   }
 }

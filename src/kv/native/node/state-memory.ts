@@ -10,6 +10,8 @@ export interface StateMemoryParts {
   readonly logTime: Pick<LogTime, "nowMs">;
   /** The server's account. Without it, only the separate limits on keys, leases and sessions apply. */
   readonly account: MemoryAccount | undefined;
+  /** The state may use this much even if its share is less, so that the limit on keys can be reached. Default: 0. */
+  readonly leastBytes?: number | undefined;
   /** Whether a backup is open, which holds a copy of the leases and sessions. */
   readonly isCopied: () => boolean;
 }
@@ -41,7 +43,7 @@ export class StateMemory {
     this.parts = parts;
     const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
     const share = account?.open("state", () => this.heldBytes(), unallocatedBytes);
-    this.limitBytes = (share ?? UNLIMITED_SHARE).limitBytes;
+    this.limitBytes = Math.max((share ?? UNLIMITED_SHARE).limitBytes, parts.leastBytes ?? 0);
     this.forKeysBytes = this.limitBytes;
     this.forLeasesBytes = this.limitBytes;
     account?.onCheck(() => this.update(account));
@@ -78,7 +80,7 @@ export class StateMemory {
     this.forKeysBytes = Math.max(0, leftBytes - leaseBytes);
     this.forLeasesBytes = Math.max(0, leftBytes - keyBytes);
     const isAtPeak = this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
-    this.isFrozen = account.isExhausted && (isAtPeak || account.isCritical);
+    this.isFrozen = account.hasOutgrown("state") && (isAtPeak || account.isCritical);
   }
 
   /** Only a write removes expired sessions, so they must not be the reason why writes are refused. */

@@ -82,6 +82,8 @@ export interface MemberOptions {
   readonly leaseMemoryBytes: (leftBytes: number) => number;
   /** The account that keys, leases and sessions are charged to. Default: none. */
   readonly memory?: MemoryAccount;
+  /** The memory that they may use together even if their share of the account is less. Default: 0. */
+  readonly leastStateBytes?: number;
   /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
@@ -325,13 +327,9 @@ export class Member implements KnownRights {
   }
 
   private makeStateMemory(): StateMemory {
-    const { machine, memory: account } = this.options;
-    return new StateMemory({
-      machine,
-      logTime: this.logTime,
-      account,
-      isCopied: () => this.snapshots.areOpen,
-    });
+    const { machine, memory: account, leastStateBytes: leastBytes } = this.options;
+    const isCopied = (): boolean => this.snapshots.areOpen;
+    return new StateMemory({ machine, logTime: this.logTime, account, leastBytes, isCopied });
   }
 
   private makeGrowthGate(): GrowthGate {

@@ -340,6 +340,7 @@ export class KvServer {
       keyMemoryBytes: () => this.keyMemoryBytes,
       leaseMemoryBytes: (leftBytes) => leaseLimitBytes(MEMORY_BYTES, machine.store.indexBytes, leftBytes),
       memory: port.memory,
+      leastStateBytes: this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
       space: {
         freeBytes: async () => (await opened.disk.space())?.freeBytes,

@@ -84,6 +84,19 @@ for (const [kind, bytesPerCheck] of [
     assert.equal(bench.woken, [1, 0]);
   });
 
+test("a newcomer waits for one stalled upload, not for all that came before it", () => {
+  const bench = new Bench(1, 100);
+  bench.begin(60);
+  bench.check(UPLOAD_STALLED_CHECKS);
+  assert.equal(bench.woken, [59]);
+});
+
+test("a modest upload passes slow large ones that have taken all room", () => {
+  const bench = new Bench(3, 100);
+  bench.begin(16);
+  assert.equal(bench.begin(3, 200_000), [true, true, false]);
+});
+
 test("requests that are never answered delay other uploads, but do not stop them", () => {
   const bench = new Bench(100, 1);
   bench.queue.work(10 * MIB);

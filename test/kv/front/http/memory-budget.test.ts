@@ -199,7 +199,8 @@ test(
     const budget = scarce();
     const stalled = Array.from({ length: 5 }, () => begin(budget, LARGE, MIB));
     for (const { stream } of stalled) stream.write(Buffer.alloc(MIB - 1));
-    for (const { stream } of stalled) {
+    // The room of a stalled upload goes to the newest one.
+    for (const { stream } of [stalled[0]!, ...stalled.slice(1).reverse()]) {
       await until(() => stream.readableLength + stream.writableLength === 0, "the upload is read");
       check(3 * UPLOAD_STALLED_CHECKS);
     }

@@ -47,10 +47,14 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
 
 for (const role of ["leader", "follower"])
   test(`the state grows no further while the measured memory of a ${role} is exhausted`, async () => {
-    const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL });
+    const cluster = new SimulatedCluster({
+      servers: 3,
+      level: FEATURE_LEVEL,
+      log: { segmentBytes: 1 << 22 },
+    });
     let exhaustedId = 0;
     for (const server of cluster.servers) {
-      const measure = () => (server.id === exhaustedId ? 460 : 100) * MIB;
+      const measure = () => (server.id === exhaustedId ? 450 * MIB + server.machine.store.indexBytes : 0);
       server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
     }
     await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
@@ -66,6 +70,14 @@ for (const role of ["leader", "follower"])
     assert.is((await put()).status, KvStatus.KV_OK);
 
     await exhaust(role === "leader" ? leader.id : cluster.followers()[0]!.id);
+    assert.is((await put()).status, KvStatus.KV_OK, "exhausted memory alone refuses nothing");
+    for (let batch = 0; batch < 6; batch++) {
+      let txn = kv.txn();
+      for (let at = 0; at < 250; at++) txn = txn.put(`${batch}/${at}/`.padEnd(4_000, "x"), "v");
+      await cluster.complete(txn.commit(), "keys are put");
+    }
+    await cluster.converge();
+    await exhaust(exhaustedId);
 
     assert.is((await put()).status, KvStatus.KV_BUSY);
     await cluster.advance(FROZEN_LASTS_AFTER_MS);

@@ -66,9 +66,23 @@ test("with exhausted memory, the state may refill what deletes have freed, unles
     return state.isFrozen;
   };
   assert.equal(
-    [isFrozenAt(200, 430), isFrozenAt(210, 450), isFrozenAt(150, 450), isFrozenAt(150, 480)],
+    [isFrozenAt(200, 440), isFrozenAt(210, 450), isFrozenAt(150, 450), isFrozenAt(150, 480)],
     [false, true, false, true],
   );
+});
+
+test("a limit on keys that is set above the state's share can be reached", () => {
+  const { machine, account } = bench();
+  const parts = {
+    machine,
+    logTime: { nowMs: () => 0 },
+    account,
+    leastBytes: 400 * MIB,
+    isCopied: () => false,
+  };
+  const state = new StateMemory(parts as unknown as StateMemoryParts);
+  account.check();
+  assert.is(state.forKeysBytes, 400 * MIB);
 });
 
 test("a second copy of many leases needs room of its own", () => {

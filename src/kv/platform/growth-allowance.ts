@@ -1,0 +1,36 @@
+/** Growth below this size is too little to be blamed for a rise of the measured memory. It is also the rise that counts. */
+const NOISE_BYTES = 1 << 20;
+/** A share grows by this much before it is judged. Keys take their memory in chunks of 1 MiB, and fill them later. */
+const STEP_BYTES = 4 << 20;
+
+/**
+ * How far a share may grow while a server's memory is exhausted: step by step, as long as the measured memory does not
+ * rise with it. The allocator rarely returns memory to the system, so the measurement can stay high after a burst,
+ * although much of that memory is free for reuse.
+ */
+export class GrowthAllowance {
+  /** The share's use at the start of the current step. */
+  private baseBytes: number;
+  /** The highest measurement, and the highest one for which this share's growth is not to blame. */
+  private peakBytes: number;
+  private blamelessBytes: number;
+
+  constructor(usedBytes: number, measuredBytes: number) {
+    this.baseBytes = usedBytes;
+    this.peakBytes = measuredBytes;
+    this.blamelessBytes = measuredBytes;
+  }
+
+  get limitBytes(): number {
+    return this.baseBytes + STEP_BYTES + NOISE_BYTES;
+  }
+
+  /** @param mayAdvance  whether the share may begin another step */
+  update(usedBytes: number, measuredBytes: number, mayAdvance: boolean): void {
+    const grownBytes = usedBytes - this.baseBytes;
+    this.peakBytes = Math.max(this.peakBytes, measuredBytes);
+    const wasFree = this.peakBytes - this.blamelessBytes < NOISE_BYTES;
+    if (grownBytes < NOISE_BYTES) this.blamelessBytes = this.peakBytes;
+    else if (grownBytes >= STEP_BYTES && wasFree && mayAdvance) this.baseBytes = usedBytes;
+  }
+}
