@@ -17,6 +17,8 @@ export const NEW_CONNECTION_MS = 1_000;
  */
 export const LONG_POLL_SHARE: number = 7 / 8;
 
+/** How many connections a server with exhausted memory admits briefly above its limit, to see whether they are members. */
+export const EXHAUSTED_GUESTS = 64;
 /** The memory of a connection without TLS, as measured on Node.js 20 to 26. */
 export const CONNECTION_BYTES: number = 16 << 10;
 /** The memory of a connection with TLS. */

@@ -5,6 +5,7 @@ import type { Fairness } from "./fairness/fairness.ts";
 import {
   CONNECTION_BYTES,
   DELAYED_REFUSALS_SHARE,
+  EXHAUSTED_GUESTS,
   RESULTS_SHARE,
   TLS_CONNECTION_BYTES,
   TLS_INPUT_BYTES,
@@ -67,7 +68,7 @@ export class PortMemory {
   }
 
   private adapt(): void {
-    const { rpc, fairness, watcherSlots, hasTls } = this.parts;
+    const { account, rpc, fairness, watcherSlots, hasTls } = this.parts;
     const { uploads } = this;
     const roomBytes = this.connections.limitBytes - this.connectionsBytes;
     const room = Math.floor(roomBytes / (hasTls ? TLS_CONNECTION_BYTES : CONNECTION_BYTES));
@@ -80,6 +81,7 @@ export class PortMemory {
     fairness.activePool.fitInto(requestBytes);
     rpc.limitMemory({
       connectionsLimit: this.connectionsLimit,
+      guestsLimit: account.isExhausted ? EXHAUSTED_GUESTS : Number.POSITIVE_INFINITY,
       unfinishedLimitBytes: Math.max(uploads.limitBytes - this.readAheadBytes, uploads.guaranteedBytes),
       allUnsentLimitBytes: this.responses.limitBytes,
       allWaitingLimitBytes: requestBytes,

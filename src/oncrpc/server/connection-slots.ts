@@ -16,6 +16,8 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   private readonly limits: ServerLimits;
   /** `connectionsLimit`, or less while memory is short. */
   private limit: number;
+  /** `guestsLimit`, or less while memory is short. */
+  private guestsLimit: number;
   private readonly newConnectionMs: number;
   /** All connections, with their arrival times. */
   private readonly connections = new Map<ServerConnection, number>();
@@ -26,6 +28,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   constructor(limits: ServerLimits, newConnectionMs: number) {
     this.limits = limits;
     this.limit = limits.connectionsLimit;
+    this.guestsLimit = limits.guestsLimit;
     this.newConnectionMs = newConnectionMs;
   }
 
@@ -55,11 +58,12 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
       return "slot";
     }
     const guests = [...this.guests].filter((guest) => !guest.isKept);
-    return guests.length < this.limits.guestsLimit ? "guest" : null;
+    return guests.length < this.guestsLimit ? "guest" : null;
   }
 
-  /** Lowers the limit, or raises it again. If it is clearly exceeded, the connections that were active least recently close. */
-  setLimit(limit: number): void {
+  /** Lowers the limits, or raises them again. Clearly above `limit`, the connections that were active least recently close. */
+  setLimits(limit: number, guestsLimit: number): void {
+    this.guestsLimit = Math.min(guestsLimit, this.limits.guestsLimit);
     this.limit = Math.min(limit, this.limits.connectionsLimit);
     const slack = Math.ceil(SLACK_SHARE * this.limit);
     if (this.limit === this.limits.connectionsLimit || this.size - this.guests.size <= this.limit + slack)

@@ -95,7 +95,10 @@ export interface ServerLimits {
  * @internal
  */
 export interface MemoryLimits
-  extends Pick<ServerLimits, "connectionsLimit" | "unfinishedLimitBytes" | "allUnsentLimitBytes"> {
+  extends Pick<
+    ServerLimits,
+    "connectionsLimit" | "guestsLimit" | "unfinishedLimitBytes" | "allUnsentLimitBytes"
+  > {
   /**
    * The total memory for calls that have been received and cannot start yet. Connections stop reading ahead at a quarter
    * of it. Above it, the server closes the connections that hold most.

@@ -302,7 +302,7 @@ export class RpcServer {
    */
   limitMemory(limits: MemoryLimits): void {
     const { unfinished, unread, inFlight } = this.owner;
-    this.connections.setLimit(limits.connectionsLimit);
+    this.connections.setLimits(limits.connectionsLimit, limits.guestsLimit);
     unfinished.setLimit(Math.min(limits.unfinishedLimitBytes, this.limits.unfinishedLimitBytes));
     unread.setLimit(Math.min(limits.allUnsentLimitBytes, this.limits.allUnsentLimitBytes));
     inFlight.readAheadLimitBytes = limits.allWaitingLimitBytes / 4;
