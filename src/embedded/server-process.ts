@@ -142,7 +142,8 @@ export class ServerProcess {
 }
 
 function environmentFor(args: readonly string[]): NodeJS.ProcessEnv {
-  const environment = { ...process.env, ...HIDDEN_VARIABLES };
+  // The thread pool gets the same size as in `bin/kv_server`.
+  const environment: NodeJS.ProcessEnv = { UV_THREADPOOL_SIZE: "12", ...process.env, ...HIDDEN_VARIABLES };
   // Only an etcd gateway inherits NODE_EXTRA_CA_CERTS. Loading those CAs can take a quarter of the startup time, and a
   // cluster member trusts only the CAs in `certs`.
   if (!args.includes("--engine=etcd")) environment["NODE_EXTRA_CA_CERTS"] = undefined;

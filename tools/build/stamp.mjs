@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 
-/** `bin/require-build.js` also looks for this file. */
+/** `bin/require-build.mjs` also looks for this file. */
 const STAMP = "dist/.stamp";
 const SOURCES = ["src", "tools", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"];
 const OUTPUTS = ["dist", "man"];
