@@ -13,6 +13,16 @@ export class LateResult<Result> {
   }
 }
 
+/** Thrown by `LateResult.make` if it has to wait. It is called again after `ready`, when the reply can be written. */
+export class ResultNotReady {
+  /** It must not reject. */
+  readonly ready: Promise<void>;
+
+  constructor(ready: Promise<void>) {
+    this.ready = ready;
+  }
+}
+
 /** A result that is already XDR-encoded, for example because another server returned it. */
 export class EncodedResult {
   readonly bytes: Uint8Array;
@@ -29,6 +39,21 @@ export type Reply<Result> = Result | LateResult<Result> | EncodedResult;
 export function openReply<Result>(codec: Codec<Result>, reply: Reply<Result>): Result {
   const result = made(reply);
   return result instanceof EncodedResult ? decodeXdr(codec, result.bytes) : result;
+}
+
+/** Like `openReply`, but waits for a late result that is not ready. */
+export async function openReplyWhenReady<Result>(
+  codec: Codec<Result>,
+  reply: Reply<Result>,
+): Promise<Result> {
+  for (;;) {
+    try {
+      return openReply(codec, reply);
+    } catch (error) {
+      if (!(error instanceof ResultNotReady)) throw error;
+      await error.ready;
+    }
+  }
 }
 
 /**
@@ -52,7 +77,7 @@ export function seeResult<Result>(
     try {
       result = returned.make();
     } catch (error) {
-      failed(error);
+      if (!(error instanceof ResultNotReady)) failed(error);
       throw error;
     }
     return seen(result);

@@ -9,6 +9,7 @@ export interface LocalServer {
   readonly addresses: readonly string[];
   /** A client that is closed with the server. */
   readonly kv: KvClient;
+  readonly server: KvServer;
 }
 
 /** Runs a test with an empty server, and stops the server however the test ends. */
@@ -34,7 +35,7 @@ export async function withLocalServer(test: (server: LocalServer) => Promise<voi
   try {
     // The read returns once the server has elected itself.
     await kv.get("ready");
-    await test({ addresses: [address], kv });
+    await test({ addresses: [address], kv, server });
   } finally {
     kv.close();
     await server.stop();

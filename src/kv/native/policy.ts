@@ -373,6 +373,38 @@ export const PARTIAL_RESULT_SHARE: number = 1 / 3;
 
 assertPolicy(HISTORY_LOOKUP_GROWTH > 1, "the lookups of a walk reach their largest size");
 
+// Reads from the disk (ADR 60)
+
+/** A read of a record that takes longer may have waited for the disk. From the page cache, it takes a few microseconds. */
+export const COLD_SLOW_READ_MS = 0.05;
+/** A store is warm again after this long without a disk read. That outlasts the pauses of the background check. */
+export const COLD_QUIET_MS = 3_000;
+/** The threads of libuv's pool that remain for the log, checkpoints and other files. It is the pool's default size. */
+export const LOG_THREADS = 4;
+/** The most disk reads at once. At 2 ms each, they use up a volume with 3,000 reads a second. */
+export const COLD_THREADS_MAX = 8;
+/** The bytes that are loaded before a read is attempted again: a full response or slice, and the record after it. */
+export const COLD_ROUND_BYTES: number = 1152 << 10;
+/** The records that are loaded for a scan: a slice of 1,000, and the record after it. */
+export const COLD_SCAN_RECORDS = 1_001;
+/** The records that are loaded together. One step of a search reads fewer. */
+export const COLD_BATCH_RECORDS = 64;
+/** A read of at most this many records is quick, so it relies on the page cache instead of keeping copies. */
+export const COLD_UNCOPIED_RECORDS = 4;
+/** How many reads may keep copies at once: those of all clients, and those of one connection. */
+export const COLD_BULK_READS = 4;
+export const COLD_BULK_READS_EACH = 2;
+/** How many calls of one connection load records at once. */
+export const COLD_CALLS_EACH = 8;
+/** How many calls may wait for the disk. A volume with 3,000 reads a second serves them within the request timeout. */
+export const COLD_CALLS_MAX = 4_096;
+/** How long loaded records are kept for a connection that cannot take its response. */
+export const COLD_UNCLAIMED_MS = 250;
+/** The records that one transaction removes from a cold store. Checkpoints wait while their pages are loaded. */
+export const COLD_REMOVED_RECORDS = 128;
+
+assertPolicy(COLD_BULK_READS_EACH < COLD_BULK_READS, "one connection cannot delay the ranges of all others");
+
 // Snapshots
 
 /** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */

@@ -1,5 +1,5 @@
 import type { CallReservation, ConnectionBudget } from "../../oncrpc/connection-budget.ts";
-import { openReply, type Reply } from "../../oncrpc/late-result.ts";
+import { openReplyWhenReady, type Reply } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { encodeXdr } from "../../xdr/index.ts";
 import { KV_PROGRAM, KV_V1 } from "../gen/kv.ts";
@@ -62,5 +62,5 @@ export async function callHandler<N extends KvName>(
 ): Promise<ResOf<N>> {
   const { call } = PROCEDURES[name];
   const context = { ...caller, argBytes: encodeXdr(call.args, args) };
-  return openReply(call.result, (await handlers[name](args, context)) as Reply<ResOf<N>>);
+  return openReplyWhenReady(call.result, (await handlers[name](args, context)) as Reply<ResOf<N>>);
 }

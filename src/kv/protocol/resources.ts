@@ -42,6 +42,8 @@ export type ResourceName =
   | "write_queue"
   | "backlog"
   | "log"
+  | "disk_queue"
+  | "disk_waits"
   | "snapshot_downloads"
   | "etcd_requests"
   | "etcd_request_memory"
@@ -88,6 +90,7 @@ export const WARNING_SHARE = 0.8;
 const CLOSE_CLIENTS =
   "close unused clients (kv_client clients lists them), or raise --max-connections, or the server's memory if that sets the limit";
 const SEND_LESS = "make the busiest clients send fewer requests at a time (kv_client clients lists them)";
+const MORE_PAGE_CACHE = "give the server more memory for its page cache, or a faster disk";
 const FEWER_LEASES = "use shorter TTLs, or let keys share a lease";
 const FEWER_SESSIONS = "reuse each client for many writes";
 const FEWER_RULES = "grant permissions to groups and on wider prefixes (kv_client access list)";
@@ -198,6 +201,8 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   write_queue: { title: "queued writes", unit: "bytes", advice: SEND_LESS },
   backlog: { title: "changes awaiting a checkpoint", unit: "bytes", isNormallyFull: true },
   log: { title: "log files", unit: "bytes" },
+  disk_queue: { title: "reads queued for the disk", unit: "count", advice: MORE_PAGE_CACHE },
+  disk_waits: { title: "requests that wait for the disk", unit: "count", advice: MORE_PAGE_CACHE },
   snapshot_downloads: { title: "snapshot downloads", unit: "count", advice: "make fewer backups at a time" },
 
   // The etcd gateway

@@ -116,6 +116,8 @@ export class ServedCall implements CallContext {
   /** The call's RPCSEC_GSS state, or undefined if it uses another flavor. */
   readonly secured: SecuredCall | undefined;
   reservation: CallReservation | undefined;
+  /** Whether the last attempt to write the reply has ended with `ResultNotReady`. */
+  isPostponed = false;
   private oneWay = false;
   private observer: CallObserver | undefined;
   private began = 0;

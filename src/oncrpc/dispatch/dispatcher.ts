@@ -20,7 +20,7 @@ import {
   RPC_VERSION,
 } from "../gen/rpc.ts";
 import type { SecuredCall } from "../gss-context.ts";
-import { isPromise, LateResult, writeResult } from "../late-result.ts";
+import { isPromise, LateResult, ResultNotReady, writeResult } from "../late-result.ts";
 import { CallHeader, CallStatus } from "../message/call-header.ts";
 import { leniencyFor, withEnumRemedy, withRpcDefaults } from "../message/leniency.ts";
 import type { WriterLeniency } from "../message/lenient-writer.ts";
@@ -337,8 +337,9 @@ export class Dispatcher {
     respond: Dispatcher["reply"],
   ): void {
     try {
+      call.isPostponed = false;
       if (call.origin.isOpen) respond.call(this, procedure, call, outcome);
-      call.ended(Unanswered.GONE);
+      if (!call.isPostponed) call.ended(Unanswered.GONE);
     } catch (error) {
       call.origin.fail(error);
     }
@@ -359,10 +360,23 @@ export class Dispatcher {
       call.ended(written, bytes);
     } catch (error) {
       writer.truncate(start);
-      this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader));
+      if (error instanceof ResultNotReady) this.postpone(procedure, call, result, error);
+      else this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader));
       return;
     }
     origin.endReply(start);
+  }
+
+  /** Lets a call wait once more, because its late result is not ready. */
+  private postpone(
+    procedure: AnyProcedure,
+    call: ServedCall,
+    result: unknown,
+    { ready }: ResultNotReady,
+  ): void {
+    call.isPostponed = true;
+    const later = ready.then(() => result);
+    void this.replyLater(procedure, call, later);
   }
 
   /** Handles arguments that failed to decode. The reply is GARBAGE_ARGS, unless the codec itself has a bug. */

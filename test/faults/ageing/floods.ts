@@ -183,6 +183,8 @@ export const FLOODS: Readonly<Record<ResourceName, StartFlood | string>> = {
   write_queue: IN_FLIGHT,
   backlog: MAKES_ROOM,
   log: NO_LIMIT,
+  disk_queue: IN_FLIGHT,
+  disk_waits: NO_LIMIT,
   snapshot_downloads: snapshotDownloads,
   etcd_requests: IN_FLIGHT,
   etcd_request_memory: IN_FLIGHT,

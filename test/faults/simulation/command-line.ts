@@ -13,6 +13,7 @@ export const USAGE = `npm run simulate -- [options]
   --check-determinism P  run so many percent of the seeds twice (1)
   --trace                say everything that happens
   --extreme              extreme clients in each seed
+  --cold                 reads wait for the disk in each seed
   --faults A,B           no others than these; "none"
   --strikes N            so many faults at most
   --clients N            so many clients
@@ -39,7 +40,7 @@ const NUMBERS = [
   "operations",
   "check-determinism",
 ] as const;
-const SWITCHES = ["first", "shrink", "trace", "extreme"] as const;
+const SWITCHES = ["first", "shrink", "trace", "extreme", "cold"] as const;
 
 /** @throws Error that says what is wrong */
 export function parseCommandLine(args: readonly string[]): CommandLine {
@@ -70,6 +71,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     twiceEvery: percent === 0 ? 0 : Math.max(1, Math.round(100 / percent)),
     limits: {
       isExtreme: values["extreme"] === true || undefined,
+      isCold: values["cold"] === true || undefined,
       clients: given("clients"),
       operations: given("operations"),
       strikes: given("strikes"),
@@ -81,10 +83,11 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 /** The command that does the same run again. */
 export function replayCommand(
   seed: number,
-  { isExtreme, clients, operations, strikes, faults }: Limits,
+  { isExtreme, isCold, clients, operations, strikes, faults }: Limits,
 ): string {
   const flags = [
     `--seed ${seed}`,
+    isCold ? "--cold" : "",
     clients === undefined ? "" : `--clients ${clients}`,
     operations === undefined ? "" : `--operations ${operations}`,
     strikes === undefined || strikes === Number.POSITIVE_INFINITY ? "" : `--strikes ${strikes}`,

@@ -115,10 +115,10 @@ export class RareWatch {
   private watchMachine(): void {
     const { machine } = this.state;
     const apply = machine.apply.bind(machine);
-    machine.apply = (run, index) => {
+    machine.apply = (run, index, mayWait) => {
       const { revision } = machine;
       this.watchArchive();
-      const outcome = apply(run, index);
+      const outcome = apply(run, index, mayWait);
       if (outcome?.status === KvStatus.KV_OK && machine.revision === revision)
         this.sightings.saw("a retry is answered from the session table");
       return outcome;

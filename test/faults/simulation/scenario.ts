@@ -55,6 +55,8 @@ export interface OperationMix {
 export interface Limits {
   /** Default: one seed in sixteen is. */
   readonly isExtreme?: true | undefined;
+  /** Whether reads wait for the disk. By default, they do in one seed in four. */
+  readonly isCold?: true | undefined;
   readonly clients?: number | undefined;
   readonly operations?: number | undefined;
   readonly strikes?: number | undefined;
@@ -80,6 +82,7 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
       servers,
       ...drawCluster(dice, servers, seed),
       ...drawSessions(new Dice(seed, "sessions")),
+      coldStore: drawColdStore(new Dice(seed, "cold"), limits),
     },
     clients: dice.between(1, 6),
     operations: dice.pick([20, 100, 200]),
@@ -101,6 +104,11 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
   const given = Object.fromEntries(Object.entries(limits).filter(([, limit]) => limit !== undefined));
   const isExtreme = limits.isExtreme ?? new Dice(seed, "extreme").oneIn(16);
   return { ...withReserve(isExtreme ? withExtremeClients(scenario) : scenario), ...given };
+}
+
+function drawColdStore(dice: Dice, { isCold }: Limits): SimulatedClusterOptions["coldStore"] {
+  if (!dice.oneIn(4) && !isCold) return undefined;
+  return { loadMs: dice.pick([1, 10, 60]), switchChance: dice.pick([0, 0.1, 0.5]) };
 }
 
 /** Most clusters keep a disk reserve. The others run as with `--disk-reserve-mib=0`. */

@@ -161,8 +161,8 @@ export class Simulation {
       if (this.operator.isUndamaged) this.violations.add(`server ${server.id} finds: ${message}`);
     };
     const apply = machine.apply.bind(machine);
-    machine.apply = (run, index) => {
-      const outcome = apply(run, index);
+    machine.apply = (run, index, mayWait) => {
+      const outcome = apply(run, index, mayWait);
       this.trace.note("e", server.id, index, run.termAt(index), machine.store.hash);
       return outcome;
     };

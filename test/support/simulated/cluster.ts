@@ -32,6 +32,8 @@ export interface SimulatedClusterOptions {
   readonly sessionLimits?: SessionLimits;
   /** Reads of the past look at so many keys at a time, and then pause for a moment. Default: the pace of a real server. */
   readonly searchedKeys?: number;
+  /** Makes reads wait for the disk. By default, all records are in memory. */
+  readonly coldStore?: SimulatedServerOptions["coldStore"];
   readonly onJoin?: SimulatedServerOptions["onJoin"];
 }
 
@@ -94,6 +96,7 @@ export class SimulatedCluster {
                 nextTurn: (callback) => clock.after(SEARCH_PAUSE_MS, callback),
               },
             }),
+        coldStore: options.coldStore,
         onOpen: (server, { machine }) => this.witness.watch(server.id, machine),
         onJoin: options.onJoin ?? (() => {}),
         clockSpeed: options.clockSpeeds?.[id - 1] ?? 1,

@@ -8,7 +8,7 @@ import type { Network } from "../../../src/kv/platform/ports.ts";
 import { RpcAcceptedError } from "../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { CallRefusal } from "../../../src/oncrpc/index.ts";
-import { encodeResult } from "../../../src/oncrpc/late-result.ts";
+import { encodeResult, ResultNotReady } from "../../../src/oncrpc/late-result.ts";
 import type { Procedure, RpcService } from "../../../src/oncrpc/procedure.ts";
 import { decodeXdr } from "../../../src/xdr/index.ts";
 import { callContext } from "../call-context.ts";
@@ -422,7 +422,15 @@ export class SimulatedHost {
     const context = callContext({ peer, xid: this.nextXid++, argBytes });
     try {
       const result = await row.handler(args, context);
-      const resultBytes = encodeResult(row.procedure.result, result);
+      let resultBytes: Uint8Array | undefined;
+      while (resultBytes === undefined) {
+        try {
+          resultBytes = encodeResult(row.procedure.result, result);
+        } catch (error) {
+          if (!(error instanceof ResultNotReady)) throw error;
+          await error.ready;
+        }
+      }
       const seen: unknown = decodeXdr(row.procedure.result, resultBytes);
       if (this.alive) this.network.observer?.answered(this.address, peer, call, seen, resultBytes);
       return resultBytes;

@@ -22,6 +22,7 @@ import { toServerError } from "../../../src/kv/native/process/to-server-error.ts
 import type { StateLimits } from "../../../src/kv/native/state/open-state-machine.ts";
 import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import type { RecordStore } from "../../../src/kv/native/store/format/record-store.ts";
 import type { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
 import type { Clock, Disk, Random } from "../../../src/kv/platform/ports.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
@@ -32,6 +33,7 @@ import { MemoryRecordStore } from "../memory-record-store.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
 import type { SimulatedHost, SimulatedNetwork } from "./network.ts";
+import { type ColdStoreOptions, SimulatedPageCache } from "./page-cache.ts";
 import { SimulatedProcess } from "./process.ts";
 
 export interface ServerTimes {
@@ -56,6 +58,7 @@ export interface SimulatedServerOptions {
   readonly reserveBytes: number;
   readonly sessionLimits?: SessionLimits;
   readonly searchPace?: SearchPace;
+  readonly coldStore?: ColdStoreOptions | undefined;
   /** Told of each state that is opened, before anything is applied to it. */
   readonly onOpen: (server: SimulatedServer, state: OpenState) => void;
   /** Told of each member before it starts. */
@@ -105,6 +108,8 @@ export class SimulatedServer {
   directory!: SimulatedDisk;
   logDisk!: SimulatedDisk;
   records!: MemoryRecordStore;
+  /** The page cache of the running process, if the store is cold. */
+  pageCache: SimulatedPageCache | undefined;
   /** Each operation of the log's disk takes so long; Infinity: the disk hangs. */
   diskDelayMs: number = QUICK_DISK_MS;
   /** A checkpoint takes so long. */
@@ -231,11 +236,20 @@ export class SimulatedServer {
     }
   }
 
+  private mountRecords(process: SimulatedProcess): RecordStore {
+    const { coldStore, random } = this.options;
+    const records = this.records.mount();
+    if (coldStore === undefined) return records;
+    const after = process.after.bind(process);
+    this.pageCache = new SimulatedPageCache(records, { ...coldStore, random, after });
+    return this.pageCache.mount();
+  }
+
   private async boot(process: SimulatedProcess, peers: readonly RaftServer[]): Promise<void> {
     const { options, id, address } = this;
     const { network, random } = options;
     const directory = this.directory.mount();
-    const records = this.records.mount();
+    const records = this.mountRecords(process);
     const chance = randomPort(random);
     const found = await loadIdentity(directory, chance, id, address);
     const logOptions = { ...options.log, random: randomPort(random) };

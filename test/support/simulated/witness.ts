@@ -52,9 +52,9 @@ export class SimulatedWitness {
       this.snapshots += 1;
       this.compareWhole(server, machine);
     };
-    machine.apply = (run, index) => {
+    machine.apply = (run, index, mayWait) => {
       const { appliedIndex, revision } = machine;
-      const outcome = apply(run, index);
+      const outcome = apply(run, index, mayWait);
       const entry = run.entryAt(index);
       const command = entry.kind === EntryKind.COMMAND ? decoder.decode(run, index) : null;
       if (entry.index !== appliedIndex + 1)

@@ -42,6 +42,7 @@ const OLDER_STATUS_ROWS = [
 const NEW_RESOURCES = {
   "heap: {": "memory: 0, ",
   "history: {": "held_key_memory: 0, ",
+  "snapshot_downloads: {": "disk_queue: 0, disk_waits: 0, ",
   "etcd_catch_ups: {": "etcd_results: 0, etcd_unread_results: 0, ",
 };
 

@@ -23,7 +23,10 @@ export function resourceProblems(report: UpReport): Problem[] {
     .map((resource) => serious(header.server, `${refuses} ${limitText(resource)}`, adviceFor(resource)));
 }
 
-/** Describes the limits that are near, fullest first. These warnings are not problems, and repeat none. */
+/**
+ * Describes the limits that are near, fullest first, and then the servers that wait for their disks. These warnings are
+ * not problems, and repeat none.
+ */
 export function resourceWarnings(views: readonly MemberView[]): string[] {
   const all = views.flatMap(({ report }) =>
     report.up ? (report.resources ?? []).map((resource) => ({ report, resource })) : [],
@@ -39,7 +42,16 @@ export function resourceWarnings(views: readonly MemberView[]): string[] {
     const { report, resource } = entry;
     warnings.push(`${nameOf(report)} is near ${limitText(resource)}; ${adviceFor(resource)}`);
   }
-  return warnings;
+  return [...warnings, ...all.filter(waitsForDisk).map(diskWarning)];
+}
+
+function waitsForDisk({ resource }: ServerResource): boolean {
+  return resource.name === "disk_waits" && resource.used > 0;
+}
+
+function diskWarning({ report, resource }: ServerResource): string {
+  const requests = resource.used === 1 ? "1 request" : `${resource.used} requests`;
+  return `${nameOf(report)} waits for its disk to read values (${requests} on average); if reads are too slow, ${adviceFor(resource)}`;
 }
 
 function isProblem({ report, resource }: ServerResource): boolean {

@@ -1,4 +1,3 @@
-import { LateResult } from "../../../oncrpc/late-result.ts";
 import {
   KV_EVENTS_MAX,
   type KvEvent,
@@ -7,8 +6,9 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
-import { bytesOf } from "../../protocol/model/pairs.ts";
+import { bytesOf, type LocatedKey } from "../../protocol/model/pairs.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
 import { answerHeader } from "./answer-header.ts";
 import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
 import { eventOf } from "./watch-events.ts";
@@ -16,9 +16,18 @@ import { eventOf } from "./watch-events.ts";
 /** Returns the handler that lists the past changes of one key, newest first. */
 export function historyAnswers(parts: PairAnswerParts): Pick<KvHandlers, "history"> {
   return {
-    history: (args) =>
-      new LateResult(() => ({ header: answerHeader(parts), result: historyOf(parts, args) })),
+    history: (args, context) =>
+      parts.late.answer(context, () => ({ header: answerHeader(parts), result: historyOf(parts, args) })),
   };
+}
+
+/** Lists the records of a key's last changes up to `newest`, newest first. */
+function* recordsOf(store: MvccStore, located: LocatedKey, newest: number, count: number): Generator<number> {
+  let record = store.lastChangeAt(located, newest);
+  for (let listed = 0; listed < count && record > 0; listed++) {
+    yield record;
+    record = store.lastChangeAt(located, record - 1);
+  }
 }
 
 function historyOf({ machine, limits }: PairAnswerParts, args: KvHistoryArgs): KvHistoryRes["result"] {
@@ -30,7 +39,9 @@ function historyOf({ machine, limits }: PairAnswerParts, args: KvHistoryArgs): K
   const limit = Math.min(args.limit || KV_EVENTS_MAX, KV_EVENTS_MAX);
   const events: KvEvent[] = [];
   let bytes = 0;
-  for (let at = revisionFor(machine, args.revision); at >= oldestRevision; ) {
+  const newest = revisionFor(machine, args.revision);
+  store.changes.expect(() => recordsOf(store, located, newest, limit + 1));
+  for (let at = newest; at >= oldestRevision; ) {
     const record = store.lastChangeAt(located, at);
     // Stop at compacted history, which servers remove at different times. Only the value that is visible at the oldest
     // revision is on all of them.

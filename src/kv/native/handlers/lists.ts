@@ -14,7 +14,7 @@ import {
   KvListWhat,
   KvStatus,
 } from "../../gen/kv.ts";
-import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import {
   type EntryLease,
   listOf,
@@ -29,8 +29,9 @@ import { refusal } from "../../protocol/refusal.ts";
 import { lockEntriesAt } from "../state/lock-entries.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";
+import { readerOf } from "./late-reads.ts";
 import { leaseState } from "./leases.ts";
-import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
+import { type PairAnswerParts, readableRevision, readPresent, unreadable } from "./pairs.ts";
 
 type Refusal = Exclude<KvListRes["result"], { readonly ok: unknown }>;
 
@@ -40,16 +41,19 @@ const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: []
 /** Returns the handlers that count keys or list them: by level, backwards, without values, or with sizes and leases. */
 export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "listData" | "entries"> {
   return {
-    list: (args) => {
+    list: (args, context) => {
       if (args.what !== KvListWhat.KV_LIST_COUNT || args.revision !== 0 || args.limit !== 0)
-        return searched(parts, args, (search) => readList(parts, args, search));
+        return searched(parts, context, args, (search) => readList(parts, args, search));
       return new LateResult(() => ({ header: answerHeader(parts), result: countNow(parts, args) }));
     },
-    listData: (args) =>
-      searched(parts, { ...args, withoutLocks: true }, (search) => readList(parts, args, search)),
-    entries: (args) =>
-      searched(parts, { ...listOf(args), withoutLocks: (args.flags & KV_WITHOUT_LOCKS) !== 0 }, (search) =>
-        readEntries(parts, args.flags, search),
+    listData: (args, context) =>
+      searched(parts, context, { ...args, withoutLocks: true }, (search) => readList(parts, args, search)),
+    entries: (args, context) =>
+      searched(
+        parts,
+        context,
+        { ...listOf(args), withoutLocks: (args.flags & KV_WITHOUT_LOCKS) !== 0 },
+        (search) => readEntries(parts, args.flags, search),
       ),
   };
 }
@@ -73,48 +77,41 @@ interface Answer<Ok> {
 /** Searches for the matching keys, and defers `read` until the response is about to be sent. */
 function searched<Ok>(
   parts: PairAnswerParts,
+  context: KvContext,
   args: KvListArgs & { readonly withoutLocks?: boolean },
   read: (search: ListSearch) => Ok,
 ): Reply<Answer<Ok>> | Promise<Reply<Answer<Ok>>> {
   const { machine, searches } = parts;
-  const answer = (result: Answer<Ok>["result"]): Answer<Ok> => ({ header: answerHeader(parts), result });
-  const begin = (): ListSearch => {
-    const query = queryOf(args, revisionFor(machine, args.revision));
+  const begin = (revision: number): ListSearch => {
+    const query = queryOf(args, revision);
     return machine.store.search(
-      args.withoutLocks ? { ...query, isSkipped: lockEntriesAt(machine, query.revision) } : query,
+      args.withoutLocks ? { ...query, isSkipped: lockEntriesAt(machine, revision) } : query,
     );
   };
   // Check again that the revision is readable, because it may have been compacted during the search.
-  const finish = (search: ListSearch): Answer<Ok> =>
-    answer(
-      unreadable(machine, search.revision, KvStatus.KV_COMPACTED) ?? {
-        status: KvStatus.KV_OK,
-        ok: read(search),
-      },
-    );
-  const { what, revision } = args;
+  const finish = (search: ListSearch): Answer<Ok>["result"] =>
+    unreadable(machine, search.revision, KvStatus.KV_COMPACTED) ?? {
+      status: KvStatus.KV_OK,
+      ok: read(search),
+    };
+  const inSteps = async (): Promise<Reply<Answer<Ok>>> => {
+    const answer = (result: Answer<Ok>["result"]): Answer<Ok> => ({ header: answerHeader(parts), result });
+    const revision = await readableRevision(machine, context, args.revision, KvStatus.KV_COMPACTED);
+    if (typeof revision !== "number") return answer(revision);
+    const search = begin(revision);
+    const isDone = await searches.complete(search, readerOf(context));
+    // If the search times out, return the keys found so far. The client continues from there.
+    if (!isDone && !search.hasBegun) return answer(refusal(KvStatus.KV_BUSY, TOO_LONG));
+    return parts.late.answer(context, () => answer(finish(search)));
+  };
+  const isPlain = args.what === KvListWhat.KV_LIST_PAIRS || args.what === KvListWhat.KV_LIST_KEYS;
+  if (args.revision !== 0 || args.withoutLocks || !isPlain) return inSteps();
   // Run a plain listing of the current revision in one step, because its cost is proportional to the response.
-  if (
-    revision === 0 &&
-    !args.withoutLocks &&
-    (what === KvListWhat.KV_LIST_PAIRS || what === KvListWhat.KV_LIST_KEYS)
-  )
-    return new LateResult(() => {
-      const search = begin();
-      search.advance(Number.POSITIVE_INFINITY);
-      return finish(search);
-    });
-  const obstacle = unreadable(machine, revision, KvStatus.KV_COMPACTED);
-  if (obstacle !== undefined) return answer(obstacle);
-  const search = begin();
-  // If the search times out, return the keys found so far. The client continues from there.
-  return searches
-    .complete(search)
-    .then((isDone) =>
-      isDone || search.hasBegun
-        ? new LateResult(() => finish(search))
-        : answer(refusal(KvStatus.KV_BUSY, TOO_LONG)),
-    );
+  return readPresent(parts, context, (header) => {
+    const search = begin(header.revision);
+    search.advance(Number.POSITIVE_INFINITY);
+    return { header, result: finish(search) };
+  });
 }
 
 function queryOf(args: KvListArgs, revision: number): ListQuery {

@@ -75,6 +75,7 @@ export class LogSearch implements Search {
   /** @throws StoreDamagedError */
   advance(cost: number): number {
     const { history } = this;
+    this.machine.store.changes.expect(() => history.nextRecords());
     const spentBefore = history.spent;
     const spentMax = spentBefore + cost;
     while (history.spent < spentMax && !this.isDone) {

@@ -1,26 +1,29 @@
-import { EncodedResult, LateResult, type Reply } from "../../../oncrpc/late-result.ts";
+import { EncodedResult, type LateResult, type Reply } from "../../../oncrpc/late-result.ts";
 import { XdrWriter } from "../../../xdr/index.ts";
 import {
   KV_RANGE_MAX,
   type KvGetArgs,
   type KvGetRes,
+  type KvHeader,
   type KvRangeArgs,
   type KvRangeRes,
   KvStatus,
   kvHeaderCodec,
 } from "../../gen/kv.ts";
-import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import type { KvLimits } from "../../protocol/procedures.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { type BusyAnswer, type LateReads, readerOf } from "./late-reads.ts";
 import type { Searches } from "./searches.ts";
 
 export interface PairAnswerParts extends AnswerHeaderParts {
   readonly machine: StateMachine;
   readonly limits: KvLimits;
   readonly searches: Searches;
+  readonly late: LateReads;
 }
 
 export const INSTALLING_SNAPSHOT =
@@ -30,18 +33,53 @@ export const INSTALLING_SNAPSHOT =
 const RESPONSE_OVERHEAD_BYTES = 128;
 const PAIR_OVERHEAD_BYTES = 40;
 
-type UnreadableStatus = typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE;
+interface Unreadable<Compacted> {
+  readonly status: typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE | Compacted;
+  readonly message: string;
+}
 
 /** Returns the get and range handlers, which read this server's local store. */
 export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "range"> {
   return {
-    get: (args) => new LateResult(() => ({ header: answerHeader(parts), result: readPair(parts, args) })),
-    range: (args) => {
+    get: (args, context) =>
+      parts.late.answer(context, () => ({ header: answerHeader(parts), result: readPair(parts, args) })),
+    range: (args, context) => {
+      if (args.revision !== 0) return readPastRange(parts, args, context);
       // At the current revision the cost is proportional to the result, so the search can run in one step.
-      if (args.revision === 0) return new LateResult(() => readRange(parts, searchFor(parts, args)));
-      return readPastRange(parts, args);
+      return readPresent(parts, context, (header) =>
+        readRange(parts, header, searchFor(parts, args, header.revision)),
+      );
     },
   };
+}
+
+/**
+ * Reads many keys at the revision in `header`, which is that of the first attempt. Otherwise a read could wait for the
+ * disk for as long as the keys change. If a compaction passes that revision, the read starts again at the current one.
+ */
+export function readPresent<Result>(
+  parts: PairAnswerParts,
+  context: KvContext,
+  read: (header: KvHeader) => Result | EncodedResult,
+): LateResult<Result | BusyAnswer> {
+  let header: KvHeader | undefined;
+  return parts.late.answer(context, () => {
+    if (header === undefined || header.revision < parts.machine.store.oldestRevision)
+      header = answerHeader(parts);
+    return read(header);
+  });
+}
+
+/** Like `unreadable` and then `revisionFor`, for a handler that may have to wait for the disk to find that out. */
+export function readableRevision<Compacted extends typeof KvStatus.KV_INVALID | typeof KvStatus.KV_COMPACTED>(
+  machine: StateMachine,
+  context: KvContext,
+  revision: number,
+  compacted: Compacted,
+): number | Unreadable<Compacted> | Promise<number | Unreadable<Compacted>> {
+  const find = (): number | Unreadable<Compacted> =>
+    unreadable(machine, revision, compacted) ?? revisionFor(machine, revision);
+  return machine.store.cold.read(readerOf(context), find);
 }
 
 function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): KvGetRes["result"] {
@@ -62,7 +100,7 @@ export function unreadable<Compacted extends typeof KvStatus.KV_INVALID | typeof
   { store }: StateMachine,
   revision: number,
   compacted: Compacted,
-): { readonly status: UnreadableStatus | Compacted; readonly message: string } | undefined {
+): Unreadable<Compacted> | undefined {
   if (store.isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   if (revision === 0) return undefined;
   if (revision > store.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
@@ -81,25 +119,33 @@ export function revisionFor({ store }: StateMachine, revision: number): number {
   return revision === 0 ? store.revision : store.changes.lastUpTo(revision);
 }
 
-async function readPastRange(parts: PairAnswerParts, args: KvRangeArgs): Promise<Reply<KvRangeRes>> {
+async function readPastRange(
+  parts: PairAnswerParts,
+  args: KvRangeArgs,
+  context: KvContext,
+): Promise<Reply<KvRangeRes>> {
   const refused = (result: KvRangeRes["result"]): KvRangeRes => ({ header: answerHeader(parts), result });
-  const obstacle = unreadable(parts.machine, args.revision, KvStatus.KV_INVALID);
-  if (obstacle !== undefined) return refused(obstacle);
-  const search = searchFor(parts, args);
-  if (!(await parts.searches.complete(search))) return refused(refusal(KvStatus.KV_BUSY, TOO_LONG));
-  return new LateResult(() => readRange(parts, search));
+  const revision = await readableRevision(parts.machine, context, args.revision, KvStatus.KV_INVALID);
+  if (typeof revision !== "number") return refused(revision);
+  const search = searchFor(parts, args, revision);
+  if (!(await parts.searches.complete(search, readerOf(context))))
+    return refused(refusal(KvStatus.KV_BUSY, TOO_LONG));
+  return parts.late.answer(context, () => readRange(parts, answerHeader(parts), search));
 }
 
 const TOO_LONG = "timed out while reading the range at that revision; retry, or request a smaller range";
 
-function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }: KvRangeArgs): ListSearch {
+function searchFor(
+  { machine }: PairAnswerParts,
+  { start, end, limit }: KvRangeArgs,
+  revision: number,
+): ListSearch {
   const limitPairs = limit === 0 ? KV_RANGE_MAX : Math.min(limit, KV_RANGE_MAX);
-  return machine.store.search({ start, end, limit: limitPairs, revision: revisionFor(machine, revision) });
+  return machine.store.search({ start, end, limit: limitPairs, revision });
 }
 
 /** Builds the response to a range request. Pairs are encoded straight from their records, without creating objects. */
-function readRange(parts: PairAnswerParts, search: ListSearch): KvRangeRes | EncodedResult {
-  const header = answerHeader(parts);
+function readRange(parts: PairAnswerParts, header: KvHeader, search: ListSearch): KvRangeRes | EncodedResult {
   // Check again that the revision is readable, because it may have been compacted during the search.
   const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return { header, result: obstacle };

@@ -37,6 +37,7 @@ import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { DiskRoom } from "../node/space/disk-room.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { BACKGROUND } from "../store/cold/disk-queue.ts";
 import { HeldAppends } from "./held-appends.ts";
 
 export interface RaftServiceParts {
@@ -227,10 +228,12 @@ function auxiliaryHandlers(
       return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
     }),
 
-    snapshotRead: forMembers(parts, ({ header, id, fromRevision, fromStateItem }) => {
-      const ok = snapshots.read(header.from, id, fromRevision, fromStateItem);
-      return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
-    }),
+    snapshotRead: forMembers(parts, ({ header, id, fromRevision, fromStateItem }) =>
+      store.cold.read(BACKGROUND, () => {
+        const ok = snapshots.read(header.from, id, fromRevision, fromStateItem);
+        return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
+      }),
+    ),
 
     storeHash: forMembers(parts, ({ revision: wanted }) => {
       const { hashes, savedRevision: saved } = store;
@@ -244,12 +247,14 @@ function auxiliaryHandlers(
       return hashesAt(at, states.at(at));
     }),
 
-    recordsHash: forMembers(parts, ({ first, last, oldest }) => {
-      const isReached = last <= Math.min(store.savedRevision, store.revision) && oldest <= store.revision;
-      const isReadable = isReached && oldest >= store.oldestRevision && !store.isBetweenHistories;
-      const hash = isReadable ? store.reclaimer.check.hashOf({ first, last, oldest }) : undefined;
-      return hashesAt(last, hash === undefined ? undefined : [hash]);
-    }),
+    recordsHash: forMembers(parts, ({ first, last, oldest }) =>
+      store.cold.read(BACKGROUND, () => {
+        const isReached = last <= Math.min(store.savedRevision, store.revision) && oldest <= store.revision;
+        const isReadable = isReached && oldest >= store.oldestRevision && !store.isBetweenHistories;
+        const hash = isReadable ? store.reclaimer.check.hashOf({ first, last, oldest }) : undefined;
+        return hashesAt(last, hash === undefined ? undefined : [hash]);
+      }),
+    ),
   };
 }
 

@@ -1,4 +1,4 @@
-import { LateResult, type Reply } from "../../../oncrpc/late-result.ts";
+import type { Reply } from "../../../oncrpc/late-result.ts";
 import {
   KV_LOG_COMPLETE,
   KV_LOG_VALUES,
@@ -11,7 +11,7 @@ import {
 } from "../../gen/kv.ts";
 import { RESULT_BYTES_MAX } from "../../protocol/arguments.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
-import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import { PAIR_BYTES } from "../../protocol/model/events.ts";
 import { bytesOf } from "../../protocol/model/pairs.ts";
 import { logEntryBytes, needsStamps, STAMP_BYTES } from "../../protocol/model/stamps.ts";
@@ -21,10 +21,11 @@ import type { StateMachine } from "../state/state-machine.ts";
 import { pairOf } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { answerHeader } from "./answer-header.ts";
+import { readerOf } from "./late-reads.ts";
 import { type FoundPage, type LogBounds, LogSearch } from "./log-search.ts";
 import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE, type PairAnswerParts, revisionFor } from "./pairs.ts";
 import { stampOf } from "./stamps.ts";
-import { compacted, eventOf } from "./watch-events.ts";
+import { compacted, eventOf, replacedBy } from "./watch-events.ts";
 
 type Result = KvLogRes["result"];
 
@@ -33,7 +34,7 @@ const TOO_LONG = "timed out while searching the history; retry, or request a sma
 /** Returns the handler that lists revisions, newest first. */
 export function logAnswers(parts: PairAnswerParts): Pick<KvHandlers, "log"> {
   const latest = new LatestSearch();
-  return { log: (args) => readLog(parts, args, latest) };
+  return { log: (args, context) => readLog(parts, args, context, latest) };
 }
 
 /**
@@ -52,17 +53,16 @@ class LatestSearch {
 async function readLog(
   parts: PairAnswerParts,
   args: KvLogArgs,
+  context: KvContext,
   latest: LatestSearch,
 ): Promise<Reply<KvLogRes>> {
-  const { machine, limits, searches } = parts;
-  // The header has the revision at which the search starts, because the page leaves out later changes.
-  const header = answerHeader(parts);
-  const obstacle = obstacleTo(machine, args);
-  if (obstacle !== undefined) return { header, result: obstacle };
-  const bounds = boundsOf(machine, args);
-  const search = new LogSearch(machine, args, bounds, limits.rangeBytes);
+  const { machine, searches, late } = parts;
+  const reader = readerOf(context);
+  const begun = await machine.store.cold.read(reader, () => beginSearch(parts, args));
+  if ("result" in begun) return begun;
+  const { header, bounds, search } = begun;
   latest.replaceBy(search);
-  const isDone = await searches.complete(search);
+  const isDone = await searches.complete(search, reader);
   const resultOf = (): Result => {
     // Check again, because a compaction or a snapshot may have come during the search.
     const later = obstacleTo(machine, args);
@@ -74,7 +74,23 @@ async function readLog(
     const cutOff = next === 0 && knownAfter(machine, args) > bounds.wantedAfter;
     return { status: KvStatus.KV_OK, ok: { entries, next, cutOff } };
   };
-  return new LateResult(() => ({ header, result: resultOf() }));
+  return late.answer(context, () => ({ header, result: resultOf() }));
+}
+
+interface BegunSearch extends Pick<KvLogRes, "header"> {
+  readonly bounds: Bounds;
+  readonly search: LogSearch;
+}
+
+/** Returns the search for a call, or the response if the call cannot be served. */
+function beginSearch(parts: PairAnswerParts, args: KvLogArgs): BegunSearch | KvLogRes {
+  const { machine, limits } = parts;
+  // The header has the revision at which the search starts, because the page leaves out later changes.
+  const header = answerHeader(parts);
+  const obstacle = obstacleTo(machine, args);
+  if (obstacle !== undefined) return { header, result: obstacle };
+  const bounds = boundsOf(machine, args);
+  return { header, bounds, search: new LogSearch(machine, args, bounds, limits.rangeBytes) };
 }
 
 /** Returns the reason why the call cannot be served, or undefined if it can. */
@@ -117,6 +133,10 @@ function entriesOf(
   search: LogSearch,
   { revisions, next }: FoundPage,
 ): { readonly entries: KvLogEntry[]; readonly next: number } {
+  const { store } = machine;
+  const allRecords = (): number[] => revisions.flatMap(({ records }) => records.toReversed());
+  store.changes.expect(allRecords);
+  store.changes.expectPairs(() => replacedBy(store, allRecords(), (record) => search.changeAt(record)));
   const entries: KvLogEntry[] = [];
   let bytes = 0;
   for (const { revision, records } of revisions) {

@@ -3,7 +3,7 @@ import { madeOf, PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { Raft } from "../../../raft/index.ts";
 import { KvConsistency, KvStatus } from "../../gen/kv.ts";
 import { hasSession, type Problem } from "../../protocol/arguments.ts";
-import { type AnyHandler, handlersFrom, type KvHandlers } from "../../protocol/handlers.ts";
+import { type AnyHandler, handlersFrom, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import {
   type ArgsOf,
@@ -24,8 +24,10 @@ import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { userOf } from "./caller.ts";
+import { readerOf } from "./late-reads.ts";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
@@ -75,15 +77,27 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
       | ((args: ArgsOf<WriteName>) => number | undefined)
       | undefined;
     const written = { proc: call.proc, since };
-    return (args, context) => {
-      const { argBytes, rightsVersion = parts.machine.access.version } = context;
+    const submit = (args: ArgsOf<WriteName>, context: KvContext, rightsVersion: number): unknown => {
+      const { argBytes } = context;
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(obstacle);
       if (parts.raft.role === "leader") parts.reserve.admitted(argBytes.length);
-      const exactlyOnce = again === "sameEnd" || hasSession(args);
+      const exactlyOnce = again === "sameEnd" || ("session" in args && hasSession(args));
       const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
       const user = userOf(context, parts.machine.access);
       return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, user);
+    };
+    return (args, context) => {
+      const { rightsVersion = parts.machine.access.version } = context;
+      try {
+        return submit(args, context, rightsVersion);
+      } catch (error) {
+        // A full store compares the write with the old values, which may be on the disk.
+        if (!(error instanceof RecordsNeeded)) throw error;
+        return parts.machine.store.cold.resume(readerOf(context), error, () =>
+          submit(args, context, rightsVersion),
+        );
+      }
     };
   }
   const answer = answers[name] as AnyHandler;

@@ -1,12 +1,17 @@
 import type { Clock } from "../../platform/ports.ts";
 import { PARTIAL_RESULT_MS, PARTIAL_RESULT_SHARE } from "../policy.ts";
+import type { ColdReads } from "../store/cold/cold-reads.ts";
+import type { Reader } from "../store/cold/disk-queue.ts";
 
 /** Work that can be done in steps, with other work in between. */
 export interface Search {
   readonly isDone: boolean;
   /** Whether the search can end early, with a result from which another call can continue. */
   readonly hasPartialResult?: boolean;
-  /** Continues the search over at most `keys` more keys. Returns the number of keys visited. */
+  /**
+   * Continues the search over at most `keys` more keys, and returns the number of keys visited. If `RecordsNeeded`
+   * interrupts it, the next call must continue with the same read.
+   */
   advance(keys: number): number;
 }
 
@@ -28,6 +33,7 @@ const OVERHEAD_SHARE = 0.02;
 
 interface Waiting {
   readonly search: Search;
+  readonly reader: Reader;
   readonly partialResultAtMs: number;
   readonly deadlineMs: number;
   readonly settle: (isDone: boolean) => void;
@@ -39,6 +45,7 @@ interface Waiting {
  * time, so that even many at once do not block the server's other work.
  */
 export class Searches {
+  private readonly cold: ColdReads;
   private readonly clock: Clock;
   private readonly timeoutMs: number;
   private readonly pace: SearchPace;
@@ -47,10 +54,12 @@ export class Searches {
   private keysLeft: number;
 
   constructor(
+    cold: ColdReads,
     clock: Clock,
     timeoutMs: number,
     pace: SearchPace = { keysPerTurn: KEYS_PER_TURN, nextTurn: (callback) => clock.endOfTurn(callback) },
   ) {
+    this.cold = cold;
     this.clock = clock;
     this.timeoutMs = timeoutMs;
     this.pace = pace;
@@ -58,11 +67,18 @@ export class Searches {
   }
 
   /** Resolves with true when the search is done, with false when it takes too long; rejects if it throws. */
-  complete(search: Search): Promise<boolean> {
+  complete(search: Search, reader: Reader): Promise<boolean> {
     return new Promise((settle, fail) => {
       const nowMs = this.clock.nowMs();
       const partialResultAtMs = nowMs + Math.min(PARTIAL_RESULT_MS, this.timeoutMs * PARTIAL_RESULT_SHARE);
-      this.waiting.push({ search, settle, fail, partialResultAtMs, deadlineMs: nowMs + this.timeoutMs });
+      this.waiting.push({
+        search,
+        reader,
+        settle,
+        fail,
+        partialResultAtMs,
+        deadlineMs: nowMs + this.timeoutMs,
+      });
       this.work();
     });
   }
@@ -70,20 +86,33 @@ export class Searches {
   private work(): void {
     const { keysPerTurn, nextTurn } = this.pace;
     const sliceKeys = Math.ceil(keysPerTurn / SLICES);
-    const nowMs = this.clock.nowMs();
     const isFresh = this.keysLeft === keysPerTurn;
     while (this.keysLeft > 0 && this.waiting.length > 0) {
       const first = this.waiting.shift()!;
       try {
-        this.keysLeft -= OVERHEAD_SHARE * sliceKeys + first.search.advance(sliceKeys);
-        if (first.search.isDone) first.settle(true);
-        else if (nowMs >= first.partialResultAtMs && first.search.hasPartialResult) first.settle(false);
-        else this.waiting.push(first);
+        this.keysLeft -= OVERHEAD_SHARE * sliceKeys;
+        const keys = this.advance(first, sliceKeys);
+        if (keys instanceof Promise) keys.then(() => this.work(), first.fail);
+        else this.keysLeft -= keys;
       } catch (error) {
         first.fail(error);
       }
     }
     if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.resume());
+  }
+
+  /** Runs one slice of a search, and then ends it or queues it again. Returns the number of keys visited. */
+  private advance(waiting: Waiting, sliceKeys: number): number | Promise<number> {
+    const { search, reader, partialResultAtMs, deadlineMs, settle } = waiting;
+    let keys: number | undefined;
+    return this.cold.read(reader, () => {
+      keys ??= search.advance(sliceKeys);
+      const nowMs = this.clock.nowMs();
+      if (search.isDone) settle(true);
+      else if (nowMs >= deadlineMs || (nowMs >= partialResultAtMs && search.hasPartialResult)) settle(false);
+      else this.waiting.push(waiting);
+      return keys;
+    });
   }
 
   private resume(): void {

@@ -1,12 +1,15 @@
-import { KvConsistency, type KvSnapshotOpenRes, KvStatus } from "../../gen/kv.ts";
+import { KvConsistency, type KvSnapshotOpenRes, type KvSnapshotReadRes, KvStatus } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { BACKGROUND } from "../store/cold/disk-queue.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import type { LateReads } from "./late-reads.ts";
 
 export interface SnapshotAnswerParts extends AnswerHeaderParts {
   readonly machine: Pick<StateMachine, "revision">;
+  readonly late: LateReads;
   readonly snapshots: Pick<ClientSnapshots, "openNow" | "read" | "history">;
 }
 
@@ -36,10 +39,18 @@ export function snapshotAnswers(
       const ok = snapshots.history(id);
       return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
     },
-    snapshotRead: (args) => {
-      const ok = snapshots.read(args);
-      if (ok === "unexplained") return { header: answerHeader(parts), result: CLIENT_TOO_OLD };
-      return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
-    },
+    snapshotRead: (args, context) =>
+      parts.late.answer(
+        context,
+        (): KvSnapshotReadRes => {
+          const ok = snapshots.read(args);
+          if (ok === "unexplained") return { header: answerHeader(parts), result: CLIENT_TOO_OLD };
+          return {
+            header: answerHeader(parts),
+            result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok },
+          };
+        },
+        BACKGROUND,
+      ),
   };
 }

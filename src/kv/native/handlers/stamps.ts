@@ -18,6 +18,7 @@ import { type Author, EXPIRY, type StampGroup } from "../state/stamps/stamp-page
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { earliestTimeMs } from "./history-reach.ts";
+import { readerOf } from "./late-reads.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";
 
 export interface StampAnswerParts extends AnswerHeaderParts {
@@ -33,7 +34,11 @@ export function stampAnswers(parts: StampAnswerParts): Pick<KvHandlers, "stamps"
   return {
     stamps: ({ keys }) =>
       new LateResult(() => ({ header: answerHeader(parts), result: stampsOf(parts.machine, keys) })),
-    revisionAt: ({ timeMs }) => ({ header: answerHeader(parts), result: revisionAt(parts, timeMs) }),
+    revisionAt: ({ timeMs }, context) =>
+      parts.machine.store.cold.read(readerOf(context), () => ({
+        header: answerHeader(parts),
+        result: revisionAt(parts, timeMs),
+      })),
   };
 }
 

@@ -40,6 +40,9 @@ export function watchResult(
   let whole = 0;
   let latest = 0;
   const upToWhole = (): Result => answer(events.slice(0, whole), revisions[whole]!);
+  if (flags & KV_WATCH_PREVIOUS)
+    store.changes.expect(() => replacedBy(store, revisions, (record) => store.changes.at(record)));
+  store.changes.expect(() => revisions);
   for (const number of revisions) {
     const change = store.changes.at(number);
     // If the change has been compacted since it was found, return the complete revisions so far, or
@@ -71,6 +74,18 @@ function answer(all: readonly KvEvent[], next: number): Result {
     return room >= 0 ? event : { ...event, previous: null };
   });
   return { status: KvStatus.KV_OK, ok: { events, next } };
+}
+
+/** Lists the records that these changes have replaced, or 0 for a change that has created its key. */
+export function* replacedBy(
+  store: MvccStore,
+  records: readonly number[],
+  changeAt: (record: number) => Change | undefined,
+): Generator<number> {
+  for (const record of records) {
+    const change = changeAt(record);
+    if (change !== undefined) yield store.recordAt(store.locate(change.key), record - 1);
+  }
 }
 
 export function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {

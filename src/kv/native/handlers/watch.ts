@@ -1,4 +1,4 @@
-import { EncodedResult, LateResult } from "../../../oncrpc/late-result.ts";
+import { EncodedResult } from "../../../oncrpc/late-result.ts";
 import { encodeXdr } from "../../../xdr/index.ts";
 import type { WatcherSlots } from "../../front/watcher-slots.ts";
 import {
@@ -30,6 +30,7 @@ import { ChangeSearch } from "../store/change-search.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { SpanRecords } from "../store/span-changes.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { type LateReads, readerOf } from "./late-reads.ts";
 import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE } from "./pairs.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
 import type { Searches } from "./searches.ts";
@@ -40,6 +41,7 @@ export interface WatchAnswerParts extends AnswerHeaderParts, Pick<RouteParts, "h
   readonly machine: StateMachine;
   readonly limits: KvLimits;
   readonly searches: Searches;
+  readonly late: LateReads;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly waiters: Pick<ChangeWaiters, "wait">;
   readonly clock: Clock;
@@ -83,7 +85,10 @@ export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
         const end =
           args.from === 0 ? await findPresent(parts) : await changesFrom(parts, watching, args, context);
         if ("status" in end) return refused(end);
-        return new LateResult<KvWatchRes>(() => new EncodedResult(encodedOnce(parts, flags, end)));
+        return parts.late.answer<KvWatchRes>(
+          context,
+          () => new EncodedResult(encodedOnce(parts, flags, end)),
+        );
       } finally {
         leave();
       }
@@ -152,22 +157,24 @@ async function changesFrom(
   const deadlineMs = arrivedMs + waitMs;
   const mustGather = (): boolean => mayGather && waitMs > 0 && pace.mustGather(context.peer, arrivedMs);
   const onGone = (listener: () => void): (() => void) => context.onGone(listener);
+  const reader = readerOf(context);
   let { from } = args;
   for (let isTimeUp = false; ; ) {
     if (from <= store.revision) {
       if (mustGather()) await pace.gather();
       await pace.turn(context.peer);
-      const isKept = obstacleTo(store, from) === undefined;
-      if (isKept && store.changes.leapOver(from - 1) !== undefined)
-        return refusal(KvStatus.KV_COMPACTED, LOST_IN_RESTORE);
-      if (isKept) from = store.changes.firstWith(from);
+      const finding = store.cold.read(reader, () => startOf(store, from));
+      const start = finding instanceof Promise ? await finding : finding;
+      if (typeof start !== "number") return start;
+      from = start;
     }
     const known = finds.get(interest, from);
     if (known !== undefined) return known;
     const candidates = candidatesFor(machine, args, from);
     const search = new ChangeSearch(store, { from, candidates, isSought, limitBytes: limits.rangeBytes });
-    search.advance(FIRST_SCAN_CHANGES);
-    const isWhole = search.isDone || (await searches.complete(search));
+    const scanning = store.cold.read(reader, () => search.advance(FIRST_SCAN_CHANGES));
+    if (scanning instanceof Promise) await scanning;
+    const isWhole = search.isDone || (await searches.complete(search, reader));
     const { revisions, next } = search;
     if (revisions.length > 0) return finds.keep(interest, from, { revisions, next });
     const obstacle = obstacleTo(store, next);
@@ -191,6 +198,13 @@ async function changesFrom(
     // An empty response asserts that nothing changed, so first confirm that this server is up to date.
     if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   }
+}
+
+/** Moves `from` to the start of its transaction. Returns a refusal if a restore has lost that revision. */
+function startOf(store: MvccStore, from: number): number | Refusal {
+  if (obstacleTo(store, from) !== undefined) return from;
+  if (store.changes.leapOver(from - 1) !== undefined) return refusal(KvStatus.KV_COMPACTED, LOST_IN_RESTORE);
+  return store.changes.firstWith(from);
 }
 
 /**

@@ -31,6 +31,8 @@ import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
 import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, POLL_TICKS, TICK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { APPLYING } from "../store/cold/disk-queue.ts";
+import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
@@ -40,6 +42,7 @@ import type { FollowerHealth } from "./health/follower-health.ts";
 import type { Handover } from "./health/handover.ts";
 import type { ServerHealth } from "./health/server-health.ts";
 import type { LogTime } from "./log-time.ts";
+import { withFollowingEntries } from "./look-ahead.ts";
 import { Outbox } from "./outbox.ts";
 import { EntrySender } from "./peers/entry-sender.ts";
 import type { FailureDetector } from "./peers/failure-detector.ts";
@@ -132,8 +135,8 @@ export class Node {
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
-  /** The pending disk read of the next entries to apply, or null if there is none. */
-  private reading: Promise<readonly EntryRun[]> | null = null;
+  /** The pending disk read of the next entries to apply, or of the records that they need. Otherwise null. */
+  private reading: Promise<unknown> | null = null;
   private isApplyingPaused = false;
   private isStopped = false;
   private ticks = 0;
@@ -390,7 +393,44 @@ export class Node {
   }
 
   private applyEntries(runs: readonly EntryRun[]): void {
-    if (this.isStopped) return;
+    const needed = this.applyLoaded(runs);
+    if (needed !== undefined) this.applyWhenLoaded(runs, needed);
+  }
+
+  /** Continues to apply entries once the records have been loaded, unless a snapshot installation has cancelled that. */
+  private applyWhenLoaded(runs: readonly EntryRun[], needed: RecordsNeeded): void {
+    const { machine, clock } = this.parts;
+    const { appliedIndex } = machine;
+    const all = withFollowingEntries(needed, runs, machine, clock);
+    const loading: Promise<void> = machine.store.cold.resume(APPLYING, all, () => {
+      if (this.reading !== loading) return;
+      const further = this.applyLoaded(runs);
+      // The same entry keeps what has been loaded for it. A later entry starts a new wait, which bounds the memory.
+      if (further !== undefined && machine.appliedIndex === appliedIndex) throw further;
+      this.reading = null;
+    });
+    this.reading = loading;
+    loading.catch((error: unknown) => this.fail(error));
+  }
+
+  /** Applies a slice of entries. If an entry has to wait for the disk, it stops there, and returns what is needed. */
+  private applyLoaded(runs: readonly EntryRun[]): RecordsNeeded | undefined {
+    if (this.isStopped) return undefined;
+    const { raft, machine } = this.parts;
+    let needed: RecordsNeeded | undefined;
+    try {
+      this.applySlice(runs);
+    } catch (error) {
+      if (!(error instanceof RecordsNeeded)) throw error;
+      needed = error;
+    }
+    this.noticeApplied();
+    if (machine.appliedIndex < raft.commitIndex) this.wake();
+    else this.appliedAtTick = this.ticks;
+    return needed;
+  }
+
+  private applySlice(runs: readonly EntryRun[]): void {
     const { raft, machine, writes, levels, clock } = this.parts;
     const endMs = clock.nowMs() + APPLY_SLICE_MS;
     let hasTime = true;
@@ -400,17 +440,18 @@ export class Node {
           index: run.lastIndex,
           commitIndex: raft.commitIndex,
         });
-      for (let index = run.firstIndex; index <= run.lastIndex && hasTime; index++) {
-        const outcome = machine.apply(run, index);
+      for (
+        let index = Math.max(run.firstIndex, machine.appliedIndex + 1);
+        index <= run.lastIndex && hasTime;
+        index++
+      ) {
+        const outcome = machine.apply(run, index, true);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
         writes.applied(index, machine.appliedTerm, outcome);
         this.pause.applied();
         hasTime = clock.nowMs() < endMs && !writes.isReading && !this.pause.isActive;
       }
     }
-    this.noticeApplied();
-    if (machine.appliedIndex < raft.commitIndex) this.wake();
-    else this.appliedAtTick = this.ticks;
   }
 
   private noticeApplied(): void {

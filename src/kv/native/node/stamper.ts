@@ -2,7 +2,9 @@ import type { Raft } from "../../../raft/index.ts";
 import type { StoreCorrection } from "../../gen/store.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import { pruningBudget } from "../state/stamps/stamp-pruner.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { PolledRead } from "../store/cold/polled-read.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import type { MajorityClock } from "./majority-clock.ts";
 
@@ -24,6 +26,7 @@ export interface StamperParts {
 /** A server's part in recording times and authors (ADR 44): it supplies the time, and turns recording on in a new cluster. */
 export class Stamper {
   private readonly parts: StamperParts;
+  private readonly pruning = new PolledRead();
   /** When this server, as the leader, found that the cluster had never had a write. */
   private newSinceMs: number | undefined;
   /** Whether `holdsWrites` has held writes back because the cluster's level was unknown. */
@@ -68,7 +71,10 @@ export class Stamper {
   poll(): void {
     const { machine, wallClock } = this.parts;
     wallClock.poll();
-    if (!machine.isInstalling) machine.stamps.prune(machine.store);
+    const budget = pruningBudget();
+    this.pruning.poll(machine.store.cold, () => {
+      if (!machine.isInstalling) machine.stamps.prune(machine.store, budget);
+    });
     this.reportCorrection();
     this.startIfNew();
   }

@@ -1,18 +1,22 @@
 import { KV_HISTORY_BYTES, KV_QUOTA_BYTES } from "../../gen/kv.ts";
 import { type HeldKeys, memberNames } from "../../protocol/held-keys.ts";
 import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
+import type { LateReads } from "../handlers/late-reads.ts";
 import type { Log } from "../log/log.ts";
 import type { LeaseCapacity } from "../node/lease-capacity.ts";
 import type { WriteQueue } from "../node/write-queue.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import type { DiskWaits } from "./disk-waits.ts";
 
 export interface MemberGaugeParts {
   readonly machine: StateMachine;
   readonly log: Log;
   readonly writes: WriteQueue;
   readonly snapshots: ClientSnapshots;
+  readonly late: LateReads;
+  readonly diskWaits: DiskWaits;
   readonly leaseCapacity: LeaseCapacity;
   readonly keyMemoryBytes: () => number;
   readonly heldKeys: () => HeldKeys | undefined;
@@ -36,6 +40,8 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
     write_queue: () => writes.use,
     backlog: () => ({ used: machine.store.uncheckpointedBytes, limit: parts.backlogLimitBytes() }),
     log: () => ({ used: log.sizeBytes }),
+    disk_queue: () => parts.late.use,
+    disk_waits: () => ({ used: Math.round(parts.diskWaits.average) }),
     snapshot_downloads: () => snapshots.use,
   };
 }

@@ -20,6 +20,7 @@ import type { KvLimits } from "../../protocol/procedures.ts";
 import type { Gauges } from "../../protocol/resources.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
+import { LateReads } from "../handlers/late-reads.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
 import { Searches, type SearchPace } from "../handlers/searches.ts";
 import { MemberSecrets } from "../handlers/secrets.ts";
@@ -61,6 +62,7 @@ import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
+import { DiskWaits } from "./disk-waits.ts";
 import { memberGauges } from "./member-gauges.ts";
 
 export interface MemberOptions {
@@ -161,6 +163,8 @@ export class Member implements KnownRights {
   private readonly installer: SnapshotInstaller;
   private readonly checks: SelfChecks;
   private readonly searches: Searches;
+  private readonly late: LateReads;
+  private readonly diskWaits: DiskWaits;
   /** The log index of the last configuration that was reported to `events.onMembersChange`. */
   private reportedIndex: number;
 
@@ -184,7 +188,10 @@ export class Member implements KnownRights {
     const { level = FEATURE_LEVEL } = options;
     this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
     this.stamper = this.makeStamper();
-    this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
+    this.searches = new Searches(store.cold, clock, requestTimeoutMs, options.searchPace);
+    this.late = new LateReads({ cold: store.cold, clock, header: () => this.header, requestTimeoutMs });
+    this.diskWaits = new DiskWaits(clock);
+    store.cold.onWait = (change) => this.diskWaits.add(change);
     this.health = this.makeHealth();
     this.followers = this.makeFollowerHealth();
     this.handover = this.makeHandover();
@@ -240,9 +247,18 @@ export class Member implements KnownRights {
   }
 
   get gauges(): Gauges {
-    const { writes, snapshots, leaseCapacity, heldKeys } = this;
+    const { writes, snapshots, leaseCapacity, heldKeys, late, diskWaits } = this;
     const keyMemoryBytes = (): number => this.memory.limitBytes;
-    return memberGauges({ ...this.options, keyMemoryBytes, writes, snapshots, leaseCapacity, heldKeys });
+    return memberGauges({
+      ...this.options,
+      keyMemoryBytes,
+      writes,
+      snapshots,
+      leaseCapacity,
+      heldKeys,
+      late,
+      diskWaits,
+    });
   }
 
   get peerAddresses(): string[] {
@@ -292,6 +308,7 @@ export class Member implements KnownRights {
     await this.fetcher.stop();
     await this.checkpointer.finish();
     await this.images?.stop();
+    this.options.machine.store.cold.stop();
     await this.options.membership.secure();
   }
 
@@ -369,7 +386,7 @@ export class Member implements KnownRights {
     const { core: raft, peers, wake, logTime, levels } = this;
     const { clock, requestTimeoutMs, machine, log } = this.options;
     // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
-    const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
+    const firsts = new Searches(machine.store.cold, clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
       answerFromHistory(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
         (error: unknown) => {
@@ -549,6 +566,7 @@ export class Member implements KnownRights {
       housekeeper: this.housekeeper,
       reports: this.options.reports,
       searches: this.searches,
+      late: this.late,
       stamper: this.stamper,
       checks: this.checks,
       followers: this.followers,

@@ -15,6 +15,7 @@ const PLACE_BYTES_MAX = 512;
 /**
  * Returns whether a full store should accept a write because it may help to free space. That applies to a small lock
  * request, since a cleanup job may run under a lock, and to a write that currently removes more bytes than it adds.
+ * @throws RecordsNeeded
  */
 export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<WriteName>): boolean {
   const { store } = state;
@@ -22,22 +23,25 @@ export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<Write
     const { name: lock, value } = args as KvLockArgs;
     return lock.length + value.length <= PLACE_BYTES_MAX;
   }
-  if (name === "txn") return isShrinking(state, args as KvTxnArgs);
+  if (name === "txn") return store.cold.attempt(() => isShrinking(state, args as KvTxnArgs));
   if (name !== "put") return false;
   const { key, value } = args as KvPutArgs;
-  return growthOf(store, { at: store.locate(key), value }) < 0;
+  return store.cold.attempt(() => growthOf(store, { at: store.locate(key), value }) < 0);
 }
 
 function isShrinking(state: LeasedState, { branches }: KvTxnArgs): boolean {
   try {
     const now = new StoreNow(state);
+    now.expectValuesOf(branches);
     const draft = new Draft(now);
     const ops = branches[failedChecks(now, branches).length]?.ops ?? [];
     runOperations(
       draft,
       ops.filter(({ kind }) => kind !== KvOpKind.KV_OP_RANGE),
     );
-    return draft.changes().reduce((sum, change) => sum + growthOf(state.store, change), 0) < 0;
+    const changes = draft.changes();
+    state.store.changes.expect(() => changes.map(({ at }) => state.store.recordAt(at)));
+    return changes.reduce((sum, change) => sum + growthOf(state.store, change), 0) < 0;
   } catch (error) {
     if (error instanceof TransactionRefusal) return false;
     throw error;

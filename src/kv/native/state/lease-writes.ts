@@ -70,6 +70,9 @@ export function revokeLeases(
       KvStatus.KV_TOO_LARGE,
       `${keys} keys would be deleted with these leases, and ${KV_OPS_MAX} can be at a time: revoke fewer`,
     );
+  store.changes.expect(() =>
+    [...ending.values()].flatMap((lease) => leases.keysOf(lease).toSorted((a, b) => a - b)),
+  );
   const deletions = [...ending.values()].map(
     (lease) => [lease, deletionsOf(store, leases.keysOf(lease))] as const,
   );

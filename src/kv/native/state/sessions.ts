@@ -187,6 +187,12 @@ export class SessionTable implements Section {
     return node.id;
   }
 
+  /** Whether `admit` will apply this write, unless it expires a session first. This changes nothing. */
+  isNew(id: string, sequence: number, nowMs: number): boolean {
+    const session = this.get(id) ?? this.archive.find(id);
+    return session === undefined ? sequence === 1 && !this.isFull(nowMs) : sequence > session.sequence;
+  }
+
   /** Decides whether a write at log time `nowMs` is new, is a retry, or must be rejected. */
   admit(id: string, sequence: number, nowMs: number): Admission {
     this.expire(nowMs);

@@ -14,6 +14,7 @@ import { type Access, RIGHTS_CHANGED } from "../../protocol/model/access.ts";
 import { carryOut, type Decision, Effect, resultOf } from "../../protocol/model/decision.ts";
 import type { WriteName } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { ClusterSecret } from "./cluster-secret.ts";
@@ -26,7 +27,9 @@ import type { Sections } from "./sections.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
 import { type Author, EXPIRY, UNKNOWN_AUTHOR } from "./stamps/stamp-page.ts";
 import type { Stamps } from "./stamps/stamps.ts";
-import { rememberedBytes, retriedWriteResult, type WriteResult, writeOf } from "./writes.ts";
+import { rememberedBytes, retriedWriteResult, type Write, type WriteResult, writeOf } from "./writes.ts";
+
+type Decide = Write["decide"];
 
 /** The state machine's position in the log. A checkpoint saves it along with the records and sections. */
 export interface AppliedPosition {
@@ -142,29 +145,43 @@ export class StateMachine {
   /**
    * Applies the entry that follows the last one. Returns the result of its write; null for an entry without a
    * write.
+   * @param mayWait whether to throw `RecordsNeeded` instead of blocking on the disk. Nothing has changed in that case.
    * @throws InvariantError or EntryError for a bug, or an error of the disk or memory; the server cannot continue then
    */
-  apply(entries: EntryRun, index: LogIndex): WriteResult | null {
+  apply(entries: EntryRun, index: LogIndex, mayWait: boolean = false): WriteResult | null {
     noteApplying(index);
     try {
-      return this.applyEntry(entries, index);
+      return this.applyEntry(entries, index, mayWait);
     } catch (error) {
+      if (error instanceof RecordsNeeded) throw error;
       throw error instanceof InvariantError || isLocalFailure(error) ? error : new EntryError(index, error);
     } finally {
       noteApplying(0);
     }
   }
 
-  private applyEntry(entries: EntryRun, index: LogIndex): WriteResult | null {
+  /** Returns the first records that a later entry would need from the disk, if it were applied now. */
+  recordsNeededBy(entries: EntryRun, index: LogIndex): readonly number[] {
+    try {
+      if (entries.kindAt(index) === EntryKind.COMMAND) this.decideEarly(this.decoder.decode(entries, index));
+      return [];
+    } catch (error) {
+      // Any other error is reported when the entry is applied.
+      return error instanceof RecordsNeeded ? error.revisions : [];
+    }
+  }
+
+  private applyEntry(entries: EntryRun, index: LogIndex, mayWait: boolean): WriteResult | null {
     const term = entries.termAt(index);
     this.assertIsNext(index, term);
     const kind = entries.kindAt(index);
     const command = kind === EntryKind.COMMAND ? this.decoder.decode(entries, index) : null;
+    const early = mayWait && command !== null ? this.decideEarly(command) : undefined;
     this.index = index;
     this.term = term;
     if (kind === EntryKind.LEVEL)
       this.parts.featureLevel.raise(decodeXdr(uint32Codec, entries.dataAt(index)));
-    const result = command === null ? null : this.execute(command, entries);
+    const result = command === null ? null : this.execute(command, entries, early);
     this.states.note(this);
     return result;
   }
@@ -177,7 +194,45 @@ export class StateMachine {
       violated("the term of applied entries never decreases", { index, term, appliedTerm: this.term });
   }
 
-  private execute(command: Command, entries: EntryRun): WriteResult {
+  /**
+   * Evaluates a write that reads records, before its entry has changed the position, the clocks or the sessions.
+   * @returns a substitute for the write's `decide`, which returns or throws what the evaluation did
+   * @throws RecordsNeeded
+   */
+  private decideEarly(command: Command): Decide | undefined {
+    const { name, args, logTimeMs } = command;
+    const write = writeOf(name);
+    if (!write.readsRecords || !this.needsEvaluation(command)) return undefined;
+    const { timeMs, store } = this;
+    const { revision } = store;
+    this.timeMs = Math.max(timeMs, logTimeMs);
+    try {
+      const decision = store.cold.attempt(() => write.decide(this, args));
+      return () => decision;
+    } catch (error) {
+      if (error instanceof RecordsNeeded) throw error;
+      return () => {
+        throw error;
+      };
+    } finally {
+      this.timeMs = timeMs;
+      this.assertUnchangedSince(revision);
+    }
+  }
+
+  /** Predicts whether `decide` will evaluate the write. The result of an entry does not depend on that prediction. */
+  private needsEvaluation({ args, rightsVersion, logTimeMs }: Command): boolean {
+    if (rightsVersion < this.access.version) return false;
+    if (!("session" in args) || !hasSession(args)) return true;
+    return this.sessions.isNew(this.sessions.idOf(args.session), args.sequence, logTimeMs);
+  }
+
+  private assertUnchangedSince(before: number): void {
+    const after = this.store.revision;
+    if (after !== before) violated("evaluating a write changes no key", { before, after });
+  }
+
+  private execute(command: Command, entries: EntryRun, early: Decide | undefined): WriteResult {
     // Log time must not go backwards. A new leader continues its predecessor's clock, but may lag behind it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
     if (this.featureLevel >= COMPACTION_LEVEL) this.settings.mark(this.timeMs, this.revision, timeMs);
@@ -185,18 +240,21 @@ export class StateMachine {
     const { stamps, store } = this;
     const { revision } = store;
     if (command.clockMs !== undefined) stamps.clock.advance(command.clockMs, timeMs, revision);
-    const decision = this.decideOrRefuse(command, entries);
-    if (store.revision !== revision)
-      violated("evaluating a write changes no key", { before: revision, after: store.revision });
+    const decision = this.decideOrRefuse(command, entries, early);
+    this.assertUnchangedSince(revision);
     const result = carryOut(decision);
     if (store.revision > revision) stamps.record(revision + 1, authorOf(command));
     return result;
   }
 
   /** Evaluates a write. Evaluation changes no state, so a bug in it fails only this write (ADR 28). */
-  private decideOrRefuse(command: Command, entries: EntryRun): Decision<WriteResult> {
+  private decideOrRefuse(
+    command: Command,
+    entries: EntryRun,
+    early: Decide | undefined,
+  ): Decision<WriteResult> {
     try {
-      return this.decide(command, entries);
+      return this.decide(command, entries, early);
     } catch (error) {
       if (error instanceof InvariantError || isLocalFailure(error)) throw error;
       this.onFault(error, command.name);
@@ -205,12 +263,17 @@ export class StateMachine {
   }
 
   /** Computes a write's result and pending effect. A retry, recognised by its session, gets the original result. */
-  private decide({ name, args, rightsVersion }: Command, entries: EntryRun): Decision<WriteResult> {
+  private decide(
+    { name, args, rightsVersion }: Command,
+    entries: EntryRun,
+    early: Decide | undefined,
+  ): Decision<WriteResult> {
     // Reject the write if the permissions have changed since the caller was authorized. Its retry is authorized again.
     if (rightsVersion < this.access.version) return refusal(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
     const write = writeOf(name);
+    const decide = early ?? write.decide;
     // A write without a session is idempotent, so it needs no duplicate detection.
-    if (!("session" in args) || !hasSession(args)) return write.decide(this, args);
+    if (!("session" in args) || !hasSession(args)) return decide(this, args);
     const { sessions, logTimeMs: lastUsedMs, appliedIndex: lastUsedIndex } = this;
     const id = sessions.idOf(args.session);
     const { sequence } = args;
@@ -222,7 +285,7 @@ export class StateMachine {
       return again === undefined
         ? retriedWriteResult(name, admission)
         : again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));
-    const decision = write.decide(this, args);
+    const decision = decide(this, args);
     const result = resultOf(decision);
     const last = again?.remember(this.argBytesIn(entries), this.revision, result) ?? { name, result };
     return new Effect(result, () => {

@@ -1,4 +1,4 @@
-import { KV_LOOKS_MAX } from "../../gen/kv.ts";
+import { KV_LOOKS_MAX, type KvBranch, KvField, KvOpKind } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import type { CheckedStore } from "../../protocol/model/checks.ts";
 import { type DraftBase, type FirstKeys, tooManyLockEntries } from "../../protocol/model/draft.ts";
@@ -32,7 +32,7 @@ export class StoreAsOf implements DraftBase {
   protected readonly store: MvccStore;
   private readonly revision: number;
   private readonly isLockEntry: RecordFilter;
-  /** The search to resume, if the last call of `keys` was interrupted. */
+  /** The search of the current operation, which is resumed if that operation is interrupted. */
   private search: ListSearch | undefined;
 
   /** @param revision  the current one, or an earlier one that can still be read */
@@ -44,6 +44,14 @@ export class StoreAsOf implements DraftBase {
 
   get lastNumber(): number {
     return this.revision;
+  }
+
+  /** Announces the values of single keys that a transaction may read. */
+  expectValuesOf(branches: readonly KvBranch[]): void {
+    const { store, revision } = this;
+    store.changes.expectPairs(() =>
+      branches.flatMap(keysReadBy).map((key) => store.recordAt(store.locate(key), revision)),
+    );
   }
 
   get(key: Uint8Array): Pair | undefined {
@@ -66,7 +74,7 @@ export class StoreAsOf implements DraftBase {
   }
 
   /**
-   * Lists up to `limit` keys of a range, excluding the `hidden` keys.
+   * Lists up to `limit` keys of a range, excluding the `hidden` keys. Call `endOperation` before listing other keys.
    * @throws OUT_OF_STEPS
    */
   keys(
@@ -79,10 +87,22 @@ export class StoreAsOf implements DraftBase {
     const isSkipped = withoutLocks ? this.isLockEntry : undefined;
     const search = this.search ?? store.search({ start, end, limit, revision, hidden, isSkipped });
     this.steps += search.advance(Math.max(1, this.stepsMax - this.steps));
-    this.search = search.isDone ? undefined : search;
+    this.search = search;
     if (!search.isDone) throw OUT_OF_STEPS;
+    search.expectRecords();
     return { keys: search.keys().items, more: search.next !== undefined };
   }
+
+  endOperation(): void {
+    this.search = undefined;
+  }
+}
+
+function keysReadBy({ checks, ops }: KvBranch): Uint8Array[] {
+  return [
+    ...checks.filter(({ field }) => field === KvField.KV_VALUE || field === KvField.KV_NUMBER),
+    ...ops.filter(({ kind }) => kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_ADD),
+  ].map(({ key }) => key);
 }
 
 /** The store as a transaction sees it when it is applied. Only values are read from the disk. */
@@ -114,6 +134,7 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     hidden: readonly LocatedKey[],
     withoutLocks: boolean,
   ): FirstKeys {
+    this.endOperation();
     if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden, withoutLocks);
     if (this.count(span) === hidden.length) return { keys: [], more: false };
     // Binary search for the number of hidden keys that precede the first visible key.

@@ -39,6 +39,7 @@ export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): 
   const { store, leases } = state;
   try {
     const now = new StoreNow(state);
+    now.expectValuesOf(branches);
     const failed = failedChecks(now, branches);
     const branch = failed.length;
     if (branch === branches.length) return { status: KvStatus.KV_CONFLICT, failed };

@@ -2,6 +2,7 @@ import { type KvOpResult, KvStatus, type KvTxnArgs, type KvTxnResult } from "../
 import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import { COLD_BATCH_RECORDS } from "../policy.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type LockedState, lockEntriesAt } from "./lock-entries.ts";
 import { OUT_OF_STEPS, StoreAsOf } from "./store-views.ts";
@@ -69,10 +70,14 @@ export class TxnResults {
     const { branch, results, past } = this;
     const { before, ok } = this.unread;
     if (branch === undefined) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+    past.expectValuesOf([
+      { checks: [], ops: branch.ops.slice(results.length, results.length + COLD_BATCH_RECORDS) },
+    ]);
     while (results.length < branch.ops.length) {
       if (past.steps >= past.stepsMax) return undefined;
       past.steps += 1;
       results.push(withRevision(this.operations.run(branch.ops[results.length]!), ok.revision));
+      past.endOperation();
     }
     if (before + this.draft.changes().length !== ok.revision) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
     return { status: KvStatus.KV_OK, ok: { ...ok, results } };

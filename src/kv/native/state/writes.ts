@@ -65,6 +65,8 @@ export interface Write<N extends WriteName = WriteName> {
    * session archive.
    */
   readonly remembered: Codec<WriteResult<N>>;
+  /** Whether `decide` may read records, and so may have to wait for the disk. Other writes need only the key index. */
+  readonly readsRecords?: true;
   /** Handles retries of a write whose result is too large to save. By default, a retry gets the saved result. */
   readonly again?: RetryHandler<N>;
 }
@@ -126,6 +128,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   },
   txn: {
     decide: decideTransaction,
+    readsRecords: true,
     remembered: kvTxnResultCodec,
     again: {
       remember: rememberedOf,
@@ -134,7 +137,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   },
   leaseGrant: { decide: grantLease, remembered: kvLeaseGrantResultCodec },
   leaseRenew: { decide: renewLeases, remembered: kvLeaseRenewResultCodec },
-  leaseRevoke: { decide: revokeLeases, remembered: kvLeaseRevokeResultCodec },
+  leaseRevoke: { decide: revokeLeases, readsRecords: true, remembered: kvLeaseRevokeResultCodec },
   lock: {
     decide: takePlace,
     remembered: kvLockResultCodec,
@@ -155,6 +158,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
         settings.forgetBefore(store.oldestRevision);
       });
     },
+    readsRecords: true,
     remembered: kvCompactResultCodec,
   },
   changeSettings: {

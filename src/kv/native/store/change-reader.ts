@@ -6,9 +6,10 @@ import { copyOf } from "../../record-format/byte-views.ts";
 import { type Change, changeCodec } from "../../record-format/change-codec.ts";
 import { LEAP_MIN, mayBeLeap } from "../../record-format/leap.ts";
 import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "../../record-format/record-codec.ts";
+import { COLD_BATCH_RECORDS } from "../policy.ts";
 import { lastRevisionUpTo, pairOf } from "./change.ts";
+import type { ColdReads, ExpectedRecords } from "./cold/cold-reads.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import type { RecordStore } from "./format/record-store.ts";
 import { copyPair, writePair } from "./format/wire-pair.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecordCache } from "./record-cache.ts";
@@ -27,18 +28,20 @@ const BLANK = new Uint8Array(KV_VALUE_MAX);
  *
  * Only reads of pairs use the cache. The key index has shown that their records exist, whereas the cache may still hold
  * a record that compaction has removed.
+ *
+ * Within `ColdReads.attempt`, any read can throw `RecordsNeeded`.
  */
 export class ChangeReader {
   /** The path of the store's file, for error messages. */
   readonly path: string;
-  private readonly records: RecordStore;
+  private readonly records: ColdReads;
   private readonly cache: RecordCache;
   /** Caches the metadata of large records, because the LMDB binding can only copy whole records. */
   private readonly largeMetadata = new LruCache<number, Omit<Pair, "key">>(LARGE_RECORDS_REMEMBERED);
   private readonly recent: () => RecentRecords;
   private readonly oldest: () => number;
 
-  constructor(records: RecordStore, cache: RecordCache, recent: () => RecentRecords, oldest: () => number) {
+  constructor(records: ColdReads, cache: RecordCache, recent: () => RecentRecords, oldest: () => number) {
     this.path = records.path;
     this.records = records;
     this.cache = cache;
@@ -49,6 +52,26 @@ export class ChangeReader {
   /** From this revision on, all changes are in memory. */
   get firstInMemory(): number {
     return this.recent().firstRevision;
+  }
+
+  /** Announces the records that are about to be read, so that a cold store can load them together. 0 is ignored. */
+  expect(records: ExpectedRecords): void {
+    this.records.expect(() => this.onDisk(records(), false));
+  }
+
+  /**
+   * Like `expect`, for reads of pairs, which need no record that is in the cache. Only the first attempt relies on that,
+   * because each attempt can push further records out of the cache.
+   */
+  expectPairs(records: ExpectedRecords): void {
+    this.records.expect(() => this.onDisk(records(), this.records.current === undefined));
+  }
+
+  private *onDisk(revisions: Iterable<number>, usesCache: boolean): Generator<number> {
+    for (const revision of revisions) {
+      if (revision === 0 || revision >= this.firstInMemory) continue;
+      if (!usesCache || this.cache.get(revision) === undefined) yield revision;
+    }
   }
 
   /**
@@ -96,12 +119,24 @@ export class ChangeReader {
   }
 
   /**
-   * Returns a record that must exist, without verifying its checksum, which would mean reading the whole value. The
-   * result must not be sent to clients, and is valid until the next read.
+   * Returns a record that must exist, without verifying its checksum, which would mean reading the whole value. Only
+   * the length of its value may be used. The result is valid until the next read.
    * @throws StoreDamagedError
    */
   glance(revision: number): Change {
-    return this.decoded(this.viewOf(revision), revision);
+    return this.records.current?.outlineOf(revision) ?? this.outlined(this.viewOf(revision), revision);
+  }
+
+  /** Decodes a record whose value is not needed. A read that waits for the disk does not keep a large value. */
+  private outlined(item: Uint8Array, revision: number): Change {
+    const change = this.decoded(item, revision);
+    if (item.length > CHECKED_BYTES_MAX)
+      this.records.current?.keepOutline(revision, {
+        ...change,
+        key: Uint8Array.from(change.key),
+        value: BLANK.subarray(0, change.value.length),
+      });
+    return change;
   }
 
   /**
@@ -114,8 +149,10 @@ export class ChangeReader {
     if (cached !== undefined) return { ...decodeBody(kvPairCodec, cached), key };
     const remembered = this.largeMetadata.get(revision);
     if (remembered !== undefined) return { ...remembered, key };
+    const outline = this.records.current?.outlineOf(revision);
+    if (outline !== undefined) return pairOf(outline);
     const item = this.viewOf(revision);
-    const change = this.decoded(
+    const change = this.outlined(
       item.length <= CHECKED_BYTES_MAX ? this.verified(item, revision) : item,
       revision,
     );
@@ -179,12 +216,8 @@ export class ChangeReader {
   leapOver(revision: number): number | undefined {
     const last = this.firstInMemory - 1;
     if (revision <= this.oldest() || revision >= last || last < LEAP_MIN) return undefined;
-    let leap: number | undefined;
-    this.records.scan(revision, last, (next) => {
-      if (next !== revision && mayBeLeap(next)) leap = next;
-      return false;
-    });
-    return leap;
+    const { revision: next } = this.firstOnDisk(revision);
+    return next !== revision && next <= last && mayBeLeap(next) ? next : undefined;
   }
 
   /** Returns the last revision before the gap that a restore has left around `revision`. See `leapOver`. */
@@ -203,10 +236,11 @@ export class ChangeReader {
   /** Finds the first checkpointed record from `revision` on. If there is none, it returns `firstInMemory`. */
   firstOnDisk(revision: number): { readonly revision: number; readonly bytes: number } {
     let found = { revision: this.firstInMemory, bytes: 0 };
-    this.records.scan(revision, this.firstInMemory - 1, (next, item) => {
+    const take = (next: number, item: Uint8Array): boolean => {
       found = { revision: next, bytes: item.length };
       return false;
-    });
+    };
+    this.records.scan(revision, this.firstInMemory - 1, take, 1);
     return found;
   }
 
@@ -228,13 +262,15 @@ export class ChangeReader {
     let next = first;
     let goesOn = true;
     const lastOnDisk = Math.min(last, recent.firstRevision - 1);
-    if (next <= lastOnDisk)
-      this.records.scan(next, lastOnDisk, (revision, item) => {
+    if (next <= lastOnDisk) {
+      const visitRecord = (revision: number, item: Uint8Array): boolean => {
         if (revision !== next && !mayBeLeap(revision)) return false;
         next = revision + 1;
         goesOn = visit(recordOrDamaged(item, this.path, revision));
         return goesOn;
-      });
+      };
+      this.records.scan(next, lastOnDisk, visitRecord, COLD_BATCH_RECORDS);
+    }
     if (goesOn && next <= lastOnDisk) throw new StoreDamagedError(this.path, next, "the record is missing");
     for (; goesOn && next <= last; next++) goesOn = visit(recent.at(next)!);
   }

@@ -1,6 +1,8 @@
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import type { Change } from "../../record-format/change-codec.ts";
+import { COLD_BATCH_RECORDS } from "../policy.ts";
 import { isLast, modRevisionOf } from "./change.ts";
+import { StoreDamagedError } from "./format/errors.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import type { SpanRecords } from "./span-changes.ts";
 
@@ -68,6 +70,7 @@ export class ChangeSearch {
    * @throws StoreDamagedError
    */
   advance(cost: number): number {
+    if (this.hasCandidates) this.store.changes.expect(() => this.nextCandidates());
     let spent = 0;
     while (spent < cost && !this.isDone) {
       spent += this.hasCandidates ? this.readCandidate() : this.scan(cost - spent);
@@ -90,22 +93,29 @@ export class ChangeSearch {
     return record ?? lastRevision + 1;
   }
 
+  private nextCandidates(): readonly number[] {
+    return this.sought.candidates!.records.slice(
+      this.passedCandidates,
+      this.passedCandidates + COLD_BATCH_RECORDS,
+    );
+  }
+
   /** Skips to the next candidate and reads it. Returns the amount of work done. */
   private readCandidate(): number {
-    this.unscannedRevision = this.nextCandidate();
-    if (!this.hasCandidates) {
+    const candidate = this.nextCandidate();
+    if (candidate > this.sought.candidates!.lastRevision) {
+      this.unscannedRevision = candidate;
       this.endTransaction();
       return 0;
     }
-    let spent = 0;
-    this.store.changes.scan(this.unscannedRevision, this.unscannedRevision, (change) => {
-      spent = this.examine(change);
-      if (this.nextCandidate() > modRevisionOf(change)) {
-        this.unscannedRevision = modRevisionOf(change) + 1;
-        this.endTransaction();
-      }
-      return false;
-    });
+    const { changes } = this.store;
+    const change = changes.at(candidate);
+    if (change === undefined) throw new StoreDamagedError(changes.path, candidate, "the record is missing");
+    const spent = this.examine(change);
+    if (this.nextCandidate() > modRevisionOf(change)) {
+      this.unscannedRevision = modRevisionOf(change) + 1;
+      this.endTransaction();
+    }
     return spent;
   }
 

@@ -3,14 +3,16 @@ import { violated } from "../../platform/invariant.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
 import type { Gaps } from "../../record-format/record-chain.ts";
-import { checksumOf, revisionOf, seal } from "../../record-format/record-codec.ts";
+import { revisionOf, seal } from "../../record-format/record-codec.ts";
 import type { StoreHash } from "../../record-format/store-hash.ts";
-import { StoreDamagedError } from "./format/errors.ts";
+import { COLD_REMOVED_RECORDS } from "../policy.ts";
+import type { ColdReads } from "./cold/cold-reads.ts";
 import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
 import type { CheckpointContent, CheckpointWrites, RecordStore } from "./format/record-store.ts";
 import type { SealedStateItems, StateItemSum } from "./format/state-item-sum.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecoveredStore } from "./recover-store.ts";
+import { prepareRemoval } from "./removal.ts";
 
 /** The position in the Raft log up to which a checkpoint contains the applied entries. */
 export interface CheckpointPosition {
@@ -62,6 +64,7 @@ const SLICE_STATE_ITEMS = 4096;
  */
 export class CheckpointWriter {
   private readonly records: RecordStore;
+  private readonly cold: ColdReads;
   /** The sealed changes of state items that no durable checkpoint holds. */
   private readonly unsaved = new Map<string, Uint8Array | null>();
   private readonly savedStateItems: StateItemSum;
@@ -71,8 +74,9 @@ export class CheckpointWriter {
   private isSaving = false;
   private others = 0;
 
-  constructor(records: RecordStore, { revision, hash, stateItemSum, meta }: RecoveredStore) {
+  constructor(records: RecordStore, cold: ColdReads, { revision, hash, stateItemSum, meta }: RecoveredStore) {
     this.records = records;
+    this.cold = cold;
     this.savedPoint = { revision, hash: hash.copy() };
     this.savedMeta = meta;
     this.savedStateItems = stateItemSum;
@@ -96,6 +100,11 @@ export class CheckpointWriter {
   /** Whether the last checkpoint was installed from another server's snapshot. */
   get isForeign(): boolean {
     return this.savedMeta.origin !== null;
+  }
+
+  /** About how many records one call of `clean` should remove at most. */
+  get removalsMax(): number {
+    return this.cold.isCold ? COLD_REMOVED_RECORDS : Number.POSITIVE_INFINITY;
   }
 
   /** The progress of compaction, as of the last durable checkpoint. */
@@ -150,7 +159,8 @@ export class CheckpointWriter {
   }
 
   /** Reads the metadata and state items of the last durable checkpoint, while no write is in progress. */
-  read(): Promise<CheckpointContent | undefined> {
+  async read(): Promise<CheckpointContent | undefined> {
+    await this.cold.loadStateItems();
     return this.exclusively(() => this.records.checkpoint());
   }
 
@@ -178,19 +188,12 @@ export class CheckpointWriter {
   clean(revisions: Iterable<number>, missingUntil: number, progress: Cleaning): Promise<number> {
     this.others += 1;
     return this.exclusively(async () => {
-      const { history, records } = this;
-      const removed: number[] = [];
-      let removedXor = 0;
-      let removedBytes = 0;
-      for (const revision of revisions) {
-        const item = records.view(revision);
-        if (item === undefined && revision > missingUntil)
-          throw new StoreDamagedError(records.path, revision, "the record is missing");
-        if (item === undefined) continue;
-        removed.push(revision);
-        removedXor ^= checksumOf(item);
-        removedBytes += item.length;
-      }
+      const { history } = this;
+      const { removed, removedXor, removedBytes } = await prepareRemoval(
+        this.cold,
+        [...revisions],
+        missingUntil,
+      );
       const count = this.counted(-removed.length, removedXor);
       const recordBytes = history.recordBytes - removedBytes;
       const meta = { ...this.savedMeta, history: { ...history, ...progress, recordBytes, ...count } };

@@ -96,7 +96,7 @@ export class DeletionPurger {
     let next: Uint8Array | null = null;
     let looked = 0;
     index.walkDeleted(from, (ref) => {
-      if (looked === SLICE_KEYS) {
+      if (looked === SLICE_KEYS || deletions.size >= this.checkpoints.removalsMax) {
         next = index.entries.key(ref).slice();
         return false;
       }

@@ -1,4 +1,6 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import type { ColdReads } from "./cold/cold-reads.ts";
+import { BACKGROUND } from "./cold/disk-queue.ts";
 import type { RecordCopy, RecordStore, StagedRecord } from "./format/record-store.ts";
 
 /** The maximum number of records, and of bytes, to copy in one step. */
@@ -12,10 +14,12 @@ const SLICE_BYTES = 1 << 20;
  */
 export class FileShrinker {
   private readonly records: RecordStore;
+  private readonly cold: ColdReads;
   private readonly checkpoints: CheckpointWriter;
 
-  constructor(records: RecordStore, checkpoints: CheckpointWriter) {
+  constructor(records: RecordStore, cold: ColdReads, checkpoints: CheckpointWriter) {
     this.records = records;
+    this.cold = cold;
     this.checkpoints = checkpoints;
   }
 
@@ -41,6 +45,7 @@ export class FileShrinker {
         await pause();
         if (checkpoints.otherWrites !== otherWrites) break;
       }
+      await this.cold.loadStateItems();
       const isDone = await checkpoints.exclusively(async () => {
         if (checkpoints.otherWrites !== otherWrites) return false;
         // Abandon the copy if a snapshot is being received. Its records may have been on their way to disk when the
@@ -74,12 +79,13 @@ export class FileShrinker {
     const slice: StagedRecord[] = [];
     let bytes = 0;
     let isFull = false;
-    this.records.scan(copied + 1, end, (revision, item) => {
+    const take = (revision: number, item: Uint8Array): boolean => {
       slice.push({ revision, item: item.slice() });
       bytes += item.length;
       isFull = slice.length === SLICE_RECORDS || bytes >= SLICE_BYTES;
       return !isFull;
-    });
+    };
+    await this.cold.read(BACKGROUND, () => this.cold.scan((slice.at(-1)?.revision ?? copied) + 1, end, take));
     if (slice.length > 0) await copy.add(slice);
     return isFull ? slice[slice.length - 1]!.revision : end;
   }

@@ -3,8 +3,9 @@ import { RecordChain } from "../../record-format/record-chain.ts";
 import { checksumOf } from "../../record-format/record-codec.ts";
 import { StoreHash } from "../../record-format/store-hash.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import type { ColdReads } from "./cold/cold-reads.ts";
+import { BACKGROUND } from "./cold/disk-queue.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import type { RecordStore } from "./format/record-store.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
@@ -26,11 +27,11 @@ interface Slice {
  * always known. Only checkpointed records are visited.
  */
 export class HistoryCleaner {
-  private readonly records: RecordStore;
+  private readonly records: ColdReads;
   private readonly checkpoints: CheckpointWriter;
   private readonly index: KeyIndex;
 
-  constructor(records: RecordStore, checkpoints: CheckpointWriter, index: KeyIndex) {
+  constructor(records: ColdReads, checkpoints: CheckpointWriter, index: KeyIndex) {
     this.records = records;
     this.checkpoints = checkpoints;
     this.index = index;
@@ -45,10 +46,16 @@ export class HistoryCleaner {
    * Scans the next batch of records, and removes the records that they supersede, atomically and durably. Rejects with
    * StoreDamagedError or CheckpointError.
    * @param records the maximum number of records to scan
+   * @param mayRemove returns whether records may still be removed, after the scan has waited for the disk
    * @returns the size of the removed records
    */
-  async step(records: number = SLICE_RECORDS): Promise<number> {
-    const { successors, cleaned, chain } = this.nextSlice(Math.min(records, SLICE_RECORDS));
+  async step(records: number = SLICE_RECORDS, mayRemove: () => boolean = () => true): Promise<number> {
+    let slice = this.records.read(BACKGROUND, () => this.nextSlice(Math.min(records, SLICE_RECORDS)));
+    if (slice instanceof Promise) {
+      slice = await slice;
+      if (!mayRemove()) return 0;
+    }
+    const { successors, cleaned, chain } = slice;
     const gaps = { gapsUntil: chain.revision, ...chain.hash.state };
     const { history } = this.checkpoints;
     const replaced = [...successors].flatMap(([ref, revision]) => {
@@ -68,22 +75,24 @@ export class HistoryCleaner {
 
   private nextSlice(limit: number): Slice {
     const { records, end } = this;
-    const { history } = this.checkpoints;
+    const { history, removalsMax } = this.checkpoints;
     const successors = new Map<number, number>();
     const chain = new RecordChain(history, history.gapsUntil, StoreHash.of(history));
     let cleaned = history.cleaned;
     let count = 0;
     let bytes = 0;
+    let replacing = 0;
     let isFull = false;
     records.scan(history.cleaned + 1, end, (revision, item) => {
-      const { key } = recordOrDamaged(item, records.path, revision);
+      const { key, keyVersion } = recordOrDamaged(item, records.path, revision);
       if (revision > history.gapsUntil && !chain.add(revision, checksumOf(item)))
         throw new StoreDamagedError(records.path, chain.revision + 1, "the record is missing");
       successors.set(this.index.find(key), revision);
       cleaned = revision;
       count += 1;
       bytes += item.length;
-      isFull = count >= limit || bytes >= SLICE_BYTES;
+      if (keyVersion !== 1) replacing += 1;
+      isFull = count >= limit || bytes >= SLICE_BYTES || replacing >= removalsMax;
       return !isFull;
     });
     return { successors, cleaned: isFull ? cleaned : end, chain };

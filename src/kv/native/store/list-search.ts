@@ -94,12 +94,21 @@ export class ListSearch {
     return this.fitting(limitBytes, entryAt, ({ length }) => length);
   }
 
+  /** Announces that the records of the entries are about to be read. */
+  expectRecords(): void {
+    const { index, refs, query } = this;
+    this.changes.expectPairs(() =>
+      this.records.filter((_, at) => levelOf(index.entries.key(refs[at]!), query) === 0),
+    );
+  }
+
   /**
    * The pairs that were found.
    * @param limitBytes  the maximum size of keys and values; the first pair is always included
    * @throws StoreDamagedError
    */
   pairs(limitBytes: number): Fitting<Pair> {
+    this.expectRecords();
     return this.fitting(limitBytes, (at) => this.changes.pairAt(this.records[at]!), bytesOf);
   }
 
@@ -124,6 +133,7 @@ export class ListSearch {
         record,
       );
     };
+    this.expectRecords();
     return this.fitting(limitBytes, entryAt, weightOf);
   }
 
@@ -134,6 +144,7 @@ export class ListSearch {
    */
   writePairs(writer: XdrWriter, limitBytes: number): boolean {
     const { records, changes } = this;
+    this.expectRecords();
     const countAt = writer.position;
     writer.uint32(records.length);
     for (let at = 0, bytes = 0; at < records.length; at++) {

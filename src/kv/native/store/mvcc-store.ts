@@ -25,6 +25,8 @@ import {
   type DuePosition,
   type StateItemChange,
 } from "./checkpoint-writer.ts";
+import { ColdReads } from "./cold/cold-reads.ts";
+import { BACKGROUND } from "./cold/disk-queue.ts";
 import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
 import type { RecordStore } from "./format/record-store.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
@@ -35,6 +37,7 @@ import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
 import { RecentHashes } from "./recent-hashes.ts";
 import { RecentRecords } from "./recent-records.ts";
 import { RecordCache } from "./record-cache.ts";
+import type { HashedSpan } from "./record-check.ts";
 import { type RecoveredStore, type RecoveryOptions, recordOrDamaged, recoverStore } from "./recover-store.ts";
 import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpanChanges } from "./span-changes.ts";
@@ -54,6 +57,8 @@ export class MvccStore {
   readonly recoveredStateItems: RecoveredStore["stateItems"];
   readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();
+  /** Runs reads so that they do not block while they wait for the disk. */
+  readonly cold: ColdReads;
   readonly changes: ChangeReader;
   readonly spans: SpanChanges;
   private readonly records: RecordStore;
@@ -100,19 +105,27 @@ export class MvccStore {
     this.recordsBytes = recovered.meta.history.recordBytes;
     this.ownRevision = recovered.revision;
     this.recent = new RecentRecords(recovered.revision + 1);
+    this.cold = new ColdReads(records);
     this.changes = new ChangeReader(
-      records,
+      this.cold,
       new RecordCache(cacheBytes),
       () => this.recent,
       () => this.oldestRevision,
     );
     this.spans = new SpanChanges({ index: this.index, changes: this.changes, now: () => this });
-    this.checkpoints = new CheckpointWriter(records, recovered);
+    this.checkpoints = new CheckpointWriter(records, this.cold, recovered);
     const onRemoved = (bytes: number): void => {
       this.recordsBytes -= bytes;
       this.removedBytes += bytes;
     };
-    this.reclaimer = new SpaceReclaimer(records, this.checkpoints, this.index, onRemoved, purgedMin);
+    this.reclaimer = new SpaceReclaimer(
+      records,
+      this.cold,
+      this.checkpoints,
+      this.index,
+      onRemoved,
+      purgedMin,
+    );
     this.compacted = recovered.meta.history.compacted;
     this.hashes.note(recovered.revision, this.hash);
   }
@@ -338,6 +351,18 @@ export class MvccStore {
     this.add(change, this.index.find(change.key));
   }
 
+  /**
+   * Verifies and hashes the first records of a range, as background work. See `RecordCheck.beginningOf`.
+   * @returns undefined while the store is between histories
+   */
+  async checkRecords(first: number, last: number): Promise<HashedSpan | undefined> {
+    return this.cold.read(BACKGROUND, () =>
+      this.isBetweenHistories
+        ? undefined
+        : this.reclaimer.check.beginningOf({ first, last, oldest: this.oldestRevision }),
+    );
+  }
+
   /** All compacted history has been removed from disk. */
   get isClean(): boolean {
     return this.checkpoints.history.cleaned >= this.compacted;
@@ -391,7 +416,7 @@ export class MvccStore {
    */
   async openSnapshot(): Promise<OutgoingSnapshot | null> {
     const content = await this.checkpoints.read();
-    return content === undefined ? null : new OutgoingSnapshot(this.records, content);
+    return content === undefined ? null : new OutgoingSnapshot(this.cold, content);
   }
 
   /**

@@ -4,9 +4,10 @@ import { ItemRun } from "../../record-format/item-run.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
 import { isWhole } from "../../record-format/record-codec.ts";
+import type { ColdReads } from "./cold/cold-reads.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { metaItemCodec } from "./format/meta-item.ts";
-import type { CheckpointContent, RecordStore } from "./format/record-store.ts";
+import type { CheckpointContent } from "./format/record-store.ts";
 import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
 
 /** The initial size of the buffer for a piece, which is enough for a thousand small records. */
@@ -34,11 +35,11 @@ export class OutgoingSnapshot {
   readonly missing: MissingHistory;
   /** Compaction has removed some records, but not yet all obsolete records of the same keys. */
   readonly isBeingCleaned: boolean;
-  private readonly records: RecordStore;
+  private readonly records: ColdReads;
   private readonly stateItems: readonly Uint8Array[];
 
   /** @throws StoreDamagedError */
-  constructor(records: RecordStore, { meta, stateItems }: CheckpointContent) {
+  constructor(records: ColdReads, { meta, stateItems }: CheckpointContent) {
     const found = unsealOrDamaged(metaItemCodec, meta, records.path, META_ITEM);
     const { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, stateItemsSum, origin } = found;
     const about = { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, stateItemsSum };

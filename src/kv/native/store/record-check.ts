@@ -1,8 +1,8 @@
 import { checksumOf } from "../../record-format/record-codec.ts";
 import { mixed } from "../../record-format/store-hash.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import type { ColdReads } from "./cold/cold-reads.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import type { RecordStore } from "./format/record-store.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
@@ -31,11 +31,11 @@ export interface HashedSpan extends RecordSpan {
 export class RecordCheck {
   /** The revisions of the superseded records that cleaning has missed. */
   readonly strays: Set<number> = new Set();
-  private readonly records: RecordStore;
+  private readonly records: ColdReads;
   private readonly checkpoints: CheckpointWriter;
   private readonly index: KeyIndex;
 
-  constructor(records: RecordStore, checkpoints: CheckpointWriter, index: KeyIndex) {
+  constructor(records: ColdReads, checkpoints: CheckpointWriter, index: KeyIndex) {
     this.records = records;
     this.checkpoints = checkpoints;
     this.index = index;
@@ -54,7 +54,7 @@ export class RecordCheck {
     let hash = 0;
     let count = 0;
     let bytes = 0;
-    records.scan(span.first, last, (revision, item) => {
+    const check = (revision: number, item: Uint8Array): boolean => {
       const ref = index.find(recordOrDamaged(item, records.path, revision).key);
       this.requireKnown(ref, revision);
       if (revision > oldest || index.valueAt(ref, oldest) === revision) hash = mixed(hash, checksumOf(item));
@@ -63,7 +63,8 @@ export class RecordCheck {
       if (count < times * SLICE_RECORDS && bytes < times * SLICE_BYTES) return true;
       last = revision;
       return false;
-    });
+    };
+    records.scan(span.first, last, check, times * SLICE_RECORDS);
     return { ...span, last, hash: hash >>> 0 };
   }
 

@@ -1,4 +1,5 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import type { ColdReads } from "./cold/cold-reads.ts";
 import { DeletionPurger } from "./deletion-purger.ts";
 import { FileShrinker } from "./file-shrinker.ts";
 import type { RecordStore } from "./format/record-store.ts";
@@ -27,16 +28,17 @@ export class SpaceReclaimer {
    */
   constructor(
     records: RecordStore,
+    cold: ColdReads,
     checkpoints: CheckpointWriter,
     index: KeyIndex,
     onRemoved: (bytes: number) => void,
     purgedMin?: number,
   ) {
-    this.check = new RecordCheck(records, checkpoints, index);
+    this.check = new RecordCheck(cold, checkpoints, index);
     this.checkpoints = checkpoints;
-    this.cleaner = new HistoryCleaner(records, checkpoints, index);
+    this.cleaner = new HistoryCleaner(cold, checkpoints, index);
     this.purger = new DeletionPurger(checkpoints, index, purgedMin);
-    this.shrinker = new FileShrinker(records, checkpoints);
+    this.shrinker = new FileShrinker(records, cold, checkpoints);
     this.onRemoved = onRemoved;
   }
 
@@ -58,10 +60,11 @@ export class SpaceReclaimer {
   /**
    * Removes a batch of compacted history, scanning at most `records` records. Rejects with StoreDamagedError or
    * CheckpointError.
+   * @param mayRemove see `HistoryCleaner.step`
    */
-  async clean(records?: number): Promise<void> {
+  async clean(records?: number, mayRemove?: () => boolean): Promise<void> {
     const strays = [...this.check.strays];
-    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records));
+    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records, mayRemove));
     this.onRemoved(await this.checkpoints.clean(strays, Number.POSITIVE_INFINITY, {}));
     for (const stray of strays) this.check.strays.delete(stray);
     this.straysRemoved += strays.length;

@@ -4,6 +4,7 @@ import type { KeySpan } from "../../protocol/procedures.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import { isLeap } from "../../record-format/leap.ts";
 import {
+  COLD_BATCH_RECORDS,
   HISTORY_LOOKUP_GROWTH,
   HISTORY_WALK_BYTES_MAX,
   HISTORY_WALK_CHANGES_MAX,
@@ -78,6 +79,13 @@ export class SpanHistory {
   get needsLookup(): boolean {
     if (this.lookup !== undefined) return !this.lookup.isDone;
     return !this.selectsAllKeys && (this.wasteLeft ?? 0) < READ_COST;
+  }
+
+  /** Returns the records that `take` will probably read next. */
+  nextRecords(): number[] {
+    const { lookup, at, after } = this;
+    if (lookup !== undefined) return lookup.records.slice(-COLD_BATCH_RECORDS).reverse();
+    return Array.from({ length: Math.min(COLD_BATCH_RECORDS, at - after) }, (_, passed) => at - passed);
   }
 
   /** Plans, starts or continues a lookup in the key index, for about this amount of work. */

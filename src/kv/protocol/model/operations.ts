@@ -24,7 +24,7 @@ const PAIR_BYTES = 40;
 
 /** The bytes that remain for pairs in a reply. The first pair always fits. */
 class ReplyBudget {
-  private bytes = KV_VALUE_MAX;
+  bytes: number = KV_VALUE_MAX;
 
   /** An upper bound on the number of pairs that still fit. It is always at least 1. */
   get pairsMax(): number {
@@ -54,11 +54,17 @@ export class Operations {
   }
 
   /**
-   * Runs one operation. It lists keys before it changes any, so it can be repeated if the listing is interrupted.
+   * Runs one operation. It reads before it changes any key, so it can be repeated if a read is interrupted.
    * @throws TransactionRefusal if the operation is invalid or exceeds a limit
    */
   run(op: KvOp): KvOpResult {
-    return runOne(this.draft, op, this.budgets);
+    const { bytes } = this.budgets.range;
+    try {
+      return runOne(this.draft, op, this.budgets);
+    } catch (error) {
+      this.budgets.range.bytes = bytes;
+      throw error;
+    }
   }
 }
 

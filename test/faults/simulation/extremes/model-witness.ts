@@ -58,10 +58,10 @@ export class ModelWitness {
       restore(...args);
       if (isWhole()) this.compare(`server ${server} continues from a snapshot`, machine);
     };
-    machine.apply = (run, index) => {
+    machine.apply = (run, index, mayWait) => {
       this.steps = 0;
       this.deletedVisits = 0;
-      const result = apply(run, index);
+      const result = apply(run, index, mayWait);
       // That all others come to the same is seen by `SimulatedWitness`.
       if (index < this.model.states.length) return result;
       this.model.level = machine.featureLevel;

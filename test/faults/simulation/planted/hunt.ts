@@ -38,6 +38,7 @@ export async function hunt(
   const options = [
     ...(faults === undefined ? [] : ["--faults", faults]),
     ...(bug.isExtreme ? ["--extreme"] : []),
+    ...(bug.isCold ? ["--cold"] : []),
   ];
   const scaled = bug.isExtreme ? SCALED_DOWN : [];
   const failure = await firstFailure([...scaled, ...disabled, bug], 1, seeds, options);

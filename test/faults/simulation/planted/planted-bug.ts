@@ -8,4 +8,6 @@ export interface PlantedBug extends Mutation {
   readonly rule?: string;
   /** It is looked for as `npm run extremes` does. */
   readonly isExtreme?: true;
+  /** Whether the bug shows only if reads wait for the disk. */
+  readonly isCold?: true;
 }

@@ -1,5 +1,6 @@
 import { ASSERTION_BUGS } from "./assertion-bugs.ts";
 import { CLIENT_BUGS } from "./client-bugs.ts";
+import { COLD_BUGS } from "./cold-bugs.ts";
 import { CORE_BUGS } from "./core-bugs.ts";
 import { DETECTOR_BUGS } from "./detector-bugs.ts";
 import { EXTREME_BUGS } from "./extreme-bugs.ts";
@@ -18,6 +19,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...DETECTOR_BUGS,
   ...LOG_BUGS,
   ...STORE_BUGS,
+  ...COLD_BUGS,
   ...CLIENT_BUGS,
   ...MEMBER_BUGS,
   ...WATCH_BUGS,

@@ -54,4 +54,13 @@ test("refusals are a problem even if the resource is from a later release, or it
   assert.match(resourceProblems(report(1, undefined, KV_ALARM_AT_LIMIT))[0]!.text, "keeps refusing");
 });
 
+test("a server that waits for its disk gets a warning, and is no problem", () => {
+  const waiting = (server: number, used: number) =>
+    report(server, [{ ...use("disk_waits", used), limit: null }]);
+  assert.equal(warnings(waiting(1, 0), waiting(2, 7)), [
+    "server 2 waits for its disk to read values (7 requests on average)",
+  ]);
+  assert.equal(resourceProblems(waiting(2, 7)), []);
+});
+
 test.run();

@@ -9,6 +9,7 @@ import { openReply, type Reply } from "../../../../src/oncrpc/late-result.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { DEFAULTS, LogBench } from "../support/log-bench.ts";
+import { warmReads } from "../support/warm-reads.ts";
 
 const RECORDS = 20;
 const WATCHED = 7;
@@ -28,7 +29,8 @@ async function server() {
   const { log } = logAnswers({
     machine,
     limits: { valueBytes: 1 << 20, rangeBytes: 1 << 20 },
-    searches: new Searches({ nowMs: () => 0, endOfTurn: setImmediate } as never, 60_000),
+    late: warmReads(machine),
+    searches: new Searches(machine.store.cold, { nowMs: () => 0, endOfTurn: setImmediate } as never, 60_000),
     membership: { clusterId: 1, self: { server: 1 } } as never,
     raft: { term: 1 },
   });

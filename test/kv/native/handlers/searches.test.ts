@@ -60,10 +60,10 @@ function counted(search: ListSearch, looked: { keys: number }): ListSearch {
 test("however many read the past, a turn of the event loop looks at some thousand keys, and all get their answer", async () => {
   const store = storeOfKeys();
   const turns = new Turns();
-  const searches = new Searches(turns, 1_000);
+  const searches = new Searches(store.cold, turns, 1_000);
   const looked = { keys: 0 };
   const answers = Array.from({ length: 4 }, () =>
-    searches.complete(counted(store.search(everything(1)), looked)),
+    searches.complete(counted(store.search(everything(1)), looked), "client"),
   );
   let sum = 0;
   do {
@@ -78,11 +78,11 @@ test("however many read the past, a turn of the event loop looks at some thousan
 test("a small search does not wait for the large ones before it", async () => {
   const store = storeOfKeys();
   const turns = new Turns();
-  const searches = new Searches(turns, 1_000);
+  const searches = new Searches(store.cold, turns, 1_000);
   const large = store.search(everything(1));
-  void searches.complete(large);
+  void searches.complete(large, "client");
   const small = store.search({ ...everything(1), start: bytes("k0"), end: bytes("k1") });
-  const answer = searches.complete(small);
+  const answer = searches.complete(small, "client");
   turns.next();
   assert.is(await answer, true);
   assert.is(large.isDone, false);
@@ -91,8 +91,8 @@ test("a small search does not wait for the large ones before it", async () => {
 test("what takes longer than a request may is given up", async () => {
   const store = storeOfKeys();
   const turns = new Turns();
-  const searches = new Searches(turns, 1_000);
-  const answer = searches.complete(store.search(everything(1)));
+  const searches = new Searches(store.cold, turns, 1_000);
+  const answer = searches.complete(store.search(everything(1)), "client");
   turns.nowMilliseconds = 1_000;
   turns.next();
   assert.is(await answer, false);

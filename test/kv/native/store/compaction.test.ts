@@ -51,7 +51,7 @@ function requireModel(store: MvccStore, model: StoreModel): void {
 /** A server whose process may end at any moment, and which gets snapshots of others. */
 class Server {
   readonly records = new MemoryRecordStore();
-  store = MvccStore.open(this.records, { purgedMin: 1 });
+  store = MvccStore.open(this.records.mount(), { purgedMin: 1 });
   private readonly disk = new SimulatedDisk({ random: () => 0 }).mount();
   private image = "";
   /** All changes up to here are in the image, if there is one. */
@@ -80,7 +80,7 @@ class Server {
   async restart(): Promise<boolean> {
     this.records.crash();
     const image = this.image === "" ? undefined : await readKeyImage(await this.disk.open(this.image));
-    this.store = MvccStore.open(this.records, { image, purgedMin: 1 });
+    this.store = MvccStore.open(this.records.mount(), { image, purgedMin: 1 });
     return this.store.imageRevision > 0;
   }
 

@@ -44,6 +44,7 @@ import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 import { refused } from "../../../support/write-results.ts";
 import { StubLine } from "./stub-line.ts";
+import { warmReads } from "./warm-reads.ts";
 
 const MEMBERS = [1, 2, 3].map((server) => ({ server, incarnation: server, address: `s${server}:9` }));
 const CLUSTER = foundingCluster(55, MEMBERS);
@@ -137,7 +138,8 @@ export class KvServiceBench {
       followers: { isAnyLagging: false, of: () => undefined },
       housekeeper: { isHeldUp: false },
       stamper: { nowMs: () => 0 },
-      searches: new Searches(new ProcessClock(this.clock, 0), 100),
+      late: warmReads(this.machine),
+      searches: new Searches(this.machine.store.cold, new ProcessClock(this.clock, 0), 100),
       requestTimeoutMs: 100,
       limits,
       waiters: this.waiters,

@@ -18,6 +18,7 @@ import { encodeResult } from "../../../../src/oncrpc/late-result.ts";
 import { decodeXdr } from "../../../../src/xdr/index.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { LogOfWrites } from "../../../support/log-of-writes.ts";
+import { warmReads } from "./warm-reads.ts";
 
 const NONE = new Uint8Array(0);
 const ZEROS = new Uint8Array(8);
@@ -85,7 +86,13 @@ export class LogBench extends LogOfWrites {
     const { log } = logAnswers({
       machine: this.machine,
       limits: { valueBytes: 1 << 20, rangeBytes: this.rangeBytes },
-      searches: new Searches({ nowMs: () => this.turns } as never, this.turnsMax, pace),
+      late: warmReads(this.machine),
+      searches: new Searches(
+        this.machine.store.cold,
+        { nowMs: () => this.turns } as never,
+        this.turnsMax,
+        pace,
+      ),
       membership: { clusterId: 1, self: { server: 1 } } as never,
       raft: { term: 1 },
     });

@@ -174,10 +174,8 @@ export class HashCheck {
     const { store } = this.parts.machine;
     const { doubted, doubters } = this;
     if (doubted === undefined || doubters.size === 0) return true;
-    if (!store.isBetweenHistories) {
-      const span = store.reclaimer.check.beginningOf({ ...doubted, oldest: store.oldestRevision });
-      await this.judgeRecords(span, doubters);
-    }
+    const span = await store.checkRecords(doubted.first, doubted.last);
+    if (span !== undefined) await this.judgeRecords(span, doubters);
     return (
       !this.isStopped && !this.others().some((one) => doubters.get(one) === false && this.isReachable(one))
     );

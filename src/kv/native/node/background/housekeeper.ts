@@ -18,6 +18,7 @@ import {
 import { HOUSEKEEPING_MS, IDLE_TIME_STEP_MS } from "../../policy.ts";
 import { LOCK_ENTRIES_RESERVE, limitOf, lockEntriesLimit } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
+import { PolledRead } from "../../store/cold/polled-read.ts";
 import type { FeatureLevels } from "../feature-levels.ts";
 import type { KeyMemory } from "../key-memory.ts";
 import type { LogTime } from "../log-time.ts";
@@ -52,6 +53,7 @@ export class Housekeeper {
   private readonly parts: HousekeeperParts;
   private nextCheckMs = 0;
   private readonly budget: HistoryBudget;
+  private readonly budgetCheck = new PolledRead();
   private isWriting = false;
   /** `HistoryBudget.isAging` as of the last check. */
   private isAging = false;
@@ -109,9 +111,16 @@ export class Housekeeper {
   }
 
   private compactIfDue(logTimeMs: number): void {
-    const { memory, clock } = this.parts;
+    const { machine, clock } = this.parts;
     if (clock.nowMs() < this.nextCheckMs) return;
     this.nextCheckMs = clock.nowMs() + HOUSEKEEPING_MS;
+    this.budgetCheck.poll(machine.store.cold, () => this.compact(logTimeMs));
+  }
+
+  private compact(logTimeMs: number): void {
+    const { raft, machine, memory } = this.parts;
+    // The leadership can end while the check waits for the disk.
+    if (raft.role !== "leader" || machine.isInstalling) return;
     this.isAging = this.budget.isAging;
     const revision = this.budget.goal(logTimeMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));

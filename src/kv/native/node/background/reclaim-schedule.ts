@@ -135,7 +135,7 @@ export class ReclaimSchedule {
     try {
       while (this.hasWork && this.isIdle)
         await (reclaimer.isToBeCleaned
-          ? reclaimer.clean(this.pace.take())
+          ? reclaimer.clean(this.pace.take(), () => !this.mustStop() && !this.parts.isBeingRead())
           : reclaimer.purge(this.knownRevision));
       this.mayBeLoose = true;
     } catch (error) {

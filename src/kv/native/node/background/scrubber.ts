@@ -16,10 +16,7 @@ const NARROWING = 4;
 const WIDENING = 1.25;
 
 export interface ScrubberParts {
-  readonly store: Pick<
-    MvccStore,
-    "revision" | "savedRevision" | "oldestRevision" | "isBetweenHistories" | "reclaimer"
-  >;
+  readonly store: Pick<MvccStore, "revision" | "savedRevision" | "checkRecords">;
   readonly hashCheck: Pick<HashCheck, "compareRecords">;
   readonly clock: Clock;
   readonly onFailure: (error: unknown) => void;
@@ -85,8 +82,9 @@ export class Scrubber {
     const { store, hashCheck, clock } = this.parts;
     const { first, pass } = this;
     const last = Math.min(this.last, first + this.width - 1);
-    if (store.isBetweenHistories) return this.continueAfter(HASH_RETRY_MS);
-    const span = store.reclaimer.check.beginningOf({ first, last, oldest: store.oldestRevision });
+    const span = await store.checkRecords(first, last);
+    if (pass !== this.pass) return;
+    if (span === undefined) return this.continueAfter(HASH_RETRY_MS);
     const isBusy = store.revision - this.revision > BUSY_CHANGES * (clock.nowMs() - this.slicedMs);
     this.revision = store.revision;
     this.slicedMs = clock.nowMs();

@@ -8,6 +8,16 @@ const STEP_BYTES = 1 << 20;
 /** The cost of decoding and encoding a page, in lookups. */
 const PAGE_LOOKUPS = 20;
 
+/** What is left of the work of one step. */
+export interface PruningBudget {
+  lookups: number;
+  bytes: number;
+}
+
+export function pruningBudget(): PruningBudget {
+  return { lookups: STEP_LOOKUPS, bytes: STEP_BYTES };
+}
+
 /** A pass over the pages in compacted history. */
 interface Pass {
   pageNumber: number;
@@ -34,15 +44,21 @@ export class StampPruner {
     this.table = table;
   }
 
-  /** @param cleaned  the revision up to which superseded records have been removed */
-  step(cleaned: number, records: Pick<ChangeReader, "firstOnDisk">): void {
+  /**
+   * @param cleaned  the revision up to which superseded records have been removed
+   * @param budget  pass the same budget again to continue a step that had to wait for the disk
+   */
+  step(
+    cleaned: number,
+    records: Pick<ChangeReader, "firstOnDisk">,
+    budget: PruningBudget = pruningBudget(),
+  ): void {
     // The group that contains the oldest readable revision must remain, so a page must end before that revision.
     const isCleaned = (pageNumber: number): boolean =>
       (this.table.firstOf(pageNumber + 1)?.firstRecord ?? Number.POSITIVE_INFINITY) <= cleaned;
     if (this.pass === undefined && !isCleaned(2 * this.keptPages)) return;
     this.pass ??= { pageNumber: 0, examined: 0, kept: [], nextRecord: 0 };
     const { pass } = this;
-    const budget = { lookups: STEP_LOOKUPS, bytes: STEP_BYTES };
     while (isCleaned(pass.pageNumber)) {
       if (!this.examinePage(pass, records, budget)) return;
       pass.pageNumber = this.table.keepOnly(pass.pageNumber, pass.kept);
@@ -58,7 +74,7 @@ export class StampPruner {
   private examinePage(
     pass: Pass,
     records: Pick<ChangeReader, "firstOnDisk">,
-    budget: { lookups: number; bytes: number },
+    budget: PruningBudget,
   ): boolean {
     const groups = this.table.groupsOf(pass.pageNumber);
     for (; pass.examined < groups.length; pass.examined++) {

@@ -6,7 +6,7 @@
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import { StampClock } from "./stamp-clock.ts";
 import type { Author, StampGroup } from "./stamp-page.ts";
-import { StampPruner } from "./stamp-pruner.ts";
+import { type PruningBudget, StampPruner } from "./stamp-pruner.ts";
 import { StampTable } from "./stamp-table.ts";
 
 /** The stamps of all records that can be read. This is replicated state. */
@@ -45,8 +45,8 @@ export class Stamps {
   }
 
   /** Removes some of the stamps whose records are gone. Call it ten times a second. */
-  prune({ reclaimer, changes }: Pick<MvccStore, "reclaimer" | "changes">): void {
-    this.pruner.step(reclaimer.cleanedRevision, changes);
+  prune({ reclaimer, changes }: Pick<MvccStore, "reclaimer" | "changes">, budget?: PruningBudget): void {
+    this.pruner.step(reclaimer.cleanedRevision, changes, budget);
   }
 
   private timeOf({ firstRecord, timeMs }: StampGroup): number {

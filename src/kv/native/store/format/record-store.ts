@@ -2,6 +2,8 @@
  * This folder defines what the store keeps on disk besides its records, which `src/kv/record-format/` encodes. Start
  * reading at `RecordStore`, the interface to the disk, and then `meta-item.ts`.
  */
+import type { RecordLoader } from "./record-loader.ts";
+
 /** What one checkpoint adds to a `RecordStore`. */
 export interface CheckpointWrites {
   /** The inclusive range of revisions to write. It is empty if `lastRevision` is less than `firstRevision`. */
@@ -53,6 +55,8 @@ export interface RecordCopy {
 export interface RecordStore {
   /** The path of the store's file, for error messages. */
   readonly path: string;
+  /** Loads records ahead of their reads. A store that never waits for a disk has no loader. */
+  readonly loader?: RecordLoader | undefined;
   /** Returns the last checkpoint's metadata, or undefined if there is no checkpoint. */
   meta(): Uint8Array | undefined;
   /** Returns a copy of a record, or undefined if it does not exist. */

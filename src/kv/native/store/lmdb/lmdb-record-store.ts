@@ -2,7 +2,7 @@
  * This folder implements `RecordStore` on LMDB, and guards against damaged files and full disks. Start reading at
  * `LmdbRecordStore.commit`, which writes a checkpoint.
  */
-import { open as openFile, rename } from "node:fs/promises";
+import { type FileHandle, open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
@@ -21,6 +21,7 @@ import { orDamaged } from "./lmdb-damage.ts";
 import { environmentOptions, type LmdbEnvironment, openEnvironment, sizesOf } from "./lmdb-environment.ts";
 import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
 import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
+import { LmdbLoader } from "./lmdb-loader.ts";
 import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { readMeta, writeMeta } from "./meta-slot.ts";
@@ -62,6 +63,7 @@ const REMOVED = Buffer.alloc(0);
  */
 export class LmdbRecordStore implements RecordStore {
   readonly path: string;
+  readonly loader: LmdbLoader;
   private readonly lmdb: LmdbLibrary;
   private file: LmdbEnvironment;
   private readonly freeBytes: () => Promise<number>;
@@ -73,7 +75,7 @@ export class LmdbRecordStore implements RecordStore {
    * Opens or creates the file at `path`. The caller must hold the data directory's lock.
    * @param freeBytes returns the free disk space. By default, it queries the file system.
    * @param requireHeld throws if the directory lock has been lost. It is called before each transaction.
-   * @param onTransaction called when a transaction starts, with a promise that settles when it is on disk
+   * @param onTransaction called when a transaction or a disk read starts, with a promise that settles when it has ended
    */
   static async open(
     path: string,
@@ -87,10 +89,12 @@ export class LmdbRecordStore implements RecordStore {
     await requireLockFile(`${path}-lock`);
     requireHeld();
     await makeLmdbFile(lmdb, path, environmentOptions(path));
-    const store = orDamaged(
-      path,
-      null,
-      () => new LmdbRecordStore(lmdb, path, freeBytes, requireHeld, onTransaction),
+    const store = await withHandle(path, (handle) =>
+      orDamaged(
+        path,
+        null,
+        () => new LmdbRecordStore(lmdb, path, handle, freeBytes, requireHeld, onTransaction),
+      ),
     );
     // LMDB does not sync the directory after creating its file.
     await syncDirectory(dirname(path));
@@ -101,6 +105,7 @@ export class LmdbRecordStore implements RecordStore {
   private constructor(
     lmdb: LmdbLibrary,
     path: string,
+    handle: FileHandle,
     freeBytes: () => Promise<number>,
     requireHeld: () => void,
     onTransaction: OnTransaction,
@@ -111,6 +116,7 @@ export class LmdbRecordStore implements RecordStore {
     this.onTransaction = onTransaction;
     this.lmdb = lmdb;
     this.file = openEnvironment(lmdb, path);
+    this.loader = new LmdbLoader(handle, sizesOf(this.file).pageBytes, onTransaction);
     this.writer = new LmdbWriter({
       lmdb,
       path,
@@ -133,10 +139,13 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   view(revision: number): Uint8Array | undefined {
+    const { mode } = this.loader;
+    const beganMs = mode.nowMs();
     const bytes = orDamaged(this.path, revision, () => {
       const stored = this.file.records.getBinaryFast(revision, this.file.pinned);
       return stored && wholeRecord(this.file, revision, stored);
     });
+    mode.noteRead(beganMs);
     // The lmdb package returns a larger shared buffer with an overridden `length`, so create a real view.
     return bytes && viewOfPart(bytes, 0);
   }
@@ -146,13 +155,17 @@ export class LmdbRecordStore implements RecordStore {
     lastRevision: number,
     visit: (revision: number, bytes: Uint8Array) => boolean,
   ): void {
+    const { mode } = this.loader;
+    let lastMs = mode.nowMs();
     orDamaged(this.path, null, () => {
       for (const { key, value } of this.file.records.getRange({
         ...this.file.pinned,
         start: firstRevision,
         end: lastRevision + 1,
-      }))
+      })) {
+        lastMs = mode.noteRead(lastMs);
         if (!visit(key, wholeRecord(this.file, key, value))) return;
+      }
     });
   }
 
@@ -278,6 +291,7 @@ export class LmdbRecordStore implements RecordStore {
 
   async close(): Promise<void> {
     await this.writer.idle();
+    await this.loader.close();
     await this.file.root.close();
   }
 
@@ -289,7 +303,11 @@ export class LmdbRecordStore implements RecordStore {
     if (await exceedsQuota(this.path, CHECKPOINT_SPARE_BYTES))
       throw new CheckpointError("ENOSPC", `${path}: the disk quota is exceeded`);
     await makeLmdbFile(this.lmdb, path, environmentOptions(path));
-    return new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
+    const { lmdb, freeBytes, requireHeld, onTransaction } = this;
+    return withHandle(
+      path,
+      (handle) => new LmdbRecordStore(lmdb, path, handle, freeBytes, requireHeld, onTransaction),
+    );
   }
 
   /**
@@ -312,20 +330,21 @@ export class LmdbRecordStore implements RecordStore {
     const before = this.file;
     // Keep a handle to the old file, so that its last close runs in the thread pool. That close frees the file's space,
     // which would block the event loop.
-    const last = await openFile(this.path, "r");
+    let last: FileHandle | undefined;
     try {
       // Open the directory first, because a lack of file descriptors after the rename would be fatal.
       const directory = await openFile(dirname(this.path), "r");
       try {
         await rename(copy.path, this.path);
         this.file = copy.file;
+        last = this.loader.takeFileOf(copy.loader);
         await syncOpenDirectory(directory);
       } finally {
         await directory.close();
       }
       await before.root.close();
     } finally {
-      void last.close().catch(() => {});
+      void last?.close().catch(() => {});
     }
   }
 
@@ -411,7 +430,7 @@ export class LmdbRecordStore implements RecordStore {
 
   /** Runs the puts and removals of `write` as one durable transaction. */
   private transaction(write: () => void): Promise<void> {
-    return this.writer.transaction(write);
+    return this.writer.transaction(write).finally(() => this.loader.forgetPages());
   }
 
   /** Returns the layout with which records of this total size fit. Rejects with CheckpointError if they do not. */
@@ -438,5 +457,19 @@ export class LmdbRecordStore implements RecordStore {
 
   private explain(error: unknown): Promise<Error> {
     return explainWriteFailure(error, this.path, this.freeBytes);
+  }
+}
+
+/** Opens a file for the store that `create` returns, which then owns the handle. */
+async function withHandle(
+  path: string,
+  create: (handle: FileHandle) => LmdbRecordStore,
+): Promise<LmdbRecordStore> {
+  const handle = await openFile(path, "r");
+  try {
+    return create(handle);
+  } catch (error) {
+    await handle.close();
+    throw error;
   }
 }

@@ -6,18 +6,18 @@ import { LmdbNumbers } from "./lmdb-numbers.ts";
  * the offsets of its nodes in key order, and the nodes themselves at its end.
  */
 export const PAGE_HEADER_BYTES = 24;
-const NODE_HEADER_BYTES = 8;
+export const NODE_HEADER_BYTES = 8;
 const TREE_BYTES = 48;
 const OVERFLOW_NODE_BYTES = 24;
 
-const BRANCH = 0x01;
-const LEAF = 0x02;
+export const BRANCH = 0x01;
+export const LEAF = 0x02;
 const OVERFLOW = 0x04;
 /** The bits of a page's flags that give its type. */
-const KIND_MASK = 0x6f;
+export const KIND_MASK = 0x6f;
 
 /** The node flag for a value that is stored in overflow pages. */
-const BIG_DATA = 0x01;
+export const BIG_DATA = 0x01;
 /** The node flag for a value that is itself a tree, which is how LMDB stores a named database. */
 const SUB_DATA = 0x02;
 
