@@ -133,7 +133,7 @@ async function measureSundial(load: Job): Promise<Measurement> {
   const probe = pathToFileURL(workerArgs("turn-probe", [])[0]!);
   const cluster = await withEnvironment(
     { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB} --import=${probe}` },
-    () => SundialCluster.start(workspace, resolve(options.root), "", flags),
+    () => SundialCluster.start(workspace, { root: resolve(options.root), flags }),
   );
   await pause(WARM_UP_MS);
   const { pids } = cluster;

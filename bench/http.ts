@@ -6,7 +6,6 @@ import { freePorts } from "./harness/free-port.ts";
 import { KEY_PREFIX, KEY_SPACE, type KvCluster, SERVERS, VALUE_BYTES } from "./harness/kv-cluster.ts";
 import { ownMemoryBytes } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
-import { ROOT } from "./harness/workers.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
@@ -64,10 +63,9 @@ export const http: Part = {
     for (let round = 1; round <= (quick ? 1 : 3); round++) {
       progress(`http, round ${round}`);
       const ports = await freePorts(SERVERS);
-      const ours = await SundialCluster.start(workspace, ROOT, "", (at) => [
-        `--http=${ports[at]}`,
-        "--http-data",
-      ]);
+      const ours = await SundialCluster.start(workspace, {
+        flags: (at) => [`--http=${ports[at]}`, "--http-data"],
+      });
       const leader = await ours.leader();
       // On a server whose heap has not grown yet.
       const follower = (leader + 1) % SERVERS;

@@ -183,14 +183,18 @@ async function main(): Promise<void> {
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
   const { server, client } = makeCertificates(workspace.subdirectory("certs"));
   const plain: Contestant = {
-    cluster: await SundialCluster.start(workspace, ROOT, "plain-"),
+    cluster: await SundialCluster.start(workspace, { label: "plain-" }),
     transport: (address) => tcpTransport(parseAddress(address)),
   };
   // The harness looks at the servers in plain text; all that is measured, and what servers tell each other, is encrypted.
   const flags = [`--certs=${server}`, "--insecure"];
   const withCertificates = certificates(client);
   const secure: Contestant = {
-    cluster: await SundialCluster.start(workspace, ROOT, "tls-", flags, [`--certs=${client}`]),
+    cluster: await SundialCluster.start(workspace, {
+      label: "tls-",
+      flags,
+      clientFlags: [`--certs=${client}`],
+    }),
     transport: (address) => withCertificates(parseAddress(address)),
   };
   // First, while the server has no freed memory to reuse.

@@ -39,6 +39,13 @@ export interface Acknowledgement {
   readonly server: number;
 }
 
+export interface StartOptions {
+  /** The servers' ports, which stored data depends on. etcd's peer ports follow its client ports. Default: free ports. */
+  readonly ports?: readonly number[];
+  /** How long to wait for the first leader. */
+  readonly timeoutMs?: number;
+}
+
 export type EndSignal = "SIGKILL" | "SIGTERM";
 
 /** Three servers of one kind on this machine; servers are numbered 0, 1, 2. */

@@ -31,7 +31,7 @@ const SNAPSHOT_TIMEOUT_MS = 60_000;
 
 /** Runs all steps, and prints the servers' memory after each. Throws if a step fails. */
 async function runSteps(workspace: LimitedWorkspace): Promise<void> {
-  const cluster = await SundialCluster.start(workspace, ROOT, "", SERVER_FLAGS);
+  const cluster = await SundialCluster.start(workspace, { flags: SERVER_FLAGS });
   const leader = await cluster.leader();
   const address = cluster.addresses.split(",")[leader]!;
   const report = async (step: string): Promise<void> => {

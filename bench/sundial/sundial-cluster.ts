@@ -11,6 +11,7 @@ import {
   type Load,
   type LoadSummary,
   SERVERS,
+  type StartOptions,
   VALUE_BYTES,
 } from "../harness/kv-cluster.ts";
 import { cpuSeconds, ownMemoryBytes } from "../harness/machine.ts";
@@ -38,6 +39,16 @@ interface Member {
   running: Running;
 }
 
+export interface SundialOptions extends StartOptions {
+  /** The directory with `bin/` and `dist/`. Default: this repository. */
+  readonly root?: string;
+  /** Distinguishes the directories of clusters that run at the same time. */
+  readonly label?: string | undefined;
+  /** Further flags for each server's first start. */
+  readonly flags?: readonly string[] | ((server: number) => readonly string[]);
+  readonly clientFlags?: readonly string[];
+}
+
 /** Three `kv_server`s with default settings. */
 export class SundialCluster implements KvCluster {
   private readonly workspace: Workspace;
@@ -53,19 +64,9 @@ export class SundialCluster implements KvCluster {
     this.kvClient = [join(root, "bin", "kv_client"), ...clientFlags];
   }
 
-  /**
-   * @param root  where `bin/` and `dist/` are. Default: this repository
-   * @param label  sets the directories of one cluster apart from those of another beside it
-   * @param flags  of each server at its first start, besides those that it needs
-   */
-  static async start(
-    workspace: Workspace,
-    root: string = ROOT,
-    label = "",
-    flags: readonly string[] | ((server: number) => readonly string[]) = [],
-    clientFlags: readonly string[] = [],
-  ): Promise<SundialCluster> {
-    const ports = await freePorts(SERVERS);
+  static async start(workspace: Workspace, options: SundialOptions = {}): Promise<SundialCluster> {
+    const { root = ROOT, label = "", flags = [], clientFlags = [] } = options;
+    const ports = options.ports ?? (await freePorts(SERVERS));
     const members = ports.map((port, i): Member => {
       const name = `sundial-${label}${i + 1}`;
       const peers = ports.filter((other) => other !== port).map((other) => `localhost:${other}`);
@@ -82,7 +83,7 @@ export class SundialCluster implements KvCluster {
       return { name, port, args, running, dataDir };
     });
     const cluster = new SundialCluster(workspace, members, root, clientFlags);
-    await cluster.leader();
+    await cluster.leader(options.timeoutMs);
     return cluster;
   }
 
@@ -137,8 +138,8 @@ export class SundialCluster implements KvCluster {
     return this.members.map(({ running }) => ownMemoryBytes(running.pid));
   }
 
-  leader(): Promise<number> {
-    return poll("Sundial: a leader", START_TIMEOUT_MS, async () => {
+  leader(timeoutMs: number = START_TIMEOUT_MS): Promise<number> {
+    return poll("Sundial: a leader", timeoutMs, async () => {
       const servers = [...this.members.keys()].filter((server) => !this.stopped.has(server));
       const ended = servers
         .map((server) => this.members[server]!)

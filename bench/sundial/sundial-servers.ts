@@ -7,7 +7,7 @@ import { SundialCluster } from "./sundial-cluster.ts";
  * @param label  distinguishes the directories of clusters that run at the same time
  */
 export async function startBuild(workspace: Workspace, root: string, label?: string): Promise<Servers> {
-  return serversOf(await SundialCluster.start(workspace, root, label), (addresses) =>
+  return serversOf(await SundialCluster.start(workspace, { root, label }), (addresses) =>
     kvWork(root, addresses),
   );
 }

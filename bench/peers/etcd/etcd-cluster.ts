@@ -7,6 +7,7 @@ import {
   type EndSignal,
   type KvCluster,
   SERVERS,
+  type StartOptions,
   VALUE_BYTES,
 } from "../../harness/kv-cluster.ts";
 import { poll } from "../../harness/poll.ts";
@@ -38,8 +39,13 @@ export class EtcdCluster implements KvCluster {
     this.members = members;
   }
 
-  static async start(workspace: Workspace, etcd: string, loadProgram: string): Promise<EtcdCluster> {
-    const ports = await freePorts(2 * SERVERS);
+  static async start(
+    workspace: Workspace,
+    etcd: string,
+    loadProgram: string,
+    options: StartOptions = {},
+  ): Promise<EtcdCluster> {
+    const ports = options.ports ?? (await freePorts(2 * SERVERS));
     const names = Array.from({ length: SERVERS }, (_, i) => `etcd-${i + 1}`);
     const peerUrls = ports.slice(SERVERS).map((port) => `http://127.0.0.1:${port}`);
     const initialCluster = names.map((name, i) => `${name}=${peerUrls[i]}`).join(",");
@@ -59,7 +65,7 @@ export class EtcdCluster implements KvCluster {
       return { name, endpoint: `127.0.0.1:${ports[i]}`, args, running: workspace.start(name, etcd, args) };
     });
     const cluster = new EtcdCluster(workspace, etcd, loadProgram, members);
-    await cluster.leader();
+    await cluster.leader(options.timeoutMs);
     return cluster;
   }
 
@@ -81,7 +87,7 @@ export class EtcdCluster implements KvCluster {
   }
 
   /** The client for `runWork`, `prepareClient`, a `JobsPlan` or a `LeasesPlan`. */
-  worker(address: string, command: "work" | "fairness" | "jobs" | "leases" = "work"): string[] {
+  worker(address: string, command: "work" | "fairness" | "jobs" | "leases" | "large" = "work"): string[] {
     return [this.loadProgram, command, `--endpoints=${address}`];
   }
 
@@ -89,8 +95,8 @@ export class EtcdCluster implements KvCluster {
     return this.run<Contents>("check", {});
   }
 
-  async leader(): Promise<number> {
-    const endpoint = await poll("etcd: a leader", START_TIMEOUT_MS, async () => {
+  async leader(timeoutMs: number = START_TIMEOUT_MS): Promise<number> {
+    const endpoint = await poll("etcd: a leader", timeoutMs, async () => {
       const members = this.members.filter((_, server) => !this.stopped.has(server));
       const ended = members.find(({ running }) => !running.isRunning());
       if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.running.output()}`);
