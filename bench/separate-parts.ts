@@ -13,6 +13,7 @@ export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
   ["tls", "tls.ts"],
   ["compaction", "size/compaction.ts"],
   ["memory-limit", "size/memory-limit.ts"],
+  ["large", "large/main.ts"],
   ["entries", "entries.ts"],
   ["gateway-costs", "gateway-costs.ts"],
 ]);

@@ -16,26 +16,26 @@ export interface Job {
 export interface JobResult {
   readonly completed: number;
   readonly failed: number;
-  /** Only the quiet client reports the remaining fields. Latencies include failed calls. */
+  /** Only the quiet client reports the remaining fields. Its puts and gets alternate, and failed calls are included. */
   readonly latenciesMs?: readonly number[];
   readonly elections?: number;
   readonly lostLock?: boolean;
 }
 
-export interface FairnessClient {
+export interface FairnessClient<Result = JobResult> {
   start(): void;
-  finish(): Promise<JobResult>;
+  finish(): Promise<Result>;
 }
 
 /**
  * Starts a client process, and resolves when it has prepared its job. The process prints a line when it is ready,
  * starts when it reads a line, and prints its result when its input ends.
  */
-export async function prepareClient(
+export async function prepareClient<Result = JobResult>(
   workspace: Workspace,
   [program, ...args]: readonly string[],
-  job: Job,
-): Promise<FairnessClient> {
+  job: { readonly kind: string },
+): Promise<FairnessClient<Result>> {
   const child = workspace.adopt(
     spawn(program!, [...args, JSON.stringify(job)], { stdio: ["pipe", "pipe", "inherit"] }),
   );
@@ -50,7 +50,7 @@ export async function prepareClient(
     start: () => child.stdin.write("\n"),
     async finish() {
       child.stdin.end();
-      return JSON.parse(await nextLine()) as JobResult;
+      return JSON.parse(await nextLine()) as Result;
     },
   };
 }

@@ -51,3 +51,26 @@ export function exactCpuMs(pid: number): number {
     Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10);
   return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanosecondsOf(thread), 0) / 1e6;
 }
+
+/** The position of majflt after the name of the program, see proc(5). */
+const MAJOR_FAULTS_AT = 9;
+
+export interface DiskReads {
+  readonly bytes: number;
+  /** The major page faults of all threads. */
+  readonly faults: number;
+  readonly mainThreadFaults: number;
+}
+
+/** What a process has read from disks since its start. Reads from the page cache do not count. */
+export function diskReads(pid: number): DiskReads {
+  const faultsIn = (directory: string): number => {
+    const stat = readFileSync(`${directory}/stat`, "utf8");
+    return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[MAJOR_FAULTS_AT]);
+  };
+  return {
+    bytes: Number(/^read_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))![1]),
+    mainThreadFaults: faultsIn(`/proc/${pid}/task/${pid}`),
+    faults: faultsIn(`/proc/${pid}`),
+  };
+}

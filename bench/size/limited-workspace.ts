@@ -7,8 +7,8 @@ export class LimitedWorkspace extends Workspace {
   private readonly groups = new Map<string, MemoryCgroup>();
   private readonly servers: Running[] = [];
 
-  constructor(limitBytes: number) {
-    super();
+  constructor(limitBytes: number, parent?: string) {
+    super(parent);
     this.limitBytes = limitBytes;
   }
 
@@ -24,6 +24,11 @@ export class LimitedWorkspace extends Workspace {
   /** What all servers have printed. */
   output(): string {
     return this.servers.map((server) => server.output()).join("");
+  }
+
+  /** The page cache that is charged to a server's group. */
+  cacheBytes(name: string): number {
+    return this.groups.get(name)!.cacheBytes();
   }
 
   /** How many processes the kernel has killed for exceeding their limit. */

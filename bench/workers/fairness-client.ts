@@ -67,7 +67,7 @@ async function highestTerm(): Promise<number> {
 /** Calls start on a timer, so a stalled server delays many calls instead of one. */
 async function runQuiet(): Promise<JobResult> {
   const kv = new KvClient({ servers });
-  const lock = await kv.lock("quiet-lock", { ttlMs: QUIET_TTL_MS });
+  const lock = await kv.lock(`quiet-lock-${process.pid}`, { ttlMs: QUIET_TTL_MS });
   const firstTerm = await highestTerm();
   await waitForStart();
   const calls: Promise<number>[] = [];

@@ -47,6 +47,12 @@ export class MemoryCgroup {
     return Number(/^oom_kill (\d+)$/m.exec(events)?.[1] ?? 0);
   }
 
+  /** The page cache that is charged to this group. */
+  cacheBytes(): number {
+    const statistics = readFileSync(join(this.path, "memory.stat"), "utf8");
+    return Number((this.isV1 ? /^cache (\d+)$/m : /^file (\d+)$/m).exec(statistics)![1]);
+  }
+
   /** Kills the group's processes, and removes it. It blocks, so that it also works while this process exits. */
   remove(): void {
     if (!groups.delete(this)) return;

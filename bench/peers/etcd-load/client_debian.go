@@ -22,12 +22,14 @@ var (
 	withPrefix        = clientv3.WithPrefix
 	withLease         = clientv3.WithLease
 	withRange         = clientv3.WithRange
+	withRev           = clientv3.WithRev
 	withKeysOnly      = clientv3.WithKeysOnly
 	withCreatedNotify = clientv3.WithCreatedNotify
 	opPut             = clientv3.OpPut
 	opGet             = clientv3.OpGet
 	opTxn             = clientv3.OpTxn
 	compare           = clientv3.Compare
+	storedValue       = clientv3.Value
 	modRevision       = clientv3.ModRevision
 	newSession        = concurrency.NewSession
 	withTTL           = concurrency.WithTTL

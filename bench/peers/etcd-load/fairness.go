@@ -71,19 +71,22 @@ func (j *job) do(ctx context.Context, operation op) error {
 }
 
 func (j *job) runQuiet(ctx context.Context, endpoint string) jobResult {
-	lock := newMutex(must(newSession(j.etcd, withTTL(quietTTLSeconds))), "quiet-lock")
+	lock := newMutex(must(newSession(j.etcd, withTTL(quietTTLSeconds))), fmt.Sprint("quiet-lock-", os.Getpid()))
 	must(0, lock.Lock(ctx))
 	firstTerm := must(j.etcd.Status(ctx, endpoint)).RaftTerm
 	operations := []op{opPut("quiet", j.value), opGet("quiet")}
 	var result jobResult
 	var resultMutex sync.Mutex
 	var calls sync.WaitGroup
-	call := func(operation op, start time.Time) {
+	call := func(number int, start time.Time) {
 		defer calls.Done()
-		j.count(j.do(ctx, operation))
+		j.count(j.do(ctx, operations[number%2]))
 		resultMutex.Lock()
 		defer resultMutex.Unlock()
-		result.LatenciesMs = append(result.LatenciesMs, time.Since(start).Seconds()*1000)
+		for len(result.LatenciesMs) <= number {
+			result.LatenciesMs = append(result.LatenciesMs, 0)
+		}
+		result.LatenciesMs[number] = time.Since(start).Seconds() * 1000
 	}
 	ended := waitForStart()
 	ticks := time.Tick(quietInterval)
@@ -94,7 +97,7 @@ func (j *job) runQuiet(ctx context.Context, endpoint string) jobResult {
 			// A late tick must not lower the rate.
 			for ; time.Duration(number)*quietInterval < time.Since(began); number++ {
 				calls.Add(1)
-				go call(operations[number%2], time.Now())
+				go call(number, time.Now())
 			}
 		case <-ended:
 			calls.Wait()

@@ -8,8 +8,9 @@
 //	etcd-load fairness --endpoints=… JSON
 //	etcd-load jobs   --endpoints=… JSON
 //	etcd-load leases --endpoints=… JSON
+//	etcd-load large  --endpoints=… JSON
 //
-// All but probe, work and fairness print one JSON value.
+// All but probe, work, fairness and large print one JSON value.
 package main
 
 import (
@@ -41,6 +42,7 @@ var commands = map[string]command{
 	"fairness": runFairness,
 	"jobs":     runJobs,
 	"leases":   runLeases,
+	"large":    runLarge,
 }
 
 func parse(name string, args []string) (settings, error) {
@@ -59,7 +61,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be check, leader, backup, probe, work, fairness, jobs or leases")
+		return fmt.Errorf("the first argument must be check, leader, backup, probe, work, fairness, jobs, leases or large")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {
