@@ -357,12 +357,18 @@ test("a watcher that is far behind reads only the changes of its keys, and misse
       read.push(change.recordRevision);
       return visit(change);
     });
+  const at = store.changes.at.bind(store.changes);
+  store.changes.at = (revision) => {
+    read.push(revision);
+    return at(revision);
+  };
   const missed = async (...spans: KeySpan[]) => told(await bench.watch({ from: 4, spans, waitMs: 0 }));
   assert.equal(await missed(spanOf("same/", "same0"), spanOf("never")), ["", 108]);
   assert.equal(await missed(spanOf("same/1"), spanOf("put/1")), ["put put/1 4", 108]);
   assert.equal(await missed(spanOf("deleted/", "deleted0")), ["delete deleted/1 6", 108]);
   assert.equal(await missed(spanOf("brief/1")), ["put brief/1 5, delete brief/1 7", 108]);
-  assert.equal(read, [4, 6, 5, 7]);
+  // Each watch reads the record at which it starts. It then reads its changes once to find them, and once to send them.
+  assert.equal(read, [[4], [4, 4, 4], [4, 6, 6], [4, 5, 7, 5, 7]].flat());
 });
 
 test("a search for one key of a large transaction reads only that key's record", () => {

@@ -89,13 +89,9 @@ export class LmdbRecordStore implements RecordStore {
     await requireLockFile(`${path}-lock`);
     requireHeld();
     await makeLmdbFile(lmdb, path, environmentOptions(path));
-    const store = await withHandle(path, (handle) =>
-      orDamaged(
-        path,
-        null,
-        () => new LmdbRecordStore(lmdb, path, handle, freeBytes, requireHeld, onTransaction),
-      ),
-    );
+    const create = (handle: FileHandle): LmdbRecordStore =>
+      new LmdbRecordStore(lmdb, path, handle, freeBytes, requireHeld, onTransaction);
+    const store = await withHandle(path, (handle) => orDamaged(path, null, () => create(handle)));
     // LMDB does not sync the directory after creating its file.
     await syncDirectory(dirname(path));
     if (store.hasStagedStateItems()) await store.applyStagedStateItems();
