@@ -39,6 +39,8 @@ export interface ProgramParts {
   readonly nextValue: () => string;
   /** A backup is complete. */
   readonly onBackup: () => void;
+  /** Whether the workload has ended. */
+  readonly isOver: () => boolean;
 }
 
 const CALLS_TOGETHER = 3;
@@ -128,6 +130,8 @@ export class Program {
     const at = isOfPast ? { revision: dice.between(1, this.revision) } : {};
     let page = await this.client.range(start, end, { serializable, ...at });
     for (let pages = 1; page.kind === "ok" && page.more && pages < PAGES_LIMIT; pages++) {
+      // The simulator waits only for the last calls, and each further page may take a whole call timeout.
+      if (this.parts.isOver()) break;
       const next = `${page.pairs.at(-1)!.key}\0`;
       page = await this.client.range(next, end, { serializable, revision: page.revision });
     }

@@ -123,6 +123,7 @@ export class Workload {
       keys: scenario.keys,
       nextValue: () => this.nextValue(),
       onBackup: () => this.sightings.saw("a backup is complete"),
+      isOver: () => this.isOver,
     });
   }
 
