@@ -164,7 +164,7 @@ function describeDisk(event: DiskEvent): string {
     case "unusualDisk":
       return DISK_NOTES[event.fileSystem](event.name);
     case "tornTail":
-      return `truncated ${event.bytes} bytes at the end of the log, left by an incomplete write that was never acknowledged`;
+      return `truncated ${event.bytes} bytes at the end of the log, which held an incomplete or damaged record; this is normal after a crash, but if the disk damaged the record, acknowledged writes may be missing from this server`;
     case "lostTail":
       return describeLostTail(event);
     case "diskHung":

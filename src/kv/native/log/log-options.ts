@@ -42,7 +42,7 @@ export interface RecoveredLog {
   readonly configurations: readonly ConfigurationEntry[];
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** Bytes of an unfinished last frame that were erased: it was never reported durable. */
+  /** Bytes of an unfinished or damaged last frame that were erased. */
   readonly tornBytes: number;
   /** The last file is shorter than its allocated size, which a crash cannot cause. Its tail is lost. */
   readonly isShort: boolean;
