@@ -4,22 +4,21 @@
  * A segment is a header, then frames one after the other, each with its own header and a body. The checksum of a
  * frame begins with the log's random id and covers its sequence number, so a frame of another log, of an
  * earlier use of the same file, or at another place in the sequence is never taken for the one that belongs
- * there. (Nor can a client put bytes into a value that would pass for a frame: it does not know the id.)
+ * there. A copy of the directory has the same id, so a value can contain valid frames: see `frame-search.ts`.
  */
 import { crc32 } from "node:zlib";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
 import { type Codec, decodeXdr, encodeXdr, uhyperNumberCodec, XdrError } from "../../../xdr/index.ts";
 import { LOG_FORMAT, LOG_MAGIC_SIZE, logFrameHeaderCodec, logSegmentHeaderCodec } from "../../gen/log.ts";
 import { LogDamagedError } from "./errors.ts";
-import { RangeChecksums } from "./range-checksums.ts";
 
 export const HEADER_BYTES = 88;
 export const FRAME_HEADER_BYTES = 16;
 export const HARD_STATE_BYTES = 20;
 /** The maximum size of a frame without its entries: header, first_index, prev_term, count, and the hard state. */
 export const FRAME_OVERHEAD_BYTES: number = FRAME_HEADER_BYTES + 20 + 4 + HARD_STATE_BYTES;
+export const CHECKSUM_BYTES = 4;
 
-const CHECKSUM_BYTES = 4;
 const MAGIC: Uint8Array = Buffer.from("sundial\n", "latin1");
 const TWO_32 = 0x1_0000_0000;
 
@@ -145,33 +144,6 @@ export function claimedEnd(segment: Buffer, at: number): number | undefined {
   const length = segment.readUInt32BE(at + 4);
   const end = at + FRAME_HEADER_BYTES + length;
   return length === 0 || length % 4 !== 0 || end > segment.length ? undefined : end;
-}
-
-/**
- * The first whole frame at or after `from` with a sequence number of at least `sequence`. Such a frame
- * after a bad one shows that the bad one was written in full once: frames are written one at a time, each
- * after the one before it was durable.
- *
- * Many places in old or torn frames can look like the header of a long frame. Their checksums are therefore
- * derived from shared prefixes, which keeps the search linear.
- */
-export function findLaterFrame(
-  segment: Buffer,
-  from: number,
-  sequence: number,
-  seed: number,
-): number | undefined {
-  const highestPossible = sequence + segment.length / FRAME_HEADER_BYTES;
-  const end = endBeforeZeros(segment, from);
-  const checksums = new RangeChecksums(segment);
-  for (let at = from; at < end && at + FRAME_HEADER_BYTES <= segment.length; at += 4) {
-    const found = sequenceAt(segment, at);
-    if (found < sequence || found > highestPossible) continue;
-    const frameEnd = claimedEnd(segment, at);
-    if (frameEnd === undefined) continue;
-    if (checksums.of(at + CHECKSUM_BYTES, frameEnd, seed) === segment.readUInt32BE(at)) return at;
-  }
-  return undefined;
 }
 
 /**

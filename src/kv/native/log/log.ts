@@ -100,7 +100,8 @@ export class Log {
     const failed = (error: unknown): void => this.fail(error);
     const spareEvents = { changed: () => this.spareChanged(), failed };
     this.discarded = new DiscardedSegments(disk, failed);
-    this.spare = new SpareSegment(disk, segmentBytes, options.freeBytes, spareEvents, this.discarded);
+    const reuse = { discarded: this.discarded, segments: this.segments };
+    this.spare = new SpareSegment(disk, segmentBytes, options.freeBytes, spareEvents, reuse);
     this.segmentWriter = new SegmentWriter(disk, this.segments, this.spare, state.logId);
     const seed = checksumSeed(state.logId);
     const frameLimitBytes = options.frameLimitBytes ?? segmentBytes / FRAME_PART;

@@ -6,7 +6,8 @@
  * segment, that is not whole. That is erased. Everything else that does not check is damage, and stops the
  * server before anything on the disk is changed.
  *
- * A reused file has old frames after the last one. Their sequence numbers are lower than any that can still come.
+ * A reused file has old frames after the last one. Their sequence numbers are lower than any that can still come,
+ * and their values hold nothing that resembles a later frame (ADR 61).
  *
  * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
  * those that it is told to write: a frame begins in the sector in which the one before it ends.
@@ -36,13 +37,13 @@ import {
   endBeforeZeros,
   endMark,
   type Frame,
-  findLaterFrame,
   frameAt,
   HEADER_BYTES,
   type SegmentHeader,
   segmentName,
   tornBytesAt,
 } from "./format.ts";
+import { findLaterFrame } from "./frame-search.ts";
 import { markFollowed, newSegment, type Segment } from "./segment-list.ts";
 import { SPARE_NAME, writeZeros } from "./spare-segment.ts";
 import { TermTable } from "./term-table.ts";
@@ -305,7 +306,7 @@ class Recovery {
     if (last.header.isFollowed)
       throw this.damaged(segmentName(last.number + 1), 0, "this segment of the log is missing");
     const from = this.end.usedBytes;
-    const later = findLaterFrame(this.bytes, from, this.nextSequence, this.seed);
+    const later = findLaterFrame(this.bytes, last.header, from, this.nextSequence);
     if (later !== undefined) {
       const problem = `record ${this.nextSequence} is damaged: an intact later record follows at byte ${later}`;
       throw this.damaged(last.name, from, problem);

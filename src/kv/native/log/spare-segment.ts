@@ -1,6 +1,8 @@
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
 import type { DiscardedSegments } from "./discarded-segments.ts";
+import { couldMisleadRecovery } from "./frame-search.ts";
+import type { SegmentList } from "./segment-list.ts";
 
 /** The file name of the next segment until it is used. */
 export const SPARE_NAME = "next.tmp";
@@ -30,6 +32,12 @@ export interface SpareFile {
   readonly isReused: boolean;
 }
 
+/** What the spare needs to reuse the files of discarded segments. */
+export interface Reuse {
+  readonly discarded: DiscardedSegments;
+  readonly segments: Pick<SegmentList, "current">;
+}
+
 export interface SpareSegmentEvents {
   /**
    * Called when the preallocated next segment becomes ready or cannot be created, and when a write stalls or resumes.
@@ -42,7 +50,8 @@ export interface SpareSegmentEvents {
 /**
  * The file that becomes the next segment, made ready before it is needed: all its blocks are written, so that
  * using it later neither runs out of space nor changes any metadata that an fdatasync would have to write. It is the
- * file of a discarded segment if there is one, and otherwise a new file of zeros.
+ * file of a discarded segment if there is one, and otherwise a new file of zeros. An old file is filled with zeros too
+ * if recovery could take its values for frames.
  *
  * States: none → preparing → ready → (taken) none; preparing → full when the disk is, back by `prepare`;
  * any → closed.
@@ -55,7 +64,7 @@ export class SpareSegment {
   readonly capacityBytes: number;
   private readonly freeBytes: FreeBytes | undefined;
   private readonly events: SpareSegmentEvents;
-  private readonly discarded: DiscardedSegments | undefined;
+  private readonly reuse: Reuse | undefined;
   /** The disk space that the spare holds, also while it is being prepared. */
   allocatedBytes = 0;
   private prepared: SpareFile | undefined;
@@ -76,13 +85,13 @@ export class SpareSegment {
     capacityBytes: number,
     freeBytes: FreeBytes | undefined,
     events: SpareSegmentEvents,
-    discarded?: DiscardedSegments,
+    reuse?: Reuse,
   ) {
     this.disk = disk;
     this.capacityBytes = capacityBytes;
     this.freeBytes = freeBytes;
     this.events = events;
-    this.discarded = discarded;
+    this.reuse = reuse;
   }
 
   /** The resource whose lack blocks the next segment or a write, or null if nothing is blocked. */
@@ -172,33 +181,40 @@ export class SpareSegment {
 
   private async make(): Promise<SpareFile> {
     await this.removeLeftover();
-    const reused = await this.discarded?.reuseAs(SPARE_NAME, this.capacityBytes);
-    if (reused === undefined) return { file: await this.create(), isReused: false };
-    this.allocatedBytes = this.capacityBytes;
-    return { file: reused, isReused: true };
-  }
-
-  private async create(): Promise<DiskFile> {
-    if (this.lack === "space") await this.requireFreeSpace();
-    const file = await this.disk.create(SPARE_NAME);
-    let at = 0;
+    const { reuse, capacityBytes } = this;
+    const oldFile = await reuse?.discarded.reuseAs(SPARE_NAME, capacityBytes);
+    const file = oldFile ?? (await this.create());
     try {
-      for (; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
-        const end = Math.min(at + PIECE_BYTES, this.capacityBytes);
-        await writeZeros(file, at, end);
-        this.allocatedBytes = end;
-        // Sync each piece, so that a sync of the log never waits behind more than one piece.
-        await file.sync();
+      if (oldFile !== undefined) {
+        this.allocatedBytes = capacityBytes;
+        const { header } = reuse!.segments.current;
+        if (!(await couldMisleadRecovery(file, capacityBytes, header))) return { file, isReused: true };
       }
+      await this.fillWithZeros(file);
+      return { file, isReused: false };
     } catch (error) {
+      if (this.allocatedBytes > 0) this.backOff();
       this.allocatedBytes = 0;
-      if (at > 0) this.backOff();
       await file.close();
       this.hasLeftover = shortageOf(error) !== undefined;
       await this.removeLeftover();
       throw error;
     }
-    return file;
+  }
+
+  private async create(): Promise<DiskFile> {
+    if (this.lack === "space") await this.requireFreeSpace();
+    return this.disk.create(SPARE_NAME);
+  }
+
+  private async fillWithZeros(file: DiskFile): Promise<void> {
+    for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
+      const end = Math.min(at + PIECE_BYTES, this.capacityBytes);
+      await writeZeros(file, at, end);
+      this.allocatedBytes = Math.max(this.allocatedBytes, end);
+      // Sync each piece, so that a sync of the log never waits behind more than one piece.
+      await file.sync();
+    }
   }
 
   private async removeLeftover(): Promise<void> {

@@ -90,9 +90,9 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "checklist 7: the old frames of a reused segment are taken for later ones",
-    file: "src/kv/native/log/format.ts",
-    find: "if (found < sequence || found > highestPossible) continue;",
-    replace: "if (found > highestPossible) continue;",
+    file: "src/kv/native/log/frame-search.ts",
+    find: "lowestSequence: sequence };",
+    replace: "lowestSequence: 1, lowestIndex: 1 };",
   },
   {
     name: "checklist 8: the name of the identity file is not synced",

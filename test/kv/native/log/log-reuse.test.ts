@@ -3,12 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { LogDamagedError } from "../../../../src/kv/native/log/errors.ts";
-import {
-  FRAME_HEADER_BYTES,
-  findLaterFrame,
-  HEADER_BYTES,
-  segmentName,
-} from "../../../../src/kv/native/log/format.ts";
+import { FRAME_HEADER_BYTES, HEADER_BYTES, segmentName } from "../../../../src/kv/native/log/format.ts";
 import { SPARE_NAME } from "../../../../src/kv/native/log/spare-segment.ts";
 import { KEPT_SEGMENT_POLLS, KEPT_SEGMENTS_MAX } from "../../../../src/kv/native/policy.ts";
 import { failureOfClass } from "../../../support/failure.ts";
@@ -156,20 +151,24 @@ test("a lost write in a reused segment is damage, although it brings an end mark
   assert.match(error.message, "an intact later record follows");
 });
 
-test("bytes that look like the headers of long frames do not make the search quadratic", () => {
-  const segment = Buffer.alloc(1 << 18, 1);
-  for (let at = 0; at < segment.length / 2; at += FRAME_HEADER_BYTES) {
-    segment.writeUInt32BE(segment.length / 4, at + 4);
-    segment.writeBigUInt64BE(7n, at + 8);
-  }
-  let viewedBytes = 0;
-  const { subarray } = segment;
-  segment.subarray = (from = 0, to = segment.length) => {
-    viewedBytes += to - from;
-    return subarray.call(segment, from, to);
-  };
-  assert.is(findLaterFrame(segment, 0, 7, 1), undefined);
-  assert.ok(viewedBytes > 0 && viewedBytes < 100 * segment.length, `${viewedBytes} bytes`);
+test("old values that hold later frames of a copy of the log are not taken for damage", async () => {
+  const copyDisk = simulatedDisk();
+  const copy = await openDriver(copyDisk);
+  for (let count = 0; count < 80; count++) await append(copy, "");
+  const data = copyDisk.contentOf(segmentName(1)).subarray(0, SEGMENT_BYTES / 2);
+
+  const disk = simulatedDisk();
+  const driver = await openDriver(disk);
+  const file = disk.entries.get(segmentName(1));
+  await driver.append([{ ...entry(1), data }]);
+  await beginSegments(driver, 1);
+  await discard(driver);
+  await beginSegments(driver, 2);
+  assert.is(disk.entries.get(segmentName(4)), file);
+  disk.losePower();
+
+  const log = await openLog(disk);
+  assert.equal([log.lastIndex, log.recovered.tornBytes], [driver.log.lastIndex, 0]);
 });
 
 test("the power may fail at any operation while files are reused", async () => {
