@@ -8,6 +8,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { logDirectory } from "../../support/log-files.ts";
+import { moveLeader } from "../../support/move-leader.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
@@ -51,7 +52,7 @@ for (const role of variants(["leader", "follower"])) {
       const failing = withFailingSyncs(cluster, victim, 10, `${logDirectory(victim)}/0000000000000001.log`);
       failing.start();
       await failing.line(/following server/);
-      if (role === "leader") await kv.cluster.moveLeader(failing.id);
+      if (role === "leader") await moveLeader(kv.cluster, failing.id);
       for (let i = 0; failing.isRunning; i++) await put(`key ${i}`);
       const { code, stderr } = await failing.ended();
       assert.is(code, EXIT_DISK_FAILED, stderr);

@@ -7,6 +7,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Outcome } from "../../support/child-programs.ts";
 import { freePorts } from "../../support/free-ports.ts";
+import { insistOnTransfer } from "../../support/move-leader.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import { RealServer } from "../../support/real-server.ts";
 import { SteadyWriters } from "../../support/steady-writers.ts";
@@ -132,7 +133,8 @@ test("a server that was down when the others were told of its new address hears 
 test("leadership is moved to the server that is named", () =>
   withCluster({}, async (cluster) => {
     const target = await cluster.follower();
-    assert.is(await done(cluster, "move-leader", `${target.id}`), `OK server ${target.id} leads\n`);
+    const printed = await insistOnTransfer(() => done(cluster, "move-leader", `${target.id}`));
+    assert.is(printed, `OK server ${target.id} leads\n`);
     assert.is(await cluster.leader(), target);
     const table = await done(cluster, "member", "list");
     assert.match(table, new RegExp(`^ +${target.id}  ${target.address} +leader`, "m"));

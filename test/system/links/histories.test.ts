@@ -1,11 +1,13 @@
 // test-mostly-waits
 // test-limit-ms: 300000
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { findBrokenPromises } from "../../faults/torture/verdict.ts";
 import { Workload } from "../../faults/torture/workload.ts";
 import { KV_SERVER } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
+import { moveLeader } from "../../support/move-leader.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { clientAt, enterNetworkNamespaces, withLinkedCluster } from "../../support/network/linked-cluster.ts";
 import { VirtualNetwork } from "../../support/network/virtual-network.ts";
@@ -43,7 +45,7 @@ testThatNeeds(
       const load = new Workload([...clients, ...clients]);
       try {
         for (const leader of [released, cluster.server(2)]) {
-          await admin.cluster.moveLeader(leader.id);
+          await moveLeader(admin.cluster, leader.id);
           await requireProgress(cluster, load);
         }
         await released.kill("SIGTERM");

@@ -3,11 +3,13 @@
  * that the programs print and that docs/operations/deployment.md lists. Then every server is restarted, and must have
  * every write.
  */
+
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/index.ts";
 import { run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
+import { moveLeader } from "../../support/move-leader.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { PATH, type Pods } from "./pods.ts";
@@ -101,7 +103,7 @@ class Drill {
         const [report] = await kv.status();
         return report!.up ? report!.status.lastIndex : 0;
       };
-      await kv.cluster.moveLeader(1);
+      await moveLeader(kv.cluster, 1);
       await kv.delete("absent");
       const before = await lastIndex();
       for (const pod of others) platform.running.get(pod)!.process.kill("SIGKILL");

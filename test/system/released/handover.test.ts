@@ -1,12 +1,14 @@
 // test-limit-ms: 300000
 // test-budget-s: 25
 /** A server of this version and released servers hand over to each other. Before 0.5.0, they report no health. */
+
 import { mkdtempSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { eventually } from "../../support/eventually.ts";
+import { moveLeader } from "../../support/move-leader.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
@@ -24,7 +26,7 @@ async function handOverBothWays(cluster: RealCluster, disk: SmallDisk): Promise<
   const releasedLeads = (): Promise<unknown> =>
     eventually("a released server leads", async () => (await cluster.leader()) !== current || undefined);
   await cluster.voting(...cluster.servers);
-  await kv.cluster.moveLeader(current.id);
+  await moveLeader(kv.cluster, current.id);
   const spare = join(current.dataDir, "log", "next.tmp");
   await eventually("the second log segment is ready", () => statSync(spare).size === 16 << 20 || undefined);
   await disk.fill(100 << 10);

@@ -1,6 +1,7 @@
 // test-limit-ms: 300000
 // test-budget-s: 25
 /** A plain lock never shares its name with another holder, beside the clients, servers and gateways of a release. */
+
 import { join as joinPath } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -8,6 +9,7 @@ import type * as Sundial from "../../../src/kv/index.ts";
 import { KV_CLIENT, KV_SERVER, run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { moveLeader } from "../../support/move-leader.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -37,7 +39,7 @@ test("during a rolling upgrade from 1.0.0, a limit is refused with the reason, a
         server.executable = KV_SERVER;
         server.start();
         await cluster.voting(...cluster.servers);
-        await kv.cluster.moveLeader(server.id);
+        await moveLeader(kv.cluster, server.id);
       }
       const refusal = await eventually("the servers know each other's new version", async () => {
         const { message } = await failureOfClass(Error, kv.lock("jobs", POOL));

@@ -1,10 +1,12 @@
 // test-limit-ms: 300000
 // test-budget-s: 45
 /** Servers of different versions are one cluster, whichever of them leads, so that a running one can be replaced. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type * as Sundial from "../../../src/kv/index.ts";
 import { KV_SERVER } from "../../support/child-programs.ts";
+import { moveLeader } from "../../support/move-leader.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import { CountingWriters } from "./counting-writers.ts";
 import { leaveBehind } from "./fill-log.ts";
@@ -21,7 +23,7 @@ async function replaceAll(cluster: RealCluster, executable: string, writers: Cou
       server.start();
     }
     await cluster.voting(...cluster.servers);
-    assert.is(await members.moveLeader(server.id), server.id);
+    assert.is(await moveLeader(members, server.id), server.id);
     await writers.goOn();
   }
 }

@@ -34,8 +34,9 @@ range --prefix shop/sold/
 
 /**
  * Runs commands one after the other, against a new cluster of three with the ports 9001 to 9003.
- * @param check  throws if a report of the cluster's health is not as expected, in which case the command is repeated. On
- *   a busy machine, a server can briefly list a healthy member as unreachable (ADR 41).
+ * @param check  throws if a report of the cluster's health or a leadership transfer is not as expected, in which case
+ *   the command is repeated. On a busy machine, a server can briefly list a healthy member as unreachable (ADR 41), and a
+ *   transfer can time out.
  */
 export async function converse(
   cluster: RealCluster,
@@ -49,7 +50,7 @@ export async function converse(
   await cluster.voting(...cluster.servers);
   const said: Exchange[] = [];
   for (const [index, command] of commands.entries()) {
-    if (!reportsHealth(command)) continue;
+    if (!dependsOnTiming(command)) continue;
     said.push(...(await runCommands(kvClient, commands.slice(said.length, index), place)));
     const report = await eventually(`${command.join(" ")} reports what is expected`, async () => {
       const [exchange] = await runCommands(kvClient, [command], place);
@@ -61,8 +62,8 @@ export async function converse(
   return [...said, ...(await runCommands(kvClient, commands.slice(said.length), place))];
 }
 
-function reportsHealth([command, subcommand]: readonly string[]): boolean {
-  return command === "status" || (command === "member" && subcommand === "list");
+function dependsOnTiming([command, subcommand]: readonly string[]): boolean {
+  return command === "status" || command === "move-leader" || (command === "member" && subcommand === "list");
 }
 
 /** Runs commands one after the other, in one process. */

@@ -2,6 +2,7 @@
  * Data directories that faults of a release have left broken (../README.md). Each is unpacked again, and must show its
  * fault with the servers of that release.
  */
+
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { crc32 } from "node:zlib";
 import { type KvTxnArgs, KvV1Client, kvTxnArgsCodec } from "../../../../src/kv/gen/kv.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { moveLeader } from "../../../support/move-leader.ts";
 import { type RealCluster, withCluster, withServers } from "../../../support/real-cluster.ts";
 import { type OpText, okOf, txnArgs } from "../../../support/transactions.ts";
 import { clientOf } from "../certified.ts";
@@ -117,7 +119,7 @@ function withFixedChecksum(op: OpText): KvTxnArgs {
 async function ghostOfOne(cluster: RealCluster): Promise<BrokenTruth> {
   const kv = clientOf(cluster);
   const third = cluster.server(3);
-  await kv.cluster.moveLeader(1);
+  await moveLeader(kv.cluster, 1);
   await kv.put(GHOST.key, GHOST.value);
   await checkpoint(cluster, third);
   await kv.put(GHOST.key, "second");
@@ -145,7 +147,7 @@ async function ghostOfOne(cluster: RealCluster): Promise<BrokenTruth> {
 /** Server 3 leads, and its snapshot passes the key on to server 4, which takes the place of server 1. */
 async function ghostOfTwo(cluster: RealCluster): Promise<BrokenTruth> {
   await ghostOfOne(cluster);
-  await cluster.client().cluster.moveLeader(3);
+  await moveLeader(cluster.client().cluster, 3);
   await replace(cluster);
   return { ...(await told(cluster)), ghost: { ...GHOST, servers: [3, 4] } };
 }
