@@ -116,6 +116,13 @@ export class LimitedServer {
     this.group.remove();
   }
 
+  /** Samples the running process until the result is stopped. */
+  peakFromNow(): PeakMemory {
+    const peak = new PeakMemory();
+    peak.follow(this.program.pid);
+    return peak;
+  }
+
   private get program(): RunningProgram {
     return this.runs.at(-1)!;
   }

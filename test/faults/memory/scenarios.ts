@@ -16,6 +16,7 @@ const DELIVERY_LIMIT_MS = 60_000;
 const PUT_TIMEOUT_MS = 60_000;
 const GET_TIMEOUT_MS = 240_000;
 const FEW_CLIENTS = 4;
+const MISSED_BYTES = 60e6;
 
 /** One measurement on new servers. */
 interface Trial {
@@ -45,6 +46,12 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
       title: `${count} clients get 1 MiB from a gateway, ${keys === 1 ? "all the same key" : "each another key"}`,
       layout: { members: 0, hasGateway: true, hasTls: false },
       measure: (site, clients) => measureGatewayReads(site, clients, count, keys),
+    })),
+  "catch-up": (count = CONCURRENCY) =>
+    [1_000, 100_000, LARGE_VALUE.length].map((valueBytes) => ({
+      title: `a follower of three TLS servers has missed ${MISSED_BYTES / 1e6} MB in values of ${valueBytes} bytes`,
+      layout: { members: 3, hasGateway: false, hasTls: true },
+      measure: (site, clients) => measureCatchUp(site, clients, count, valueBytes),
     })),
 };
 
@@ -146,6 +153,31 @@ async function measureGatewayReads(site: Site, clients: Clients, count: number, 
   const startMs = performance.now();
   await Promise.all(kvs.map((kv, at) => tally.record("succeeded", read(kv, `large/${at % keys}`))));
   if (gateway.isRunning) console.log(`  ${tally} in ${secondsSince(startMs).toFixed(1)} s`);
+}
+
+async function measureCatchUp(
+  site: Site,
+  clients: Clients,
+  concurrency: number,
+  valueBytes: number,
+): Promise<void> {
+  const others = site.members.slice(1);
+  await site.members[0]!.stop("SIGTERM");
+  const kv = clients.kv(others);
+  const value = LARGE_VALUE.subarray(0, valueBytes);
+  const count = Math.ceil(MISSED_BYTES / valueBytes);
+  await runPool({ count, concurrency }, (at) => kv.put(`missed/${at}`, value));
+  // Restart the other servers. The memory that the puts have left free would hide what the catch-up needs.
+  await Promise.all(others.map((server) => server.stop("SIGTERM")));
+  await Promise.all(others.map((server) => server.start()));
+  await kv.put("restarted", "");
+  const leader = await site.leader();
+  const beforeMib = leader.anonymousMib;
+  const peak = leader.peakFromNow();
+  const startMs = performance.now();
+  await site.startStopped().finally(() => peak.stop());
+  const rise = `the leader's memory rose from ${beforeMib} MiB by ${peak.mib - beforeMib} MiB`;
+  console.log(`  the follower started and caught up in ${secondsSince(startMs).toFixed(1)} s, and ${rise}`);
 }
 
 async function connectAll(count: number, newClient: () => KvClient): Promise<KvClient[]> {
