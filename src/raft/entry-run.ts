@@ -7,10 +7,15 @@ const SIZE_AT = 12;
 export const ENTRY_FIXED_BYTES = 16;
 const TWO_32 = 0x1_0000_0000;
 
+/** Returns memory of the given size, with any content. */
+export type Allocate = (bytes: number) => Uint8Array;
+
+const allocateNew: Allocate = (bytes) => new Uint8Array(bytes);
+
 /**
  * Consecutive entries in their XDR form, which is the same in a message (`raft_entry`) and on the disk
  * (`log_entry`). So a leader encodes them once, and from there on they are copied as a whole. Neither a run
- * nor its bytes ever change.
+ * nor its bytes ever change, except that the owner of an `Allocate` decides how long its memory stays valid.
  */
 export class EntryRun implements Iterable<Entry> {
   static readonly NONE: EntryRun = new EntryRun(1, new Uint8Array(0), [0]);
@@ -53,15 +58,13 @@ export class EntryRun implements Iterable<Entry> {
   }
 
   /** Concatenates consecutive runs. Their bytes are copied unless they are already adjacent in one buffer. */
-  static join(runs: readonly EntryRun[]): EntryRun {
+  static join(runs: readonly EntryRun[], allocate: Allocate = allocateNew): EntryRun {
     const [first = EntryRun.NONE] = runs;
     if (runs.length <= 1) return first;
     const isInPlace = runs.every(
       (run, at) => at === 0 || (run.bytes === first.bytes && run.start === runs[at - 1]!.end),
     );
-    const bytes = isInPlace
-      ? first.bytes
-      : new Uint8Array(runs.reduce((sum, run) => sum + run.end - run.start, 0));
+    const bytes = isInPlace ? first.bytes : allocate(runs.reduce((sum, run) => sum + run.end - run.start, 0));
     const starts = [isInPlace ? first.start : 0];
     for (const run of runs) {
       invariant(run.firstIndex === first.firstIndex + starts.length - 1, "runs of entries have a gap");
@@ -168,7 +171,8 @@ export class EntryEncoder {
   }
 }
 
-function encodedSize(data: Uint8Array): number {
+/** Returns the size of an entry with this data in its XDR form. */
+export function encodedSize(data: Uint8Array): number {
   return ENTRY_FIXED_BYTES + ((data.length + 3) & ~3);
 }
 

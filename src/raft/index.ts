@@ -58,7 +58,7 @@
  */
 export { DEFAULT_LIMITS, type RaftConfig } from "./config.ts";
 export type { Configuration, ConfigurationEntry, PlacedConfiguration } from "./configuration.ts";
-export { ENTRY_FIXED_BYTES, EntryRun } from "./entry-run.ts";
+export { type Allocate, ENTRY_FIXED_BYTES, EntryRun } from "./entry-run.ts";
 export { LostCommitError, RaftInvariantError } from "./invariant.ts";
 export { LogPositions } from "./log-positions.ts";
 export type {

@@ -220,6 +220,11 @@ export const FIRST_SEGMENT_BYTES: number = 1 << 20;
  * collector.
  */
 export const DEFAULT_TAIL_LIMIT_BYTES: number = 16 << 20;
+/**
+ * While more than this waits in the connection to a follower, further entries stay in the log instead of being copied
+ * there. The kernel's buffer keeps the network busy meanwhile.
+ */
+export const UNSENT_ENTRY_BYTES: number = 512 << 10;
 /** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
 export const HELD_BYTES_MAX: number = 16 << 20;
 /** The log is trimmed only when this many entries can be dropped, unless a file can be reused or disk space is short. */

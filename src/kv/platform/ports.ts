@@ -71,7 +71,7 @@ export interface DiskFile {
  */
 export interface Network {
   /** Creates a link to the server at `address`, which connects on first use and reconnects as needed. */
-  link(address: string, events: LinkEvents): Link;
+  link(address: string, events: LinkEvents): PeerLink;
 }
 
 /** A link drops a connection that it finds dead, which fails the calls on it (`liveness/watched-link.ts`). */
@@ -86,7 +86,18 @@ export interface Link extends RpcCaller {
   close(): void;
 }
 
+/** Resolves with true when the operating system has accepted a link's buffered calls, or with false if the connection ends. */
+export type Drain = Promise<boolean>;
+
+/** A link from one server to another. */
+export interface PeerLink extends Link {
+  /** Returns a `Drain` if more than `limitBytes` of calls are buffered in this process. */
+  drainAbove(limitBytes: number): Drain | undefined;
+}
+
 export interface LinkEvents {
+  /** Whether the link keeps the buffers of large calls for later calls. Default: false. */
+  readonly reusesOutput?: boolean | undefined;
   onConnect(): void;
   onDisconnect(): void;
 }

@@ -6,12 +6,14 @@ import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_PER_BYTE } from "../policy.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
+import { ReusingOutput } from "../stream/reusing-output.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { Backpressure } from "./backpressure.ts";
 
 export interface ClientConnectionOptions extends RecordReaderOptions {
   readonly unsentLimitBytes: number;
   readonly writeTimeoutMs: number;
+  readonly reusesOutput?: boolean | undefined;
 }
 
 /** Receives the events of a {@link ClientConnection}. */
@@ -34,6 +36,8 @@ export interface ConnectionTraffic {
   readonly receivedBytes: number;
   /** The bytes of all calls so far, including those that are still buffered. */
   readonly writtenBytes: number;
+  /** The calls that the operating system has not accepted yet, if the connection buffers any. */
+  readonly output?: Pick<CorkedOutput, "unsentBytes" | "flush" | "whenSent">;
   /** True if nothing has arrived since the last call was made, even if that call has timed out. */
   readonly owesReply: boolean;
   /** Ends the connection. Its calls fail with `CONNECTION_LOST` and this cause. */
@@ -65,7 +69,7 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   constructor(stream: ByteStream, options: ClientConnectionOptions, owner: ClientConnectionOwner) {
     this.stream = new ContainedStream(stream, this.fail);
     this.local = stream.local;
-    this.output = new CorkedOutput(this.stream);
+    this.output = options.reusesOutput ? new ReusingOutput(this.stream) : new CorkedOutput(this.stream);
     this.backpressure = new Backpressure(this.output, options.unsentLimitBytes, options.writeTimeoutMs);
     this.reader = new RecordReader(options);
     this.owner = owner;

@@ -61,6 +61,8 @@ export interface RpcClientOptions extends RecordReaderOptions {
    * applies to each round trip.
    */
   readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
+  /** @internal Whether a connection keeps the buffers of large calls for later calls. Default: false. */
+  readonly reusesOutput?: boolean | undefined;
   /** Called each time a connection opens. */
   readonly onConnect?: (() => void) | undefined;
   /** Called each time a connection ends, except after {@link RpcClient.close}. */

@@ -16,8 +16,8 @@ const NO_BYTES = new Uint8Array(0);
  * While the stream is blocked, records are buffered until it drains.
  */
 export class CorkedOutput {
-  /** The buffer for outgoing records. After writing to it, call {@link flush} or {@link scheduleFlush}. */
-  readonly writer: XdrWriter;
+  /** The buffer for outgoing records. After writing to it, call {@link flush} or {@link scheduleFlush}. A flush may replace it. */
+  writer: XdrWriter;
   protected readonly stream: ByteStream;
   private keptBytes = 0;
   /** The total number of bytes that have left `writer`. */
@@ -70,12 +70,12 @@ export class CorkedOutput {
     if (bytes === 0 || this.keptBytes > 0 || this.closed) return;
     this.flushedBytes += bytes;
     if (bytes > this.partBytes) {
-      this.rest = writer.take(NEW_BUFFER_BYTES);
+      this.rest = this.takeWritten();
       this.splitBytes = bytes;
       this.writeRest();
     } else if (!this.stream.write(writer.view())) {
       this.keptBytes = bytes;
-      writer.take(NEW_BUFFER_BYTES);
+      this.takeWritten();
     } else {
       writer.truncate(0);
     }
@@ -108,6 +108,11 @@ export class CorkedOutput {
     this.rest = NO_BYTES;
     this.writer.truncate(0);
     for (const { listener } of this.waiters.splice(0)) listener(false);
+  }
+
+  /** Empties `writer`, and returns its bytes. The stream has sent them before this method is called again. */
+  protected takeWritten(): Uint8Array {
+    return this.writer.take(NEW_BUFFER_BYTES);
   }
 
   /** The maximum size of one write to the stream. */

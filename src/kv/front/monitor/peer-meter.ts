@@ -1,6 +1,6 @@
 import type { CallOptions, Procedure } from "../../../oncrpc/procedure.ts";
 import { RAFT_STORE_HASH } from "../../gen/raft.ts";
-import type { Clock, Link, LinkEvents, Network } from "../../platform/ports.ts";
+import type { Clock, LinkEvents, Network, PeerLink } from "../../platform/ports.ts";
 import { Histogram } from "./histogram.ts";
 
 /** Measurements of the link to another server. */
@@ -20,7 +20,7 @@ export function measuredNetwork(
   meterOf: (address: string) => PeerMeter,
 ): Network {
   return {
-    link(address: string, events: LinkEvents): Link {
+    link(address: string, events: LinkEvents): PeerLink {
       const meter = meterOf(address);
       const link = network.link(address, {
         ...events,
@@ -42,6 +42,7 @@ export function measuredNetwork(
         get unconfirmedBytes() {
           return link.unconfirmedBytes;
         },
+        drainAbove: (limitBytes) => link.drainAbove(limitBytes),
         close: () => link.close(),
         call<Args, Result>(
           procedure: Procedure<Args, Result>,

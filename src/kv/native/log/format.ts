@@ -14,9 +14,11 @@ import { LogDamagedError } from "./errors.ts";
 
 export const HEADER_BYTES = 88;
 export const FRAME_HEADER_BYTES = 16;
+/** Where the entries of a frame begin: after its header, first_index, prev_term and count. */
+export const ENTRIES_AT: number = FRAME_HEADER_BYTES + 20;
 export const HARD_STATE_BYTES = 20;
 /** The maximum size of a frame without its entries: header, first_index, prev_term, count, and the hard state. */
-export const FRAME_OVERHEAD_BYTES: number = FRAME_HEADER_BYTES + 20 + 4 + HARD_STATE_BYTES;
+export const FRAME_OVERHEAD_BYTES: number = ENTRIES_AT + 4 + HARD_STATE_BYTES;
 export const CHECKSUM_BYTES = 4;
 
 const MAGIC: Uint8Array = Buffer.from("sundial\n", "latin1");

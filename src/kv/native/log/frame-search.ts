@@ -13,6 +13,7 @@ import {
   CHECKSUM_BYTES,
   checksumSeed,
   claimedEnd,
+  ENTRIES_AT,
   endBeforeZeros,
   FRAME_HEADER_BYTES,
   HARD_STATE_BYTES,
@@ -26,7 +27,6 @@ const SEQUENCE_AT = 8;
 const FIRST_INDEX_AT = 16;
 const PREV_TERM_AT = 24;
 const COUNT_AT = 32;
-const ENTRIES_AT = 36;
 const KIND_AT = 44;
 const SIZE_AT = 48;
 

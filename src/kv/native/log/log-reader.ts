@@ -1,10 +1,10 @@
-import { EntryRun } from "../../../raft/entry-run.ts";
-import type { Entry, LogIndex, Term } from "../../../raft/types.ts";
+import { type Allocate, EntryRun, encodedSize } from "../../../raft/entry-run.ts";
+import type { LogIndex, Term } from "../../../raft/types.ts";
 import { logFrameBodyCodec } from "../../gen/log.ts";
 import type { Disk } from "../../platform/ports.ts";
 import type { EntryTable } from "./entry-table.ts";
 import { LogDamagedError } from "./errors.ts";
-import { asBuffer, decodeChecked, frameAt } from "./format.ts";
+import { asBuffer, decodeChecked, ENTRIES_AT, frameAt } from "./format.ts";
 import type { Segment, SegmentList } from "./segment-list.ts";
 import type { TermTable } from "./term-table.ts";
 
@@ -36,15 +36,15 @@ export class LogReader {
    * Reads entries `from` to `to`. Stops at the end of the segment or at `limitBytes`, but reads at least one entry.
    * @throws LogDamagedError if a frame fails its checksum, or is not the frame that was written there
    */
-  async read(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun> {
+  async read(from: LogIndex, to: LogIndex, limitBytes: number, allocate?: Allocate): Promise<EntryRun> {
     const segment = this.segments.find(from);
     const last = this.lastWithin(segment, from, to, limitBytes);
     const parts = this.partsOf(from, last);
     const start = parts[0]!.offset;
-    const bytes = await this.readBytes(segment, start, this.endOfFrameWith(segment, last));
-    const entries: Entry[] = [];
-    for (const part of parts) this.decodePart(segment, bytes, part.offset - start, part, entries);
-    return EntryRun.of(entries);
+    const bytes = await this.readBytes(segment, start, this.endOfFrameWith(segment, last), allocate);
+    const starts = [0];
+    for (const part of parts) this.gatherPart(segment, bytes, part.offset - start, part, starts);
+    return new EntryRun(from, new Uint8Array(bytes.buffer, bytes.byteOffset, starts.at(-1)), starts);
   }
 
   private lastWithin(segment: Segment, from: LogIndex, to: LogIndex, limitBytes: number): LogIndex {
@@ -81,8 +81,8 @@ export class LogReader {
     return segment.usedBytes;
   }
 
-  private async readBytes(segment: Segment, from: number, to: number): Promise<Buffer> {
-    const read = segment.file.read(from, to - from);
+  private async readBytes(segment: Segment, from: number, to: number, allocate?: Allocate): Promise<Buffer> {
+    const read = segment.file.read(from, to - from, allocate?.(to - from));
     segment.reads.add(read);
     try {
       return asBuffer(await read);
@@ -91,7 +91,11 @@ export class LogReader {
     }
   }
 
-  private decodePart(segment: Segment, bytes: Buffer, at: number, part: FramePart, into: Entry[]): void {
+  /**
+   * Checks the frame at `at`, and moves the part's entries towards the start of `bytes`, behind those of the earlier parts.
+   * @param starts  where the entries of the earlier parts begin and end. This part's entries are added.
+   */
+  private gatherPart(segment: Segment, bytes: Buffer, at: number, part: FramePart, starts: number[]): void {
     const damaged = (problem: string): LogDamagedError =>
       new LogDamagedError(`${this.disk.path}/${segment.name}`, part.offset, problem);
     const frame = frameAt(bytes, at, this.seed);
@@ -103,9 +107,14 @@ export class LogReader {
     if (body.entries[first]?.term !== part.firstTerm || part.to - body.firstIndex >= body.entries.length) {
       throw damaged(`found a different record where entry ${part.from} was expected`);
     }
-    for (let index = part.from; index <= part.to; index++) {
-      const { term, kind, data } = body.entries[index - body.firstIndex]!;
-      into.push({ index, term, kind, data });
+    let source = at + ENTRIES_AT;
+    for (const { data } of body.entries.slice(0, first)) source += encodedSize(data);
+    const target = starts.at(-1)!;
+    let partBytes = 0;
+    for (const { data } of body.entries.slice(first, part.to - body.firstIndex + 1)) {
+      partBytes += encodedSize(data);
+      starts.push(target + partBytes);
     }
+    bytes.copyWithin(target, source, source + partBytes);
   }
 }

@@ -7,7 +7,7 @@
  */
 
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
-import { ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
+import { type Allocate, ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
 import type { LogIndex, LogPosition, ServerId, Term } from "../../../raft/types.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import { violated } from "../../platform/invariant.ts";
@@ -258,17 +258,30 @@ export class Log {
     return index >= this.tail.firstIndex;
   }
 
+  /** Returns entries `from` to `to` inclusive, which must be cached. */
+  cachedEntries(from: LogIndex, to: LogIndex): EntryRun[] {
+    this.requireIndex(from, this.tail.firstIndex);
+    this.requireIndex(to, from);
+    return this.tail.slice(from, to, Number.POSITIVE_INFINITY);
+  }
+
   /**
    * Returns entries `from` to `to` inclusive: as many as fit `limitBytes` of data, but at least one. Cached entries are
    * returned synchronously. A read from disk returns a promise, and stops at the end of a segment. It rejects with
    * LogDamagedError if the entries are corrupt, or with EntriesGoneError if they were replaced during the read.
+   * @param allocate  supplies the memory for a read from disk. Default: a new buffer.
    * @throws RangeError if the log does not hold the whole range
    */
-  entriesFrom(from: LogIndex, to: LogIndex, limitBytes: number): EntryRun[] | Promise<EntryRun[]> {
+  entriesFrom(
+    from: LogIndex,
+    to: LogIndex,
+    limitBytes: number,
+    allocate?: Allocate,
+  ): EntryRun[] | Promise<EntryRun[]> {
     this.requireIndex(from, this.firstIndex);
     this.requireIndex(to, from);
     if (this.isCached(from)) return this.tail.slice(from, to, limitBytes);
-    return this.readEntries(from, Math.min(to, this.tail.firstIndex - 1), limitBytes);
+    return this.readEntries(from, Math.min(to, this.tail.firstIndex - 1), limitBytes, allocate);
   }
 
   /**
@@ -394,14 +407,19 @@ export class Log {
     this.tail.evict(this.durable);
   }
 
-  private async readEntries(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun[]> {
+  private async readEntries(
+    from: LogIndex,
+    to: LogIndex,
+    limitBytes: number,
+    allocate?: Allocate,
+  ): Promise<EntryRun[]> {
     const { truncations } = this;
-    const entries = await this.reader.read(from, to, limitBytes);
+    const entries = await this.reader.read(from, to, limitBytes, allocate);
     if (truncations === this.truncations) return [entries];
     if (from < this.firstIndex || to > this.lastIndex) {
       throw new EntriesGoneError(`entries ${from} to ${to} were replaced while being read`);
     }
-    return this.entriesFrom(from, to, limitBytes);
+    return this.entriesFrom(from, to, limitBytes, allocate);
   }
 
   private async discardSegments(index: LogIndex, keepsFiles: boolean): Promise<void> {

@@ -9,7 +9,7 @@ import type { ConnectionTraffic } from "../../../oncrpc/client/client-connection
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CallOptions, Procedure, RpcCaller } from "../../../oncrpc/procedure.ts";
 import { KV_NULL } from "../../gen/kv.ts";
-import type { Link, LinkEvents } from "../ports.ts";
+import type { Drain, Link, LinkEvents, PeerLink } from "../ports.ts";
 import type { PeerPath } from "./peer-path.ts";
 import {
   BACKLOG_CALLS,
@@ -81,7 +81,7 @@ export class DeadConnectionError extends Error {}
  * A server is alive while bytes arrive from it. If a connection that expects a response is silent, the link sends a
  * NULL call on it (a ping), and then on a new connection (a probe). The timeouts of calls play no part in this.
  */
-export class WatchedLink implements Link {
+export class WatchedLink implements PeerLink {
   private readonly open: (events: RawLinkEvents) => RawLink;
   private readonly path: PeerPath;
   private readonly clock: LivenessClock;
@@ -115,6 +115,7 @@ export class WatchedLink implements Link {
     this.onSilence = events.onSilence;
     this.checkMs = events.onSilence === undefined ? LIVENESS_CHECK_MS : REPORTING_CHECK_MS;
     this.raw = this.openWith({
+      reusesOutput: events.reusesOutput,
       onConnect: () => {
         this.earlierReceivedBytes = this.receivedBytes;
         this.latestTraffic = this.raw.traffic;
@@ -156,6 +157,13 @@ export class WatchedLink implements Link {
   get unconfirmedBytes(): number {
     const { traffic } = this.raw;
     return traffic !== undefined && this.isWaiting ? traffic.writtenBytes - this.confirmedBytes : 0;
+  }
+
+  drainAbove(limitBytes: number): Drain | undefined {
+    const output = this.raw.traffic?.output;
+    if (output === undefined || output.unsentBytes <= limitBytes) return undefined;
+    output.flush();
+    return new Promise((resolve) => output.whenSent(resolve));
   }
 
   call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result> {

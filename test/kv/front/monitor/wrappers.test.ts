@@ -3,11 +3,11 @@ import * as assert from "uvu/assert";
 import { measuredNetwork, PeerMeter } from "../../../../src/kv/front/monitor/peer-meter.ts";
 import { timedDisk } from "../../../../src/kv/front/monitor/timed-disk.ts";
 import { realClock } from "../../../../src/kv/front/real-ports.ts";
-import type { Link } from "../../../../src/kv/platform/ports.ts";
+import type { PeerLink } from "../../../../src/kv/platform/ports.ts";
 
 test("a measured link shows the bytes that its link has received so far", () => {
   const link = { receivedBytes: 0 };
-  const network = measuredNetwork({ link: () => link as Link }, realClock, () => new PeerMeter());
+  const network = measuredNetwork({ link: () => link as PeerLink }, realClock, () => new PeerMeter());
   const measured = network.link("peer:1", {} as never);
   link.receivedBytes = 40;
   assert.is(measured.receivedBytes, 40);

@@ -3,14 +3,14 @@ import { AcceptStat } from "../../../../oncrpc/gen/rpc.ts";
 import type { CallOptions } from "../../../../oncrpc/procedure.ts";
 import { type RaftHelloRes, type RaftServer, RaftStatus, RaftV1Client } from "../../../gen/raft.ts";
 import { timeoutOn } from "../../../platform/liveness/timeouts.ts";
-import type { Link, Network } from "../../../platform/ports.ts";
+import type { LinkEvents, Network, PeerLink } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
 import { PEER_TIMEOUT_MS } from "../../policy.ts";
 
 /** A placeholder for fields that hold a connection's number, such as `verifiedOn`. It matches no real connection. */
 export const NEVER = -1;
 
-export interface MemberLinkEvents {
+export interface MemberLinkEvents extends Pick<LinkEvents, "reusesOutput"> {
   /** The member has identified itself on a new connection. Calls wait for the returned promise. */
   onIdentified(): Promise<void> | void;
   onDisconnect(): void;
@@ -23,7 +23,7 @@ export interface MemberLinkEvents {
  * from the same server with another data directory, must not count as the member's (checklist 22, 23).
  */
 export class MemberLink {
-  readonly link: Link;
+  readonly link: PeerLink;
   readonly client: RaftV1Client;
   /** The number of the current connection. */
   connection = 0;
@@ -45,6 +45,7 @@ export class MemberLink {
     this.membership = membership;
     this.events = events;
     this.link = network.link(member.address, {
+      reusesOutput: events.reusesOutput,
       onConnect: () => {},
       onDisconnect: () => {
         this.connection += 1;

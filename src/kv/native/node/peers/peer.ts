@@ -1,6 +1,6 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import { RpcError } from "../../../../oncrpc/errors.ts";
-import type { AppendRequest, Message, VoteRequest } from "../../../../raft/index.ts";
+import { type AppendRequest, EntryRun, type Message, type VoteRequest } from "../../../../raft/index.ts";
 import { KV_ALARM_BLOCKED, KV_ALARM_DISK_HUNG } from "../../../gen/kv.ts";
 import {
   type RaftAppendRes,
@@ -19,10 +19,10 @@ import {
   pingBeforeUpload,
   ServerHangsError,
 } from "../../../platform/liveness/watched-link.ts";
-import type { Network } from "../../../platform/ports.ts";
+import type { Drain, Network } from "../../../platform/ports.ts";
 import { SITES_LEVEL } from "../../../protocol/feature-level.ts";
 import type { Membership } from "../../members/membership.ts";
-import { ONE_WAY_CHECKS, PEER_TIMEOUT_MS, QUERY_TIMEOUT_MS } from "../../policy.ts";
+import { ONE_WAY_CHECKS, PEER_TIMEOUT_MS, QUERY_TIMEOUT_MS, UNSENT_ENTRY_BYTES } from "../../policy.ts";
 import type { RecordSpan } from "../../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
 import { CallForwarder } from "./call-forwarder.ts";
@@ -96,6 +96,7 @@ export class Peer {
       onRefused,
     });
     this.replication = new MemberLink(member, membership, network, {
+      reusesOutput: true,
       onIdentified: () => {},
       onDisconnect: () => {},
       onRefused,
@@ -221,15 +222,20 @@ export class Peer {
       );
   }
 
-  appendEntries(request: AppendRequest): void {
+  /**
+   * Sends an AppendEntries. The caller may overwrite the bytes of its entries as soon as this method returns.
+   * @returns a `Drain` if further entries should wait for it
+   */
+  appendEntries(request: AppendRequest): Drain | undefined {
     const { server } = this.member;
-    const { entries } = request;
-    const via = entries.length === 0 && request.term !== this.stalledInTerm ? this.control : this.replication;
-    const count = entries.length === 0 ? 0 : 1;
+    const count = request.entries.length === 0 ? 0 : 1;
+    const via = count === 0 && request.term !== this.stalledInTerm ? this.control : this.replication;
+    // A call on a verified link is encoded at once. Otherwise it waits for the handshake, and needs a copy.
+    const entries = count === 0 || via.isVerified ? request.entries : EntryRun.of([...request.entries]);
     this.appendsInFlight += count;
     via
       .whenVerified(() => {
-        const args = toAppendArgs(this.membership.headerFor(server), request);
+        const args = toAppendArgs(this.membership.headerFor(server), request, entries);
         pingBeforeUpload(via.link, entries.dataBytes);
         return via.link.call(APPEND, args, timeoutOn(via.link, PEER_TIMEOUT_MS, entries.dataBytes));
       })
@@ -248,6 +254,7 @@ export class Peer {
           if (via === this.replication || this.appendsInFlight === 0) this.events.onLost(server);
         },
       );
+    return count === 0 ? undefined : via.link.drainAbove(UNSENT_ENTRY_BYTES);
   }
 
   timeoutNow(term: number): void {

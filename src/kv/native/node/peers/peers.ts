@@ -12,7 +12,7 @@ import type {
   VoteRequest,
 } from "../../../../raft/index.ts";
 import type { KvRoundTrip } from "../../../gen/kv.ts";
-import type { Clock, Network } from "../../../platform/ports.ts";
+import type { Clock, Drain, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
 import { KEEP_CONNECTED_MS, MEMBER_PING_MS } from "../../policy.ts";
 import { Peer, type PeerEvents } from "./peer.ts";
@@ -102,11 +102,13 @@ export class Peers {
     return this.peers.get(server)?.snapshots;
   }
 
-  send(request: VoteRequest | AppendRequest | Extract<Message, { kind: "timeoutNow" }>): void {
+  /** Sends a request. See `Peer.appendEntries` for the result. */
+  send(request: VoteRequest | AppendRequest | Extract<Message, { kind: "timeoutNow" }>): Drain | undefined {
     const peer = this.peers.get(request.to);
-    if (request.kind === "appendRequest") peer?.appendEntries(request);
-    else if (request.kind === "voteRequest") peer?.requestVote(request);
+    if (request.kind === "appendRequest") return peer?.appendEntries(request);
+    if (request.kind === "voteRequest") peer?.requestVote(request);
     else peer?.timeoutNow(request.term);
+    return undefined;
   }
 
   /**

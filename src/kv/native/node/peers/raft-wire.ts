@@ -66,8 +66,8 @@ export function appendRequestOf(
   };
 }
 
-export function toAppendArgs(header: RaftHeader, request: AppendRequest): AppendArgs {
-  const { term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot, entries } = request;
+export function toAppendArgs(header: RaftHeader, request: AppendRequest, entries: EntryRun): AppendArgs {
+  const { term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot } = request;
   return { header, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot, entries };
 }
 

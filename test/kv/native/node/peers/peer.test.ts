@@ -20,7 +20,7 @@ import { foundingCluster, withNewMember } from "../../../../../src/kv/native/mem
 import { Membership } from "../../../../../src/kv/native/members/membership.ts";
 import { Peer } from "../../../../../src/kv/native/node/peers/peer.ts";
 import type { AppendRequest, Message } from "../../../../../src/raft/index.ts";
-import { EntryRun } from "../../../../../src/raft/index.ts";
+import { EntryKind, EntryRun } from "../../../../../src/raft/index.ts";
 import { seededRandom } from "../../../../support/seeded-random.ts";
 import { SimulatedClock } from "../../../../support/simulated/clock.ts";
 import { type SimulatedHost, SimulatedNetwork } from "../../../../support/simulated/network.ts";
@@ -57,6 +57,8 @@ class Bench {
   hello: RaftHelloRes = { self: MEMBERS[1]!, cluster: CLUSTER, called: "s1:9", beganWith: new Uint8Array(0) };
   /** How many have reached server 2. */
   appends = 0;
+  /** The data of the entries that have reached server 2. */
+  readonly entryData: number[][] = [];
   append: RaftAppendRes = { status: RaftStatus.RAFT_OK, ok: OK };
   readIndex: RaftReadIndexRes = { status: RaftStatus.RAFT_OK, ok: { confirmed: true, term: 4, index: 9 } };
   forward: RaftForwardRes | Promise<RaftForwardRes> = {
@@ -87,7 +89,8 @@ class Bench {
   start(): SimulatedHost {
     const handlers: RaftV1Handlers = {
       ...unformedRaftHandlers(() => this.hello),
-      append: () => {
+      append: ({ entries }) => {
+        this.entryData.push(...entries.map(({ data }) => [...data]));
         this.appends += 1;
         return this.append;
       },
@@ -399,6 +402,17 @@ test("clients' calls that the leader takes long to answer do not hold up electio
   await bench.clock.advance(10);
   await bench.heartbeat();
   assert.is(bench.responses.length, 1);
+});
+
+test("the memory of entries may be reused at once, before and after the handshake", async () => {
+  const bench = new Bench();
+  for (const byte of [1, 2]) {
+    const entries = EntryRun.of([{ index: 1, term: 1, kind: EntryKind.COMMAND, data: Uint8Array.of(byte) }]);
+    void bench.peer.appendEntries({ ...HEARTBEAT, entries });
+    entries.dataAt(1).fill(0);
+    await bench.clock.advance(100);
+  }
+  assert.equal(bench.entryData, [[1], [2]]);
 });
 
 test.run();
