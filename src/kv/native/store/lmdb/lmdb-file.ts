@@ -37,7 +37,7 @@ interface MetaPage {
 
 /**
  * Validates the structure of an LMDB file. LMDB trusts its file, and crashes the process on a bad reference. So all
- * reachable pages are checked before the file is opened; a gigabyte takes about two seconds.
+ * reachable pages are checked before the file is opened, which takes about as long as reading the file (ADR 62).
  *
  * @throws StoreDamagedError; a missing or empty file is not an error
  */

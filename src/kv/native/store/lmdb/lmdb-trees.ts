@@ -26,8 +26,22 @@ export const NO_PAGE: number = Number.POSITIVE_INFINITY;
 /** The size of the stack, in pages, with which LMDB descends into a tree. */
 const DEPTH_MAX = 32;
 
-/** How many bytes are read at a time at most, since neighbouring pages are mostly needed together. */
-const READ_AHEAD_BYTES = 1 << 18;
+/*
+ * The states of a page during the check. A branch or leaf that waits to be read has its level as its state instead,
+ * from `LEAF_LEVEL` to `DEPTH_MAX`.
+ */
+const UNREFERENCED = 0;
+const LEAF_LEVEL = 1;
+/** The first overflow page of a value, which waits to be read. */
+const VALUE_START = DEPTH_MAX + 1;
+/** A further overflow page of a value. It has no header to check. */
+const VALUE_REST = DEPTH_MAX + 2;
+const CHECKED = DEPTH_MAX + 3;
+
+/** The largest read. */
+const READ_BYTES_MAX = 1 << 18;
+/** A read continues across a gap of up to this size, which a cloud volume transfers in the time of one more read. */
+const GAP_BYTES_MAX = 40 << 10;
 
 export interface LmdbTree {
   readonly depth: number;
@@ -52,23 +66,19 @@ export class LmdbTreeError extends Error {
  * Validates the structure of the B-trees in an LMDB file. Every page must have the expected number and type, lie within
  * the file, contain its nodes, and be referenced only once. Every tree must have its declared entry count.
  *
- * The content of entries is not checked. Pages are read synchronously, a few in each step.
+ * The content of entries is not checked. Pages are read synchronously, a few in each step. Each level of a tree is read
+ * in the order of the file, because in the order of the keys, every reused page would need a read of its own.
  */
 export class LmdbTrees {
   private readonly readFile: (target: Buffer, at: number) => number;
   private readonly pageBytes: number;
   private readonly pages: number;
   private readonly transaction: number;
-  private readonly seen: Uint8Array;
-  /**
-   * The named databases found in a leaf page. They are checked later, because reading them would overwrite that page's
-   * buffer.
-   */
+  private readonly states: Uint8Array;
+  /** The named databases found in the leaves of the current tree. They are checked after it. */
   private readonly databases: (readonly [tree: LmdbTree, name: string])[] = [];
-  private readonly window = Buffer.allocUnsafeSlow(READ_AHEAD_BYTES);
-  private windowBytes = 0;
-  private windowAt = 0;
-  private readsInStep = 0;
+  private readonly buffer = Buffer.allocUnsafeSlow(READ_BYTES_MAX);
+  private reads = 0;
 
   /**
    * @param transaction the id of the last committed transaction
@@ -82,7 +92,7 @@ export class LmdbTrees {
     this.transaction = transaction;
     this.pageBytes = pageBytes;
     this.pages = Math.floor(sizeBytes / pageBytes);
-    this.seen = new Uint8Array(this.pages);
+    this.states = new Uint8Array(this.pages);
   }
 
   /** @throws LmdbTreeError */
@@ -90,39 +100,76 @@ export class LmdbTrees {
     if (root === NO_PAGE && depth === 0 && entries === 0) return;
     if (depth < 1 || depth > DEPTH_MAX) throw new LmdbTreeError(`${name} is a tree of ${depth} levels`);
     if (root === NO_PAGE) throw new LmdbTreeError(`${name} has no valid first page`);
-    const found = yield* this.checkPage(root, depth);
+    this.refer(root, depth);
+    for (let level = depth; level > LEAF_LEVEL; level--) yield* this.checkLevel(level);
+    const found = yield* this.checkLevel(LEAF_LEVEL);
+    // The values that lie before their leaves remain.
+    if (this.states.includes(VALUE_START)) yield* this.checkLevel(LEAF_LEVEL);
     if (found !== entries) throw new LmdbTreeError(`${name} has ${found} entries instead of ${entries}`);
     for (const database of this.databases.splice(0)) yield* this.check(...database);
   }
 
-  /** Validates a page and its descendants, and returns the number of entries in them. */
-  private *checkPage(number: number, depth: number): Steps<number> {
-    if (this.readsInStep >= STEP_READS) {
-      this.readsInStep = 0;
-      yield;
+  /** Validates the waiting pages of a level, and the waiting values on the way. Returns the number of nodes. */
+  private *checkLevel(level: number): Steps<number> {
+    let nodes = 0;
+    for (let first = this.nextWaiting(level, 0); first < this.pages; first = this.nextWaiting(level, first)) {
+      const end = this.endOfRead(level, first);
+      const pages = this.read(first, end);
+      for (let number = first; number < end; number++) {
+        if (!this.isWaiting(level, number)) continue;
+        const page = pages.from((number - first) * this.pageBytes);
+        if (this.states[number] === VALUE_START) this.checkOverflow(page, number);
+        else nodes += this.checkPage(page, number, level);
+        this.states[number] = CHECKED;
+      }
+      if (this.reads % STEP_READS === 0) yield;
     }
-    this.visit(number, 1);
-    const page = this.read(number, depth === 1 ? LEAF : BRANCH);
+    return nodes;
+  }
+
+  private isWaiting(level: number, number: number): boolean {
+    const state = this.states[number];
+    return state === level || state === VALUE_START;
+  }
+
+  /** Returns the first waiting page from `first` on, or the number of pages if there is none. */
+  private nextWaiting(level: number, first: number): number {
+    let number = first;
+    while (number < this.pages && !this.isWaiting(level, number)) number++;
+    return number;
+  }
+
+  /** Returns the page after the last one that is worth reading together with `first`. */
+  private endOfRead(level: number, first: number): number {
+    const limit = Math.min(this.pages, first + READ_BYTES_MAX / this.pageBytes);
+    let end = first + 1;
+    for (let number = end; number < limit && (number - end) * this.pageBytes <= GAP_BYTES_MAX; number++)
+      if (this.isWaiting(level, number)) end = number + 1;
+    return end;
+  }
+
+  /** Validates a branch or a leaf, marks the pages that it refers to, and returns the number of its nodes. */
+  private checkPage(page: LmdbNumbers, number: number, level: number): number {
+    this.checkHeader(page, number, level === LEAF_LEVEL ? LEAF : BRANCH);
     const lower = page.u16(20);
     const upper = page.u16(22);
     const room = this.pageBytes - PAGE_HEADER_BYTES;
     if (lower === 0 || lower % 2 !== 0 || lower > upper || upper > room)
       throw damaged(number, "is malformed");
-    let entries = 0;
     for (let place = 0; place < lower; place += 2) {
       const at = page.u16(PAGE_HEADER_BYTES + place);
       if (at < upper || at + NODE_HEADER_BYTES > room) throw damaged(number, "has a node outside the page");
       const node = PAGE_HEADER_BYTES + at;
       const nodeRoom = room - at - NODE_HEADER_BYTES - page.u16(node + 6);
-      if (depth === 1) entries += this.checkLeaf(page, node, nodeRoom, number);
+      if (level === LEAF_LEVEL) this.checkLeaf(page, node, nodeRoom, number);
       else if (nodeRoom < 0) throw damaged(number, "has a key that extends beyond the page");
-      else entries += yield* this.checkPage(page.u32(node) + page.u16(node + 4) * 2 ** 32, depth - 1);
+      else this.refer(page.u32(node) + page.u16(node + 4) * 2 ** 32, level - 1);
     }
-    return entries;
+    return lower / 2;
   }
 
   /** Validates one node of a leaf page. `node` is its offset in the page. */
-  private checkLeaf(page: LmdbNumbers, node: number, room: number, number: number): number {
+  private checkLeaf(page: LmdbNumbers, node: number, room: number, number: number): void {
     const flags = page.u16(node + 4);
     const valueAt = node + NODE_HEADER_BYTES + page.u16(node + 6);
     const valueBytes = page.u32(node);
@@ -130,66 +177,54 @@ export class LmdbTrees {
     if ((isBig ? OVERFLOW_NODE_BYTES : valueBytes) > room)
       throw damaged(number, "has a value that extends beyond the page");
     if (isBig && page.u64(valueAt) === NO_PAGE) throw damaged(number, "has a value on an invalid page");
-    if (isBig) this.checkOverflow(page.u64(valueAt), valueBytes);
+    if (isBig) this.referToValue(page.u64(valueAt), valueBytes);
     else if ((flags & SUB_DATA) !== 0) {
       if (valueBytes !== TREE_BYTES) throw damaged(number, "has an invalid database");
       this.databases.push([treeAt(page, valueAt), `a database of page ${number}`]);
     } else if (flags !== 0) throw damaged(number, "has a value of an unknown kind");
-    return 1;
   }
 
-  private checkOverflow(number: number, valueBytes: number): void {
-    const count = Math.floor((PAGE_HEADER_BYTES - 1 + valueBytes) / this.pageBytes) + 1;
-    this.visit(number, count);
-    if (this.read(number, OVERFLOW).u32(20) !== count)
-      throw damaged(number, "has the wrong overflow page count");
+  private checkOverflow(page: LmdbNumbers, number: number): void {
+    this.checkHeader(page, number, OVERFLOW);
+    let count = 1;
+    while (this.states[number + count] === VALUE_REST) count++;
+    if (page.u32(20) !== count) throw damaged(number, "has the wrong overflow page count");
   }
 
-  /** Marks pages as seen, and rejects duplicates and invalid numbers. Pages 0 and 1 are reserved for the meta pages. */
-  private visit(number: number, count: number): void {
-    if (number < 2 || number + count > this.pages)
-      throw new LmdbTreeError(`page ${number} is referenced, but the file has only ${this.pages} pages`);
-    for (let page = number; page < number + count; page++) {
-      if (this.seen[page] === 1) throw damaged(page, "is referenced twice");
-      this.seen[page] = 1;
-    }
-  }
-
-  private read(number: number, kind: number): LmdbNumbers {
-    const page = new LmdbNumbers(this.pageAt(number * this.pageBytes, kind));
+  private checkHeader(page: LmdbNumbers, number: number, kind: number): void {
     if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
       throw damaged(number, "has the wrong number or type");
     // Reject a page that is newer than the last commit, which LMDB would mistake for a dirty page
     // of its current transaction.
     if (page.u64(8) > this.transaction) throw damaged(number, "is newer than the last transaction");
-    return page;
   }
 
-  /** Reads a page, or only the header of an overflow page. A leaf's buffer is valid until the next leaf is read. */
-  private pageAt(at: number, kind: number): Buffer {
-    if (kind !== LEAF)
-      return this.readInto(Buffer.allocUnsafe(kind === BRANCH ? this.pageBytes : PAGE_HEADER_BYTES), at);
-    const beyond = at - this.windowAt - this.windowBytes;
-    if (at < this.windowAt || beyond >= 0) {
-      // Read ahead only while leaves follow each other: in a file whose pages were reused they do not.
-      const follows = beyond >= 0 && beyond <= this.windowBytes;
-      const wanted = follows ? 2 * this.windowBytes : this.pageBytes;
-      this.windowBytes = Math.min(wanted, READ_AHEAD_BYTES, this.pages * this.pageBytes - at);
-      this.windowAt = at;
-      this.readInto(this.window.subarray(0, this.windowBytes), at);
-    }
-    return this.window.subarray(at - this.windowAt, at - this.windowAt + this.pageBytes);
+  private referToValue(first: number, valueBytes: number): void {
+    const count = Math.floor((PAGE_HEADER_BYTES - 1 + valueBytes) / this.pageBytes) + 1;
+    this.refer(first, VALUE_START);
+    for (let number = first + 1; number < first + count; number++) this.refer(number, VALUE_REST);
   }
 
-  private readInto(bytes: Buffer, at: number): Buffer {
-    this.readsInStep += 1;
+  /** Sets the state of a referenced page, and rejects duplicates and invalid numbers. Pages 0 and 1 are the meta pages. */
+  private refer(number: number, state: number): void {
+    if (number < 2 || number >= this.pages)
+      throw new LmdbTreeError(`page ${number} is referenced, but the file has only ${this.pages} pages`);
+    if (this.states[number] !== UNREFERENCED) throw damaged(number, "is referenced twice");
+    this.states[number] = state;
+  }
+
+  /** Reads the pages from `first` up to but not including `end`. They are valid until the next read. */
+  private read(first: number, end: number): LmdbNumbers {
+    const bytes = this.buffer.subarray(0, (end - first) * this.pageBytes);
+    const at = first * this.pageBytes;
+    this.reads += 1;
     let filled = 0;
     while (filled < bytes.length) {
       const count = this.readFile(bytes.subarray(filled), at + filled);
       if (count === 0) throw new LmdbTreeError(`the file ends at byte ${at + filled}`);
       filled += count;
     }
-    return bytes;
+    return new LmdbNumbers(bytes);
   }
 }
 
