@@ -421,11 +421,11 @@ export const FETCH_FULL_RETRY_MS = 1_000;
 /** The retry delay after a snapshot failed verification, which needs an operator's attention. */
 export const FETCH_REFUSED_RETRY_MS = 30_000;
 /**
- * If a piece takes longer than this to write, the transfer pauses for as long as the write took. That leaves disk and
- * CPU time for clients' writes.
+ * If a write takes longer than this for each of its pieces, the transfer pauses for as long as the write took. That
+ * leaves disk and CPU time for clients' writes.
  */
 export const FETCH_SLOW_WRITE_MS = 10;
-/** The longest pause between two pieces, so that a transfer to a slow disk still finishes. */
+/** The longest pause between two writes, so that a transfer to a slow disk still finishes. */
 export const FETCH_REST_MAX_MS = 100;
 /** A snapshot is closed after this long without a request. Its reader has exited or moved to another server. */
 export const SNAPSHOT_IDLE_MS = 30_000;

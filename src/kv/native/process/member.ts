@@ -216,7 +216,7 @@ export class Member implements KnownRights {
       if (isInstalled) this.checks.scrubber.start();
       return isInstalled;
     };
-    this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, install, events, onFailure });
+    this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, pieceBytes, install, events, onFailure });
     this.node = this.makeNode();
     this.installer = this.makeInstaller();
     this.checks = this.makeChecks();

@@ -28,6 +28,14 @@ const debug = logFor("kv:snapshot-fetcher");
 
 /** The interval between two progress messages. */
 const REPORT_MS = 5_000;
+/** The most pieces in one write. The store commits this many pieces of small records in one transaction. */
+const BATCH_PIECES = 4;
+
+/** Consecutive records of a snapshot, and the number of pieces in which they arrived. */
+interface Batch {
+  readonly records: readonly Uint8Array[];
+  readonly pieces: number;
+}
 
 /** The snapshot calls to another server. Each rejects if the server does not respond. */
 export interface SnapshotPeer {
@@ -53,6 +61,8 @@ export interface SnapshotFetcherParts {
   readonly store: Pick<MvccStore, "receiveSnapshot">;
   readonly peers: { snapshotsOf(server: ServerId): SnapshotPeer | undefined };
   readonly clock: Clock;
+  /** The size of a full piece. Smaller pieces are combined up to this size, because each write syncs the disk. */
+  readonly pieceBytes: number;
   /** Replaces this server's state with the snapshot. Resolves with false if the snapshot is no longer needed. */
   readonly install: (snapshot: FetchedSnapshot) => Promise<boolean>;
   readonly events: SnapshotEvents;
@@ -75,8 +85,8 @@ class AbandonedError extends Error {}
 class NoAnswerError extends Error {}
 
 /**
- * Fetches a snapshot when the leader has discarded entries that this server needs. It requests the next piece while it
- * writes the current one. Received records are reused if either server goes down during the transfer.
+ * Fetches a snapshot when the leader has discarded entries that this server needs. It requests the next pieces while it
+ * writes the current ones. Received records are reused if either server goes down during the transfer.
  */
 export class SnapshotFetcher {
   private readonly parts: SnapshotFetcherParts;
@@ -212,21 +222,56 @@ export class SnapshotFetcher {
     incoming: IncomingSnapshot,
   ): Promise<boolean> {
     while (incoming.takeLeftovers(offer.revision)) await this.pause();
-    let asking = askRecords(peer, offer, incoming.nextRevision);
+    let asking = this.askRecords(peer, offer, incoming.nextRevision);
     for (;;) {
       this.reportProgress(from, offer, incoming);
       if (incoming.nextRevision > offer.revision) return true;
-      const piece = await this.unlessAbandoned(asking);
-      if (piece === null || !this.isUseful(offer)) return false;
-      const { records } = piece;
+      const batch = await this.unlessAbandoned(asking);
+      if (batch === null || !this.isUseful(offer)) return false;
+      const { records, pieces } = batch;
       if (records.length === 0) throw new SnapshotError("it ends before its last record");
       // Request the next batch of records while this batch is written to disk. At most two batches are in memory.
-      asking = askRecords(peer, offer, revisionOf(records.at(-1)!) + 1);
+      asking = this.askRecords(peer, offer, revisionOf(records.at(-1)!) + 1);
       const beganMs = this.parts.clock.nowMs();
       await incoming.addRecords(records);
       const tookMs = this.parts.clock.nowMs() - beganMs;
-      if (tookMs > FETCH_SLOW_WRITE_MS) await sleep(this.parts.clock, Math.min(tookMs, FETCH_REST_MAX_MS));
+      if (tookMs > pieces * FETCH_SLOW_WRITE_MS)
+        await sleep(this.parts.clock, Math.min(tookMs, FETCH_REST_MAX_MS));
     }
+  }
+
+  private askRecords(
+    peer: SnapshotPeer,
+    offer: RaftSnapshotOpenOk,
+    firstRevision: number,
+  ): Promise<Batch | null> {
+    const asking = this.readBatch(peer, offer, firstRevision);
+    // Avoid an unhandled rejection: this promise is never awaited if writing the previous batch fails.
+    asking.catch(() => {});
+    return asking;
+  }
+
+  /** Reads the records for one write. Returns null if the snapshot was closed or is no longer needed. */
+  private async readBatch(
+    peer: SnapshotPeer,
+    offer: RaftSnapshotOpenOk,
+    firstRevision: number,
+  ): Promise<Batch | null> {
+    let records: readonly Uint8Array[] = [];
+    let pieces = 0;
+    let bytes = 0;
+    for (let next = firstRevision; next <= offer.revision && pieces < BATCH_PIECES; ) {
+      const piece = await peer.readSnapshot(offer.id, next, 0);
+      if (piece === null || !this.isUseful(offer)) return null;
+      const addedBytes = piece.records.reduce((sum, { length }) => sum + length, 0);
+      records = records.concat(piece.records);
+      pieces += 1;
+      bytes += addedBytes;
+      // Stop if another piece of this size would not fit.
+      if (piece.records.length === 0 || bytes + addedBytes > this.parts.pieceBytes) break;
+      next = revisionOf(records.at(-1)!) + 1;
+    }
+    return { records, pieces };
   }
 
   private async fetchStateItems(
@@ -278,18 +323,6 @@ export class SnapshotFetcher {
   private pause(): Promise<void> {
     return new Promise((resolve) => this.parts.clock.endOfTurn(resolve));
   }
-}
-
-function askRecords(
-  peer: SnapshotPeer,
-  { id, revision }: RaftSnapshotOpenOk,
-  firstRevision: number,
-): Promise<RaftSnapshotReadOk | null> {
-  if (firstRevision > revision) return Promise.resolve(null);
-  const asking = peer.readSnapshot(id, firstRevision, 0);
-  // Avoid an unhandled rejection: this promise is never awaited if writing the previous piece fails.
-  asking.catch(() => {});
-  return asking;
 }
 
 function decodeItem(state: Uint8Array): Item {

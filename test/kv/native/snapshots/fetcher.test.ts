@@ -108,16 +108,18 @@ class Bench {
   role: Role = "follower";
   installs = true;
 
-  static async start(): Promise<Bench> {
+  /** @param pieceBytes  by default, every piece counts as full, and is written alone */
+  static async start(pieceBytes: number = 1): Promise<Bench> {
     return new Bench(
       new Map([
         [2, await Giver.start()],
         [3, await Giver.start()],
       ]),
+      pieceBytes,
     );
   }
 
-  private constructor(peers: ReadonlyMap<number, Giver>) {
+  private constructor(peers: ReadonlyMap<number, Giver>, pieceBytes: number) {
     this.peers = peers;
     const bench = this;
     this.fetcher = new SnapshotFetcher({
@@ -132,6 +134,7 @@ class Bench {
       store: this.store,
       peers: { snapshotsOf: (server) => this.peers.get(server) },
       clock: new ProcessClock(this.clock, 9),
+      pieceBytes,
       install: async (snapshot) => {
         if (this.installs) this.installed.push(snapshot);
         return this.installs;
@@ -210,6 +213,36 @@ test("one piece at most is on its way while one is written: memory is bounded", 
   await bench.pass(200);
   assert.is(bench.installed.length, 1);
   assert.equal([bench.giver.mostUnderWay, most], [1, 2]);
+});
+
+for (const [pieceBytes, expected] of [
+  [1 << 20, [40, 40, 15]],
+  [1_200, [20, 20, 20, 20, 15]],
+] as const) {
+  test(`small pieces share a write, up to four pieces and ${pieceBytes} bytes`, async () => {
+    const bench = await Bench.start(pieceBytes);
+    const written: number[] = [];
+    const stage = bench.records.stage.bind(bench.records);
+    bench.records.stage = (items) => {
+      written.push(items.length);
+      return stage(items);
+    };
+    await bench.pass(100);
+    assert.equal(written, expected);
+    assert.is(bench.installed.length, 1);
+  });
+}
+
+test("a transfer that fails among the pieces of one write resumes after the last write", async () => {
+  const bench = await Bench.start(1 << 20);
+  const { giver } = bench;
+  giver.onRead = async (answer) => {
+    if (giver.calls.at(-1) === "records 61" && giver.openId === 1) throw new Error("connection lost");
+    return answer;
+  };
+  await bench.pass(300);
+  assert.is(giver.calls[giver.calls.indexOf("open", 1) + 1], "records 41");
+  assert.is(bench.installed.length, 1);
 });
 
 for (const [diskMs, restMs] of [
