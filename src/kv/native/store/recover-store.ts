@@ -193,10 +193,11 @@ function* readInto(
     count += 1;
     bytes += item.length;
     xor ^= checksumOf(item);
-    const ref = index.find(change.key);
+    const hash = index.hashOf(change.key);
+    const ref = index.find(change.key, hash);
     // Skip a change that the key index already contains, which can happen if the index was loaded from disk.
     if (ref === 0 || index.entries.recordRevision(ref) < revision)
-      index.change(change.key, ref, stateAfter(change, item.length));
+      index.change(change.key, ref, stateAfter(change, item.length), hash);
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
     return bytes < stepEnd;
   };

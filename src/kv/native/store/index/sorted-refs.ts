@@ -21,6 +21,8 @@ export class SortedRefs {
   private heads: Uint32Array;
   /** All keys share at least this many leading bytes. */
   private shared = 0;
+  /** The index of the last insertion. Later changes do not adjust it, because it only guides the search. */
+  private inserted = 0;
 
   constructor(entries: KeyEntries, capacity: number, tracksNewest: boolean = false) {
     this.tracksNewest = tracksNewest;
@@ -35,7 +37,7 @@ export class SortedRefs {
 
   /** Returns the index of the first key that is >= `key`. */
   search(key: Uint8Array): number {
-    const { entries, refs, heads, shared, count } = this;
+    const { entries, refs, heads, shared, count, inserted } = this;
     if (count === 0) return 0;
     const beginning = entries.compareFirst(refs[0]!, key, shared);
     if (beginning !== 0) return beginning < 0 ? count : 0;
@@ -43,7 +45,10 @@ export class SortedRefs {
     let low = 0;
     let high = count;
     while (low < high) {
-      const middle = (low + high) >>> 1;
+      // Look beside the last insertion first. Under each prefix, keys often arrive in ascending order, and differ too
+      // late for their heads to help.
+      const beside = low > inserted ? inserted + 1 : inserted;
+      const middle = beside >= low && beside < high ? beside : (low + high) >>> 1;
       const difference = heads[middle]! - head || entries.compare(refs[middle]!, key);
       if (difference < 0) low = middle + 1;
       else high = middle;
@@ -60,6 +65,7 @@ export class SortedRefs {
       heads.copyWithin(index + 1, index, count);
     }
     refs[index] = ref;
+    this.inserted = index;
     this.count = count + 1;
     this.noteRecord(entries.recordRevision(ref));
     if (this.tracksNewest) this.newest = Math.max(this.newest, entries.modRevision(ref));
