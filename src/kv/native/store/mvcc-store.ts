@@ -30,7 +30,7 @@ import { BACKGROUND } from "./cold/disk-queue.ts";
 import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
 import type { RecordStore } from "./format/record-store.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
-import { writeKeyImage } from "./index/key-image.ts";
+import { type ImageWriting, writeKeyImage } from "./index/key-image.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { ListSearch } from "./list-search.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
@@ -393,7 +393,7 @@ export class MvccStore {
    * @param sliceKeys the number of keys to read in one step. The default takes a millisecond or two.
    * @returns the revision that a checkpoint must reach before the image may be used
    */
-  writeImage(file: DiskFile, pause: () => Promise<void>, sliceKeys?: number): Promise<number> {
+  writeImage(file: DiskFile, pause: ImageWriting["pause"], sliceKeys?: number): Promise<number> {
     const { index, currentRevision: revision, recordsBytes: recordBytes } = this;
     const origin = { revision, ...this.rollingHash.state, recordBytes };
     const { cleaned } = this.checkpoints.history;
@@ -492,7 +492,8 @@ export class MvccStore {
     if (!snapshotChain.add(revision, checksumOf(item))) return undefined;
     const change = recordOrDamaged(item, this.records.path, revision);
     this.rollingHash = snapshotChain.hash;
-    this.index.change(change.key, this.index.find(change.key), stateAfter(change, item.length));
+    const hash = this.index.hashOf(change.key);
+    this.index.change(change.key, this.index.find(change.key, hash), stateAfter(change, item.length), hash);
     this.recordsBytes += item.length;
     this.nextCounted = revision + 1;
     this.currentRevision = revision;

@@ -95,11 +95,17 @@ export class ImageKeeper {
   }
 
   private get isDue(): boolean {
-    const { store, memory, changesMin = IMAGE_CHANGES_MIN } = this.parts;
+    const { store, memory } = this.parts;
     // Tombstones are purged only up to the image's revision. With full memory no further changes would trigger a new
     // image, so write it now.
     if (store.oldestRevision > this.savedRevision && store.reclaimer.hasDeleted && memory.isFull) return true;
-    return store.revision - this.lastRevision >= Math.max(changesMin, IMAGE_CHANGES_SHARE * store.keysEver);
+    return store.revision - this.lastRevision >= this.intervalChanges;
+  }
+
+  /** The number of changes from the start of one image until the next is due. */
+  private get intervalChanges(): number {
+    const { store, changesMin = IMAGE_CHANGES_MIN } = this.parts;
+    return Math.max(changesMin, IMAGE_CHANGES_SHARE * store.keysEver);
   }
 
   private run(work: () => Promise<void>): void {
@@ -123,7 +129,7 @@ export class ImageKeeper {
     await removeIfThere(disk, UNFINISHED);
     const file = await disk.create(UNFINISHED);
     try {
-      this.waitsFor = await store.writeImage(file, () => this.pause());
+      this.waitsFor = await store.writeImage(file, (copiedKeys) => this.pause(revision, copiedKeys));
     } catch (error) {
       await file.close();
       await removeIfThere(disk, UNFINISHED);
@@ -149,9 +155,15 @@ export class ImageKeeper {
     this.durableRevision = this.lastRevision;
   }
 
-  private pause(): Promise<void> {
-    if (this.isStopped) return Promise.reject(new Error("the server is stopping"));
-    return sleep(this.parts.clock, SAVE_STEP_PAUSE_MS);
+  /**
+   * Pauses only while the image is on course to be complete when the next is due. Otherwise, a bulk load would leave it
+   * far behind, and a restart would replay half of the store. Other work still runs while each piece is written.
+   */
+  private async pause(startRevision: number, copiedKeys: number): Promise<void> {
+    if (this.isStopped) throw new Error("the server is stopping");
+    const { store, clock } = this.parts;
+    const dueKeys = (store.keysEver * (store.revision - startRevision)) / this.intervalChanges;
+    if (copiedKeys >= dueKeys) await sleep(clock, SAVE_STEP_PAUSE_MS);
   }
 }
 

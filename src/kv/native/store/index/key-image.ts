@@ -68,8 +68,8 @@ export interface ImageWriting {
   readonly origin: ImageOrigin;
   /** Changes superseded up to this revision can be omitted. */
   readonly cleaned: number;
-  /** Yields to other work. */
-  readonly pause: () => Promise<void>;
+  /** Yields to other work. It receives the number of keys that have been copied so far. */
+  readonly pause: (copiedKeys: number) => Promise<void>;
   readonly sliceKeys?: number | undefined;
 }
 
@@ -89,7 +89,7 @@ export async function writeKeyImage(
   const order: Uint32Array[] = [];
   let keys = 0;
   let isDone = false;
-  for (let next = FIRST_KEY; !isDone; await pause()) {
+  for (let next = FIRST_KEY; !isDone; await pause(keys)) {
     let looked = 0;
     isDone = true;
     // Walk at revision 0, so that deleted keys are included.

@@ -183,4 +183,22 @@ test("an outdated image that cannot be removed still holds back the purging of d
   assert.equal([bench.names, bench.keeper.savedRevision], [["store.keys"], CHANGES_MIN]);
 });
 
+for (const [changes, name, behaviour] of [
+  [10, "store.keys.new", "pauses between its steps while few keys change"],
+  [2_500, "store.keys", "does not pause when the changes outrun it"],
+] as const) {
+  test(`an image ${behaviour}`, async () => {
+    const bench = new Bench();
+    await bench.pass();
+    bench.put(20_000);
+    bench.keeper.poll();
+    await bench.clock.advance(1);
+    bench.put(changes);
+    await bench.checkpoint();
+    // Ten steps with pauses take 50 ms.
+    await bench.pass(20);
+    assert.equal(bench.names, [name]);
+  });
+}
+
 test.run();
