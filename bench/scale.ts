@@ -10,6 +10,7 @@ import { runWork, type Work } from "./harness/work.ts";
 import { buildWorkers } from "./harness/workers.ts";
 import type { Workspace } from "./harness/workspace.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
+import { measureGrowth } from "./size/growth.ts";
 import { etcdSubject, type Subject, sundialSubject } from "./size/subjects.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
@@ -42,6 +43,8 @@ export const scale: Part = {
     const { workspace, quick } = context;
     await prepareSundial(workspace);
     await buildWorkers(workspace);
+    if (context.only?.includes("growth"))
+      return { comparisons: await measureGrowth(context), measured: [], missing: [] };
     const etcd = await prepareEtcd(workspace);
     const hasEtcd = typeof etcd !== "string";
     const comparisons: Comparison[] = [];
