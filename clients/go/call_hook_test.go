@@ -12,7 +12,7 @@ func TestAQueuedCallIsReportedOnceWhetherOrNotItGetsASlot(t *testing.T) {
 		var results []CallResult
 		onCall := func(context.Context, Call) func(CallResult) {
 			if getsSlot {
-				client.slots.release()
+				client.slots.release(0)
 			}
 			return func(result CallResult) { results = append(results, result) }
 		}

@@ -22,8 +22,9 @@ func (c *Client) beginCall(ctx context.Context, firstCall string) (_ context.Con
 			return nil, nil, err
 		}
 	}
+	began := time.Now()
 	return admitted, func() {
-		c.slots.release()
+		c.slots.release(time.Since(began))
 		// An operation ends without a call only if it has rejected its arguments.
 		if admitted.queuedCall != nil {
 			admitted.queuedCall.end(ErrInvalid)
@@ -52,12 +53,11 @@ func (c *Client) queue(admitted *operation, firstCall string) error {
 // uncertain, and then pass its slot to another write with just as little time.
 func (c *Client) awaitSlot(ctx context.Context) error {
 	deadline := c.deadlineOf(ctx, 0)
-	waiter := c.slots.request(time.Until(deadline))
+	waiter := c.slots.request(deadline)
 	select {
 	case <-waiter.granted:
 		return nil
 	case <-time.After(time.Until(deadline) / 10 * 9):
-		c.slots.noteTimeout()
 	case <-ctx.Done():
 	case <-c.open.Done():
 	}

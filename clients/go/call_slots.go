@@ -10,20 +10,22 @@ import (
 // server's 1024 calls per connection, so that pings still get through.
 const maxCallsInFlight = 1000
 
-// callSlots limits the ordinary calls in flight. Waiting calls get their slots in order, except under overload. The
-// oldest call is then always about to time out, so the server would work only for callers that have left.
+// A call overtakes a late call only if it has this multiple of the time that it needs, because response times vary.
+const overtakingFactor = 1.5
+
+// callSlots limits the ordinary calls in flight. Waiting calls get their slots in order.
+//
+// Under overload, the oldest call is always about to time out, so that order would let no call finish. A call therefore
+// yields a slot if it has less time left than the slot's previous call took. It keeps its position for the next slot.
 type callSlots struct {
 	mu      sync.Mutex
 	taken   int
 	waiters list.List
-	// isOverloaded is true from the timeout of a call until no call is waiting.
-	isOverloaded bool
 }
 
 type slotWaiter struct {
-	granted chan struct{}
-	// halfTime is when the call has used half of its time.
-	halfTime time.Time
+	granted  chan struct{}
+	deadline time.Time
 	position *list.Element
 }
 
@@ -38,12 +40,12 @@ func (s *callSlots) tryTake() bool {
 }
 
 // request queues a call. The caller must either receive its slot or withdraw.
-func (s *callSlots) request(timeLeft time.Duration) *slotWaiter {
-	waiter := &slotWaiter{granted: make(chan struct{}), halfTime: time.Now().Add(timeLeft / 2)}
+func (s *callSlots) request(deadline time.Time) *slotWaiter {
+	waiter := &slotWaiter{granted: make(chan struct{}), deadline: deadline}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	waiter.position = s.waiters.PushBack(waiter)
-	s.grantNext()
+	s.grantNext(0)
 	return waiter
 }
 
@@ -55,35 +57,38 @@ func (s *callSlots) withdraw(waiter *slotWaiter) {
 	} else {
 		s.waiters.Remove(waiter.position)
 	}
-	s.grantNext()
+	s.grantNext(0)
 }
 
-func (s *callSlots) release() {
+// release frees the slot of a call that has used it for the given time.
+func (s *callSlots) release(used time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.taken--
-	s.grantNext()
-}
-
-func (s *callSlots) noteTimeout() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.isOverloaded = s.waiters.Len() > 0
+	s.grantNext(used)
 }
 
 // grantNext gives a free slot to a waiting call. The caller must hold mu.
-func (s *callSlots) grantNext() {
-	next := s.waiters.Front()
-	if next == nil {
-		s.isOverloaded = false
+func (s *callSlots) grantNext(needed time.Duration) {
+	if s.waiters.Len() == 0 || s.taken == maxCallsInFlight {
 		return
-	}
-	if s.taken == maxCallsInFlight {
-		return
-	}
-	if s.isOverloaded && time.Now().After(next.Value.(*slotWaiter).halfTime) {
-		next = s.waiters.Back()
 	}
 	s.taken++
-	close(s.waiters.Remove(next).(*slotWaiter).granted)
+	close(s.waiters.Remove(s.next(needed)).(*slotWaiter).granted)
+}
+
+// next returns the oldest call, unless it has less time left than needed and a younger call has ample time.
+func (s *callSlots) next(needed time.Duration) *list.Element {
+	now := time.Now()
+	timeLeft := func(call *list.Element) time.Duration { return call.Value.(*slotWaiter).deadline.Sub(now) }
+	ample := time.Duration(overtakingFactor * float64(needed))
+	call := s.waiters.Front()
+	// The check of the newest call avoids searching a batch that is late as a whole.
+	if timeLeft(call) >= needed || timeLeft(s.waiters.Back()) < ample {
+		return call
+	}
+	for timeLeft(call) < ample {
+		call = call.Next()
+	}
+	return call
 }

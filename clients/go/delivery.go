@@ -151,9 +151,6 @@ func call[Args, Res any](
 			break
 		}
 	}
-	if time.Until(d.deadline) <= 0 {
-		c.slots.noteTimeout()
-	}
 	return none, d.noAnswer(ctx)
 }
 

@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-func TestOldCallsYieldTheirSlotsOnlyAfterATimeout(t *testing.T) {
+func TestACallYieldsOnlyASlotInWhichItCannotFinish(t *testing.T) {
 	slots := callSlots{taken: maxCallsInFlight}
-	first := slots.request(-time.Second)
-	second := slots.request(-time.Second)
-	young := slots.request(time.Hour)
-	slots.release()
-	slots.noteTimeout()
-	slots.release()
-	if !isClosed(first.granted) || isClosed(second.granted) || !isClosed(young.granted) {
-		t.Fatal("the slots went to the wrong calls")
+	request := func(hours time.Duration) *slotWaiter { return slots.request(time.Now().Add(hours * time.Hour)) }
+	timedOut, old, young, youngest := request(0), request(2), request(10), request(10)
+	slots.withdraw(timedOut)
+	if slots.release(3 * time.Hour); !isClosed(young.granted) {
+		t.Fatal("the first call that can finish has not got the slot")
 	}
-	slots.withdraw(second)
-	slots.withdraw(young)
-	if slots.isOverloaded || slots.taken != maxCallsInFlight-1 {
-		t.Fatal(slots.isOverloaded, slots.taken)
+	if slots.release(time.Hour); !isClosed(old.granted) {
+		t.Fatal("a call that can finish was overtaken")
+	}
+	if slots.release(20 * time.Hour); !isClosed(youngest.granted) {
+		t.Fatal("a slot stays free while a late call waits")
+	}
+	if slots.withdraw(young); slots.taken != maxCallsInFlight-1 {
+		t.Fatal(slots.taken)
 	}
 }
 

@@ -54,8 +54,8 @@ export const CALLS_IN_FLIGHT_MAX = 1_000;
 export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
 /** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
 export const QUEUE_SHARE = 0.9;
-/** Under overload, a call that has used this share of its time in the queue yields to younger calls. */
-export const LATE_SHARE = 0.5;
+/** A call overtakes a late call only if it has this multiple of the time that it needs, because response times vary. */
+export const OVERTAKING_FACTOR = 1.5;
 /** The most watches on one connection. Each is a call that counts towards the server's limit. */
 export const WATCHES_MAX = 500;
 /** The most cancelled calls on one connection. They count towards the server's limit until their long polls end. */

@@ -15,7 +15,7 @@ class Attempt:
     `encode` is called when the request is about to be sent. It returns the arguments, or None to send nothing.
     """
 
-    __slots__ = ("encode", "on_done", "outcome", "procedure", "sent_at", "xid", "yields_at")
+    __slots__ = ("deadline", "encode", "on_done", "outcome", "procedure", "sent_at", "xid")
 
     def __init__(
         self, procedure: int, encode: Callable[[], bytes | bytearray | None], on_done: Callable[[], object]
@@ -26,8 +26,8 @@ class Attempt:
         #: None until the request is sent.
         self.xid: int | None = None
         self.sent_at = math.inf
-        #: When the attempt starts to yield to younger attempts in an overloaded queue.
-        self.yields_at = math.inf
+        #: The deadline of a queued attempt that may yield to younger attempts.
+        self.deadline = math.inf
         self.outcome: xdr.Reader | RpcError | None = None
 
     def finish(self, outcome: xdr.Reader | RpcError) -> None:

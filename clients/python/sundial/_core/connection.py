@@ -66,8 +66,8 @@ class Connection(asyncio.Protocol):
         self._output: list[bytes] = []
         self.queue = CallQueue()
         self._sent: dict[int, Attempt] = {}
-        #: The size and end offset of each request without a reply, including those that were withdrawn.
-        self._in_flight: dict[int, tuple[int, int]] = {}
+        #: The size, end offset and send time of each request without a reply, including those that were withdrawn.
+        self._in_flight: dict[int, tuple[int, int, float]] = {}
         self._bytes_in_flight = 0
         self._bytes_sent = 0
         self._bytes_confirmed = 0
@@ -265,11 +265,16 @@ class Connection(asyncio.Protocol):
             and self._bytes_in_flight < _BYTES_IN_FLIGHT_MAX
         )
 
-    def _send_queued(self) -> None:
+    def _send_queued(self, needed: float = 0) -> None:
+        """`needed` is the response time of the call that has made room."""
         if self.queue.size and self._endpoint.cluster.is_other(self.cluster_id):
             self._reject_queued()
         while self.queue.size and self._has_room():
-            self._send(self.queue.take())
+            for attempt in self.queue.choose(_CALLS_IN_FLIGHT_MAX - len(self._in_flight), needed):
+                if not self._has_room():
+                    return
+                self.queue.remove(attempt)
+                self._send(attempt)
 
     def _send(self, attempt: Attempt) -> None:
         if (args := attempt.encode()) is None:
@@ -290,7 +295,7 @@ class Connection(asyncio.Protocol):
             self._liveness.note_sent(sent_at)
         self._bytes_sent += size
         self._bytes_in_flight += size
-        self._in_flight[xid] = (size, self._bytes_sent)
+        self._in_flight[xid] = (size, self._bytes_sent, sent_at)
         self._sent[xid] = attempt
 
     def _flush_batch(self, began: float) -> None:
@@ -348,22 +353,25 @@ class Connection(asyncio.Protocol):
             self._liveness.received()
         was_uploading = self.unconfirmed_bytes > _BULK_BYTES
         self._records.feed(data)
+        response_time = 0.0
         try:
             while (record := self._records.take()) is not None:
-                self._dispatch(xdr.Reader(record))
+                response_time = self._dispatch(xdr.Reader(record), now)
         except (RpcError, xdr.XdrError) as error:
             self.close(RpcError("BAD_REPLY", error.args[1]))
         if was_uploading or not self._records.is_empty:
             self._bulk_moved_at = now
-        self._send_queued()
+        self._send_queued(response_time)
         self._close_if_drained()
 
-    def _dispatch(self, reply: xdr.Reader) -> None:
+    def _dispatch(self, reply: xdr.Reader, now: float) -> float:
+        """Returns the response time, or 0 if the record is not the reply to a request in flight."""
         xid = reply.uint32()
         if reply.uint32() != messages.REPLY or xid not in self._in_flight:
-            return
-        size, end = self._in_flight.pop(xid)
+            return 0
+        size, end, sent_at = self._in_flight.pop(xid)
         self._bytes_in_flight -= size
         self._bytes_confirmed = max(self._bytes_confirmed, end)
         if (attempt := self._sent.pop(xid, None)) is not None:
             attempt.finish(reply)
+        return now - sent_at

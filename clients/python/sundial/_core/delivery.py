@@ -291,8 +291,8 @@ class _Delivery(Generic[Args, Res]):
         if attempt.xid is None and not goes_first:
             if operation.outlasts_queue:
                 self._queued_for = endpoint
-            elif operation.timeout < math.inf:
-                attempt.yields_at = operation.deadline - operation.timeout / 2
+            else:
+                attempt.deadline = operation.deadline
         return connection, attempt, time.monotonic()
 
     async def _wait_for_reply(
@@ -313,8 +313,6 @@ class _Delivery(Generic[Args, Res]):
             raise
         finally:
             if attempt.outcome is None:
-                if self._operation.time_left <= 0:
-                    connection.queue.note_timeout()
                 connection.withdraw(attempt)
                 self._engine.servers.note_unfinished(endpoint, due_at)
             if self.report is not None:

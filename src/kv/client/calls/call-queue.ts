@@ -2,7 +2,7 @@ import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError, type ServerFailure } from "../errors.ts";
-import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX, LATE_SHARE } from "../policy.ts";
+import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX, OVERTAKING_FACTOR, QUEUE_SHARE } from "../policy.ts";
 import { Tasks } from "./tasks.ts";
 
 /**
@@ -43,8 +43,8 @@ interface QueuedCall {
 /**
  * Limits a client's calls in flight. Further calls wait here, and are admitted in order.
  *
- * Under overload, the oldest call is always about to time out, so that order would let no call finish. From a timeout
- * until the queue is empty, late calls therefore yield to calls that still have enough time.
+ * Under overload, the oldest call is always about to time out, so that order would let no call finish. A call therefore
+ * yields a slot if it has less time left than the slot's previous call took. It keeps its position for the next slot.
  */
 export class CallQueue {
   /** The calls in flight. While calls are queued, there is at least one. */
@@ -55,11 +55,8 @@ export class CallQueue {
   private calls: QueuedCall[] = [];
   /** The calls before this index have left. */
   private oldest = 0;
-  /** The calls before this index have left or yielded. */
-  private oldestInTime = 0;
   private waiters = 0;
   private bytes = 0;
-  private isOverloaded = false;
   private timer: { readonly dueMs: number; readonly cancel: () => void } | undefined;
 
   constructor(clock: Pick<ClientWorld, "nowMs" | "after">, callsLimit: number = CALLS_IN_FLIGHT_MAX) {
@@ -86,7 +83,6 @@ export class CallQueue {
     lastProgressMs?: () => number,
   ): Promise<boolean> {
     if (signal?.aborted) return Promise.resolve(false);
-    if (this.waiters === 0) this.isOverloaded = false;
     if (this.calls.length > 2 * this.waiters) this.compact();
     this.waiters += 1;
     const queuedMs = this.clock.nowMs();
@@ -105,21 +101,20 @@ export class CallQueue {
     });
   }
 
-  release(bytes: number): void {
+  /**
+   * @param admittedMs  when the released call got its slot. Without it, no call yields. With it, each queued call
+   *   must wait for `QUEUE_SHARE` of its whole time.
+   */
+  release(bytes: number, admittedMs?: number): void {
     this.admitted.end();
     this.bytes -= bytes;
     while (this.waiters > 0 && !this.isFull) {
       const nowMs = this.clock.nowMs();
-      const call = (this.isOverloaded ? this.firstInTime(nowMs) : undefined) ?? this.first();
+      const call = admittedMs === undefined ? this.first() : this.next(nowMs - admittedMs, nowMs);
       // Check the deadline before admitting the call, because in a busy process the timer can fire late.
-      if (waitedMs(call, nowMs) >= call.timeoutMs) this.timeOut(call);
+      if (waitedMs(call, nowMs) >= call.timeoutMs) this.finish(call, false);
       else this.finish(call, this.tryAdmit(call.bytes));
     }
-  }
-
-  /** Records that a call has run out of time, in the queue or after its admission. */
-  noteTimeout(): void {
-    this.isOverloaded = true;
   }
 
   rejectAll(): void {
@@ -139,12 +134,18 @@ export class CallQueue {
     return this.calls[this.oldest]!;
   }
 
-  private firstInTime(nowMs: number): QueuedCall | undefined {
-    for (; this.oldestInTime < this.calls.length; this.oldestInTime += 1) {
-      const call = this.calls[this.oldestInTime]!;
-      if (isWaiting(call) && waitedMs(call, nowMs) <= call.timeoutMs * LATE_SHARE) return call;
+  /** Returns the oldest call, unless it has less than `neededMs` left and a younger call has ample time. */
+  private next(neededMs: number, nowMs: number): QueuedCall {
+    const { calls } = this;
+    const first = this.first();
+    const ampleMs = neededMs * OVERTAKING_FACTOR;
+    // The check of the newest call avoids searching a batch that is late as a whole.
+    if (timeLeftMs(first, nowMs) >= neededMs || timeLeftMs(calls.at(-1)!, nowMs) < ampleMs) return first;
+    for (let index = this.oldest + 1; index < calls.length; index += 1) {
+      const call = calls[index]!;
+      if (isWaiting(call) && timeLeftMs(call, nowMs) >= ampleMs) return call;
     }
-    return undefined;
+    return first;
   }
 
   /** Makes the timer fire after `delayMs` or sooner. */
@@ -162,15 +163,10 @@ export class CallQueue {
     for (const call of this.calls) {
       if (!isWaiting(call)) continue;
       const leftMs = call.timeoutMs - waitedMs(call, nowMs);
-      if (leftMs < 1) this.timeOut(call);
+      if (leftMs < 1) this.finish(call, false);
       else shortestMs = Math.min(shortestMs, leftMs);
     }
     if (this.waiters > 0) this.checkWithin(Math.max(shortestMs, this.waiters / CALLS_PER_TIMER_MS), nowMs);
-  }
-
-  private timeOut(call: QueuedCall): void {
-    this.noteTimeout();
-    this.finish(call, false);
   }
 
   private finish(call: QueuedCall, isAdmitted: boolean): void {
@@ -188,7 +184,6 @@ export class CallQueue {
   private compact(): void {
     this.calls = this.calls.filter(isWaiting);
     this.oldest = 0;
-    this.oldestInTime = 0;
   }
 }
 
@@ -199,4 +194,9 @@ function isWaiting({ resolve }: QueuedCall): boolean {
 /** Returns how much of its timeout a call has used. */
 function waitedMs({ queuedMs, lastProgressMs }: QueuedCall, nowMs: number): number {
   return nowMs - Math.max(queuedMs, lastProgressMs?.() ?? queuedMs);
+}
+
+/** Returns the time until a call's deadline, which is later than the end of its wait. */
+function timeLeftMs(call: QueuedCall, nowMs: number): number {
+  return call.timeoutMs / QUEUE_SHARE - waitedMs(call, nowMs);
 }

@@ -177,6 +177,7 @@ export class Delivery implements TimeoutExtender {
     report: CallReport | undefined,
   ): Promise<Outcome> {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
+    const admittedMs = this.attemptStartedMs;
     try {
       recipient.begin(args);
       const survey = this.servers.survey?.refresh();
@@ -224,7 +225,7 @@ export class Delivery implements TimeoutExtender {
         if (outcome !== AGAIN) return outcome;
       }
     } finally {
-      queue?.release(bytes);
+      queue?.release(bytes, admittedMs);
       recipient.end();
       endWrite?.();
     }
@@ -430,7 +431,6 @@ export class Delivery implements TimeoutExtender {
     if (this.limits.isWrite && failure.mayBeApplied && servers.isOtherCluster(this.attemptCluster))
       throw this.noAnswer();
     const remainingMs = this.remainingMs();
-    if (remainingMs <= ROUND_BACKOFF.minMs && this.limits.usesQueue === true) servers.queue.noteTimeout();
     // Later calls start at another server. Otherwise, calls with a short timeout would never get past hung servers.
     if (remainingMs <= 0 && servers.preferred.lastCompleted.answeredMs <= this.startedMs)
       servers.prefer(this.tries === 1 ? servers.after(this.endpoint) : this.endpoint);

@@ -9,7 +9,7 @@ import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-argu
 import { mayBeApplied } from "../calls/call-failures.ts";
 import { type CallQueue, queueTimeoutError } from "../calls/call-queue.ts";
 import { reportWait } from "../calls/call-report.ts";
-import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
+import { limitsWithin } from "../calls/delivery-limits.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import {
@@ -139,6 +139,7 @@ async function expiringWrite<Result>(
 ): Promise<Result> {
   const queue = core.expiringWrites;
   if (!queue.tryAdmit(bytes)) await reportWait(core.world, () => waitForAdmission(queue, bytes, deadline));
+  const admittedMs = core.world.nowMs();
   try {
     for (;;) {
       const lease = await leases
@@ -155,8 +156,7 @@ async function expiringWrite<Result>(
       requireTime(deadline, ttlMs);
     }
   } finally {
-    if (!allowsAnotherCall(deadline)) queue.noteTimeout();
-    queue.release(bytes);
+    queue.release(bytes, admittedMs);
   }
 }
 

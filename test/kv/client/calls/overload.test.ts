@@ -1,6 +1,7 @@
 /** A client's calls arrive faster than they complete, for longer than its timeout. All times are simulated. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
 import { KV_LOCK_WAIT } from "../../../../src/kv/gen/kv.ts";
 import { codeOf, simulated, throttle } from "../stage.ts";
 
@@ -25,6 +26,29 @@ simulated("late calls are still sent, in order, when no other call waits", async
   const puts = Array.from({ length: 11 }, () => kv.put("k", "v"));
   assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
   for (const [at, { keyVersion }] of (await Promise.all(puts)).entries()) assert.is(keyVersion, at + 1);
+});
+
+simulated("another call's short timeout lets no call overtake", async ({ connect, sleep }) => {
+  const kv = connect("busy", { timeoutMs: 3_000 });
+  throttle(kv, { ...SLOW, callsInFlight: 1 });
+  const older = Array.from({ length: 11 }, () => kv.put("k", "v"));
+  assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
+  await sleep(1_600);
+  const younger = Array.from({ length: 8 }, () => kv.put("k", "v"));
+  const results = await Promise.all([...older, ...younger]);
+  for (const [at, { keyVersion }] of results.entries()) assert.is(keyVersion, at + 1);
+});
+
+test("a call yields only a slot in which it cannot finish", async () => {
+  const queue = new CallQueue({ nowMs: () => 0, after: () => () => {} }, 1);
+  const admitted: string[] = [];
+  queue.tryAdmit(0);
+  const waits = Object.entries({ old: 200, young: 1_000, youngest: 1_000 }).map(([name, timeoutMs]) =>
+    queue.wait(0, timeoutMs, undefined).then((isAdmitted) => isAdmitted && admitted.push(name)),
+  );
+  for (const tookMs of [300, 200, 2_000]) queue.release(0, -tookMs);
+  await Promise.all(waits);
+  assert.equal(admitted, ["young", "old", "youngest"]);
 });
 
 simulated("queued calls with different timeouts each end at their own time", async ({ kv }) => {

@@ -31,20 +31,31 @@ class Overload(unittest.IsolatedAsyncioTestCase):
         self.assertLess(sum(result.attempts > 0 for result in self.results), 250)
         self.assertEqual(await self.kv.add("overload/total", 0), 100)
 
-    async def test_after_a_timeout_in_the_queue_old_calls_yield_to_young_calls(self) -> None:
+    async def test_a_timeout_in_the_queue_does_not_change_the_order_of_other_calls(self) -> None:
         await self.kv.get("missing")
         [full] = self.kv._engine().servers.open_connections()
         with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 0):
             old, young = (asyncio.create_task(self.kv.add("overload/order", 1)) for _ in range(2))
             with self.assertRaises(sundial.UnavailableError):
                 await asyncio.create_task(self.kv.put("overload/late", "", timeout=0.05))
-            next(iter(full.queue._waiting)).yields_at -= 30
+            next(iter(full.queue._waiting)).deadline -= 30
         timed_out = self.results[-1]
         self.assertEqual((timed_out.outcome, timed_out.attempts, timed_out.server), ("UNAVAILABLE", 0, None))
         self.assertGreater(timed_out.queued, 0)
         with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 1):
             await self.kv.get("missing")
-            self.assertEqual([await young, await old], [1, 2])
+            self.assertEqual([await old, await young], [1, 2])
+
+    async def test_a_call_yields_only_a_slot_in_which_it_cannot_finish(self) -> None:
+        await self.kv.get("missing")
+        [full] = self.kv._engine().servers.open_connections()
+        with mock.patch.object(connection, "_CALLS_IN_FLIGHT_MAX", 1):
+            adds = [asyncio.create_task(self.kv.add("overload/slot", 1, timeout=limit)) for limit in (60, 60, 240, 240)]
+            await asyncio.sleep(0)
+            # The first call seems to take 100 s.
+            [(xid, (size, end, sent_at))] = full._in_flight.items()
+            full._in_flight[xid] = (size, end, sent_at - 100)
+            self.assertEqual(await asyncio.gather(*adds), [1, 3, 2, 4])
 
     async def test_the_read_of_an_update_does_not_time_out_in_a_queue_that_advances(self) -> None:
         await self.kv.get("missing")
