@@ -87,6 +87,9 @@ func (u *updater) attempt(ctx context.Context, work func(*updateAttempt) error) 
 	u.attempts++
 	u.attemptBegan = time.Now()
 	attempt := newUpdateAttempt(ctx, u.client, u.known)
+	if u.turn != nil {
+		u.turn.attempt.Store(attempt)
+	}
 	isComplete, err := attempt.run(work)
 	if err != nil || isComplete && len(attempt.writes) == 0 {
 		return true, err

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	wire "sundial.example/kv/gen/kv"
 )
@@ -35,6 +36,8 @@ type snapshot struct {
 type updateAttempt struct {
 	ctx    context.Context
 	client *Client
+	// isInApplication is true while the function is running, and waits for none of its reads.
+	isInApplication atomic.Bool
 
 	mu sync.Mutex
 	// base has the revision of all reads. It is nil until the first read selects that revision.
@@ -57,6 +60,8 @@ func newUpdateAttempt(ctx context.Context, c *Client, base *snapshot) *updateAtt
 
 // run returns false without an error if the attempt must be repeated at a newer revision.
 func (a *updateAttempt) run(work func(*updateAttempt) error) (isComplete bool, _ error) {
+	a.isInApplication.Store(true)
+	defer a.isInApplication.Store(false)
 	err := work(a)
 	if !a.mu.TryLock() {
 		// Another goroutine is still in a step.
@@ -137,6 +142,8 @@ func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 
 // read makes a request at the attempt's revision.
 func (a *updateAttempt) read(request func(ReadOption) (revision uint64, _ error)) error {
+	a.isInApplication.Store(false)
+	defer a.isInApplication.Store(true)
 	if a.base == nil {
 		revision, err := request(AtRevision(0))
 		if err == nil {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -38,6 +39,8 @@ type updateTurn struct {
 	queue *updateQueue
 	// position is nil if the queue was empty when the update joined it.
 	position *list.Element
+	// attempt is the latest run of the update's function that began in this turn.
+	attempt atomic.Pointer[updateAttempt]
 	// ready is closed when the update gets its turn or is dismissed. The fields below do not change after that.
 	ready chan struct{}
 	// began is zero if the update was dismissed.
@@ -120,8 +123,8 @@ func (q *updateQueues) withdraw(turn *updateTurn) {
 func (q *updateQueues) dismissWaiters(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for queue := q.byKey[key]; queue != nil && queue.waiters.Len() > 0; {
-		close(queue.takeWaiter().ready)
+	if queue := q.byKey[key]; queue != nil {
+		queue.dismissWaiters()
 	}
 }
 
@@ -135,6 +138,11 @@ func (q *updateQueues) displace(turn *updateTurn) (isDisplaced bool) {
 	turn.queue.stallTimer = nil
 	if turn.queue.waiters.Len() == 0 {
 		return false
+	}
+	// The waiters' functions may get stuck too, so they all run now. If the store is slow instead, their
+	// reads would only add to its backlog.
+	if attempt := turn.attempt.Load(); attempt != nil && attempt.isInApplication.Load() {
+		turn.queue.dismissWaiters()
 	}
 	q.passOn(turn, nil)
 	return true
@@ -177,6 +185,12 @@ func (q *updateQueues) limitTurn(queue *updateQueue) {
 				"update starts; its function may be stuck, or wait for another update of that key, or no server responds")
 		}
 	})
+}
+
+func (q *updateQueue) dismissWaiters() {
+	for q.waiters.Len() > 0 {
+		close(q.takeWaiter().ready)
+	}
 }
 
 func (q *updateQueue) takeWaiter() *updateTurn {

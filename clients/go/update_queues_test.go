@@ -14,7 +14,7 @@ func queueOfThree() (queues *updateQueues, turns [3]*updateTurn) {
 	return queues, turns
 }
 
-func TestAStuckUpdateIsReplacedByOnlyOneWaiter(t *testing.T) {
+func TestAnUpdateThatWaitsForTheStoreIsReplacedByOnlyOneWaiter(t *testing.T) {
 	queues, turns := queueOfThree()
 	queues.displace(turns[0])
 	queues.finish(turns[0], nil)

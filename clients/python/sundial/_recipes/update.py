@@ -77,7 +77,10 @@ class Updater:
     def attempt(self) -> UpdateAttempt:
         self._attempts += 1
         self._attempt_began = time.monotonic()
-        return UpdateAttempt(self._new_operation, self._snapshot)
+        attempt = UpdateAttempt(self._new_operation, self._snapshot)
+        if (turn := self._turn) is not None:
+            turn.attempt = attempt
+        return attempt
 
     async def commit(self, attempt: UpdateAttempt) -> bool:
         """Returns True if the update is done. Otherwise, returns when the next attempt should start."""

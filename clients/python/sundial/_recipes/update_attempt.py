@@ -79,6 +79,11 @@ class UpdateAttempt:
             raise RuntimeError("the update's callback ended during a read; finish all work that uses tx inside it")
         return self.is_void and isinstance(error, Exception)
 
+    @property
+    def is_in_application(self) -> bool:
+        """Whether the callback is running, and waits for none of its reads."""
+        return not self._has_ended and self._pending_reads == 0
+
     def write(self, key: bytes, value: bytes | None) -> None:
         self._require_running()
         self.writes[key] = value

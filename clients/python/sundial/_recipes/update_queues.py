@@ -12,7 +12,7 @@ from typing import Literal
 
 from .._core.cluster import Cluster
 from .._core.tasks import call_later
-from .update_attempt import Snapshot
+from .update_attempt import Snapshot, UpdateAttempt
 
 # While others wait, an update is skipped if it has less time left than this many turns, and this share of its timeout.
 _TURNS_NEEDED = 2
@@ -34,6 +34,8 @@ class Turn:
     granted_at: float = math.inf
     #: The snapshot of the previous holder.
     inherited: Snapshot | None = None
+    #: The latest run of the callback that began in this turn.
+    attempt: UpdateAttempt | None = None
 
 
 @dataclass
@@ -42,6 +44,12 @@ class _Queue:
     waiters: OrderedDict[Turn, None] = field(default_factory=OrderedDict)
     #: Limits the holder's turn. The waiters have no timers, because a long queue that advances is not a failure.
     timer: asyncio.TimerHandle | None = None
+
+    def dismiss_waiters(self) -> None:
+        for turn in self.waiters:
+            turn.state = "dismissed"
+            turn.wake()
+        self.waiters.clear()
 
 
 class UpdateQueues:
@@ -92,12 +100,8 @@ class UpdateQueues:
     def note_outage(self, failed: Turn) -> None:
         """Dismisses the waiters, which would otherwise fail one after another, each after a whole timeout."""
         queue = self._queues.get(failed.key)
-        if queue is None or time.monotonic() - failed.granted_at < self._cluster.timeout / 2:
-            return
-        for turn in queue.waiters:
-            turn.state = "dismissed"
-            turn.wake()
-        queue.waiters.clear()
+        if queue is not None and time.monotonic() - failed.granted_at >= self._cluster.timeout / 2:
+            queue.dismiss_waiters()
 
     def _pass_on(self, queue: _Queue, snapshot: Snapshot | None) -> None:
         now = time.monotonic()
@@ -123,6 +127,10 @@ class UpdateQueues:
         queue.timer = None
         if queue.holder is turn and queue.waiters:
             turn.state = "displaced"
+            # The waiters' callbacks may get stuck too, so they all run now. If the store is slow instead, their
+            # reads would only add to its backlog.
+            if turn.attempt is not None and turn.attempt.is_in_application:
+                queue.dismiss_waiters()
             self._pass_on(queue, None)
             self._cluster.warnings.log(
                 "an update has kept other updates of its key waiting for the client's timeout, so the next update "

@@ -82,6 +82,11 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     }
   }
 
+  /** Whether the callback is running, and waits for none of its reads. */
+  get isInApplication(): boolean {
+    return !this.hasEnded && this.pendingReads === 0;
+  }
+
   get(key: KvBytes): Promise<Pair<Value> | undefined> {
     return this.track(this.readKey(key));
   }

@@ -12,6 +12,8 @@ export interface Handover {
 
 /** An update in a queue. */
 export interface Contender {
+  /** Whether the update waits for its callback, and not for the store. */
+  readonly isInApplication: boolean;
   /** Ends the update's wait. Without a handover, the update has been dismissed from the queue. */
   wake(handover?: Handover): void;
 }
@@ -88,6 +90,9 @@ export class UpdateQueue {
     const { clock, turnLimitMs } = this.options;
     this.cancelTimer ??= clock.after(Math.max(this.grantedMs + turnLimitMs - clock.nowMs(), 0), () => {
       this.options.onStall();
+      // The waiters' callbacks may get stuck too, so they all run now. If the store is slow instead, their
+      // reads would only add to its backlog.
+      if (this.holder?.isInApplication === true) this.dismissWaiters();
       this.passTurn(undefined);
     });
   }

@@ -93,6 +93,7 @@ class Updater implements Contender {
   private readonly startMs: number;
   /** When the update began to compete with other clients. Waiting for this client's updates and rests does not count. */
   private contestStartMs: number;
+  private attempt: Pick<Contender, "isInApplication"> | undefined;
   private attemptStartMs = 0;
   private attempts = 0;
   private conflicts = 0;
@@ -123,7 +124,13 @@ class Updater implements Contender {
     this.attempts += 1;
     this.attemptStartMs = this.core.world.nowMs();
     const commits = this.attempts === 1 ? this.shared.commits : undefined;
-    return new UpdateAttempt(this.store, scope, this.limits, this.snapshot, commits);
+    const attempt = new UpdateAttempt(this.store, scope, this.limits, this.snapshot, commits);
+    this.attempt = attempt;
+    return attempt;
+  }
+
+  get isInApplication(): boolean {
+    return this.attempt?.isInApplication === true;
   }
 
   /**

@@ -30,15 +30,25 @@ simulated(
   },
 );
 
+simulated("a turn that is spent behind other calls makes no waiter read again", async ({ connect }) => {
+  const kv = connect("busy", { timeoutMs: 500 });
+  throttle(kv, { callsInFlight: 1, delayMs: 30 });
+  const runs = await Promise.all(Array.from({ length: 60 }, () => increment(kv)));
+  const repeated = runs.filter((count) => count > 2).length;
+  assert.ok(repeated <= 5, `${repeated} updates have run more than twice`);
+});
+
 simulated(
-  "the updates behind stuck callbacks still take turns, with one warning",
+  "stuck callbacks delay the other updates by one timeout in all, with one warning",
   async ({ connect, warnings }) => {
     const kv = connect("busy", { timeoutMs: 500 });
     throttle(kv, { callsInFlight: 1, delayMs: 0 });
+    const startMs = kv.core.world.nowMs();
     const first = increment(kv);
     for (let stuck = 0; stuck < 3; stuck++) void increment(kv, hangInTurn);
     const runs = await Promise.all([first, ...Array.from({ length: 20 }, () => increment(kv))]);
-    assert.is(Math.max(...runs), 2);
+    assert.is(Math.max(...runs), 3);
+    assert.ok(kv.core.world.nowMs() - startMs < 1_000);
     assert.equal(warnings, ["SUNDIAL_UPDATE_STALLED"]);
   },
 );
