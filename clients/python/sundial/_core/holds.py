@@ -296,17 +296,21 @@ class Hold(ABC):
                 cause if self._was_blocked else "",
             )
 
-    def renew_if_due(self) -> None:
+    @property
+    def _is_due(self) -> bool:
         # A jump in the time of day may be the only sign that a virtual machine was paused.
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
-        if age + TICK < self._ttl * RENEW_SHARE or _is_running(self._renewing_on_helper):
+        return age + TICK >= self._ttl * RENEW_SHARE
+
+    def renew_if_due(self) -> None:
+        """Renews on the event loop. While that is busy, a helper thread makes a second, independent attempt."""
+        if not self._is_due:
             return
         now = lease_clock()
-        if self.renewer is not None:
-            # This also overtakes a renewal that began on the event loop before the loop became busy.
+        if self.renewer is not None and not _is_running(self._renewing_on_helper):
             renew = functools.partial(self._renew_with_backup, latest_start=now)
             self._renewing_on_helper = self.renewer.start_if_busy(self.valid_until - now, renew)
-        if self._renewing_on_helper is None and not _is_running(self._renewing):
+        if not _is_running(self._renewing):
             operation = Operation(self.engine, "cleanup", self.valid_until - now)
             self._renewing = self.engine.start(operation, self._renew_with_backup)
 
@@ -329,7 +333,8 @@ class Hold(ABC):
         calls = [start_call(math.inf)]
         try:
             done, _ = await asyncio.wait(calls, timeout=try_timeout)
-            if not done:
+            # The other thread may have renewed the hold meanwhile.
+            if not done and self._is_due:
                 engine.servers.leave(endpoint)
                 calls.append(start_call(try_timeout))
                 await asyncio.wait(calls, return_when=asyncio.FIRST_COMPLETED)

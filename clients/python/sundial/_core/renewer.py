@@ -1,4 +1,4 @@
-"""Sends renewals from a helper thread while the application's event loop is busy (ADR 53).
+"""Sends a second attempt of each renewal from a helper thread while the application's event loop is busy (ADR 53).
 
 The application's loop still starts each renewal, so a stalled application loses its locks.
 """
@@ -7,14 +7,16 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from concurrent import futures
+from contextlib import contextmanager
 from contextvars import Context
 from typing import Any, TypeVar
 
 from .engine import Engine, Operation
 from .helper_thread import HelperThread
-from .tasks import call_from_thread, call_later
+from .outages import Outages
+from .tasks import call_later
 
 T = TypeVar("T")
 
@@ -30,7 +32,7 @@ class Renewer:
         self._used_at = 0.0
 
     def start_if_busy(self, timeout: float, renew: Callable[[Operation], Awaitable[T]]) -> futures.Future[T] | None:
-        """Returns None if the caller should send the renewal itself."""
+        """Returns None if no attempt was started. In either case, the caller also sends the renewal itself."""
         if not self._engine.loop_delay.is_busy or "cleanup" in self._engine.stopped_kinds:
             return None
         sender = self._sender or _Sender(self._engine)
@@ -45,17 +47,25 @@ class Renewer:
         renewal.add_done_callback(self._running.discard)
         return renewal
 
-    async def run(self, operation: Operation, renew: Callable[[Operation], Awaitable[T]]) -> T:
-        """Sends a renewal from whichever thread is appropriate, and waits for its result."""
-        if (renewal := self.start_if_busy(operation.time_left, renew)) is None:
-            return await renew(operation)
-        renewal.add_done_callback(lambda _: call_from_thread(self._engine.loop, operation.wake))
+    @contextmanager
+    def assisting(self, ttl: float, interval: float, renew: Callable[[Operation], Awaitable[None]]) -> Iterator[None]:
+        """Surrounds a renewal on the event loop. While that loop is busy, the thread renews at each interval."""
+        renewal: futures.Future[None] | None = None
+        timer: asyncio.TimerHandle
+
+        def repeat() -> None:
+            nonlocal renewal, timer
+            if renewal is None or renewal.done():
+                renewal = self.start_if_busy(ttl, renew)
+            timer = self._engine.loop_delay.call_later(interval, repeat)
+
+        repeat()
         try:
-            while not renewal.done():
-                await operation.pause()
-            return renewal.result()
+            yield
         finally:
-            renewal.cancel()
+            timer.cancel()
+            if renewal is not None:
+                renewal.cancel()
 
     async def close(self) -> None:
         if self._sender is not None and (thread := self._sender.thread) is not None:
@@ -91,7 +101,7 @@ class _Sender:
         # The application's loop keeps choosing the servers and reporting the outages.
         engine.nearest = None
         engine.discovery = None
-        engine.outages = self._owner.outages
+        engine.outages = Outages(lambda _: None)
         engine.servers.continue_from(self._owner.servers)
         return engine
 

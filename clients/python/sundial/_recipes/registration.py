@@ -270,20 +270,25 @@ class RegisteredKey(Service):
     async def _renew_once(self, operation: Operation) -> None:
         if (lease := self._lease) is None:
             return
-        since = lease_clock()
         try_timeout = self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt
-        try:
-            is_renewed = await self._renewer.run(operation, lambda own: leases.renew(own, lease, try_timeout)) > 0
-        except Error as error:
-            # Servers whose disks are full refuse even renewals.
-            if error.code != "NO_SPACE":
-                raise
-            is_renewed = False
-        if not is_renewed:
-            # If the lease has ended, the other task is about to see that the key has gone with it.
-            await operation.pause(_RETRY_PAUSE)
-        elif lease == self._lease:
-            self._renewed_at = since
+
+        async def renew(own: Operation) -> None:
+            since = lease_clock()
+            try:
+                is_renewed = await leases.renew(own, lease, try_timeout) > 0
+            except Error as error:
+                # Servers whose disks are full refuse even renewals.
+                if error.code != "NO_SPACE":
+                    raise
+                is_renewed = False
+            if not is_renewed:
+                # If the lease has ended, the other task is about to see that the key has gone with it.
+                await own.pause(_RETRY_PAUSE)
+            elif lease == self._lease:
+                self._renewed_at = max(self._renewed_at, since)
+
+        with self._renewer.assisting(self._ttl, self._ttl * RENEW_SHARE, renew):
+            await renew(operation)
 
     async def _hand_over(self, operation: Operation) -> None:
         """Moves a shared key to a lease with the shortest TTL, so that another process has time to take it over."""
