@@ -6,6 +6,7 @@ with sundial.Client(["localhost:9001", "localhost:9002", "localhost:9003"]) as k
 """
 
 import importlib
+import sys
 from typing import TYPE_CHECKING
 
 # At run time, `__getattr__` imports these names, so that `sundial.oncrpc` and `sundial.xdr` work without the store.
@@ -174,6 +175,10 @@ if not TYPE_CHECKING:
             return importlib.import_module(f".{name}", __name__)
         if name not in __all__ and name != "gen":
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        # Each part of the client loads the errors. An `except` clause must not load the other parts, which can fail.
+        for path, names in _NAMES_BY_MODULE.items():
+            if name in names and __name__ + path in sys.modules:
+                return globals().setdefault(name, getattr(importlib.import_module(path, __name__), name))
         _load_store_client()
         return globals()[name]
 

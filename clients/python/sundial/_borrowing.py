@@ -11,16 +11,18 @@ import types
 from collections.abc import Awaitable, Coroutine, Generator
 from typing import Any, TypeVar
 
-from . import aio
 from ._background import CallerDrivenLoop
 from ._blocking import Cancellation, Job, raise_if_cancelled, run
 from ._core.cluster import checked_timeout
 from ._core.engine import Engine, Operation
 
+# This module may be loaded while a test has replaced `sundial.aio.Client` with a mock.
+from .aio._client import Client as AsyncClient
+
 T = TypeVar("T")
 
 
-class BorrowingClient(aio.Client):
+class BorrowingClient(AsyncClient):
     """The asyncio client inside a blocking client."""
 
     _lender: Engine | None = None

@@ -27,6 +27,15 @@ class Importing(unittest.TestCase):
         self.assertLessEqual(set(sundial.__all__), set(dir(sundial)))
         self.assertFalse(hasattr(sundial, "Clients"))
 
+    def test_naming_an_error_imports_nothing_once_a_part_of_the_client_is_loaded(self) -> None:
+        for part in ("aio", "check", "codec", "op"):
+            program = f"import sys, sundial.{part}; sys.meta_path.clear(); sundial.UnavailableError, sundial.Span"
+            subprocess.check_call([sys.executable, "-c", program])
+
+    def test_the_blocking_client_does_not_inherit_from_a_mock_of_the_asyncio_client(self) -> None:
+        program = "import sundial; sundial.aio.Client = None; sundial.Client(['localhost:1']).close()"
+        subprocess.check_call([sys.executable, "-c", program])
+
 
 class Errors(unittest.TestCase):
     def test_a_decoding_error_names_the_option_that_accepts_the_input(self) -> None:
