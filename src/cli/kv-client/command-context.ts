@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { Endpoint } from "../../kv/client/calls/endpoint.ts";
 import type { OnOutage } from "../../kv/client/calls/outages.ts";
 import {
   type ClientWorld,
@@ -59,14 +60,17 @@ export type RunAgain = (
   overrides: { readonly io: Partial<ProcessIo>; readonly session?: Session },
 ) => Promise<number>;
 
+/** A link to one server, without retries or failover. It moves to a renewed certificate. */
+type CommandLink = Pick<ServerLink, "call" | "roundTripMs">;
+
 /** The streams, global options and connections that every command handler receives. */
 export interface CommandContext {
   readonly io: CommandIo;
   readonly options: GlobalOptions;
   /** Returns a client for `servers`, by default those of `--server`. It is closed automatically after use. */
   connect(servers?: readonly string[]): KvClient;
-  /** A connection to one server, without retries or failover. It is closed when the command has ended. */
-  link(address: string): ServerLink;
+  /** Returns a link that is closed when the command has ended. */
+  link(address: string): CommandLink;
   /** Prints a remark on standard error. With `--output json`, it is printed as a JSON object. */
   note(text: string): Promise<void>;
   readonly again: RunAgain;
@@ -126,7 +130,7 @@ export async function runCommand(
     deadline: options.limit.timeoutMs === undefined ? DEFAULT_DEADLINE : undefined,
   };
   let world: ClientWorld | undefined;
-  const clients: (KvClient | ServerLink)[] = [];
+  const clients: (KvClient | Endpoint)[] = [];
   const note = (text: string): Promise<void> => io.stderr.write(noteLine(text, options));
   const silence = new SilenceNote((why) => void note(`${why}; ${retryText(options)}`));
   const onOutage: OnOutage = (error) =>
@@ -139,10 +143,10 @@ export async function runCommand(
     world ??= silence.in(realWorld(transport ?? tls?.watchedCertificates(certs!, warn) ?? plain));
     return world;
   };
-  const link = (address: string): ServerLink => {
-    const client = sharedWorld().link(parseAddress(address), () => {});
-    clients.push(client);
-    return client;
+  const link = (address: string): CommandLink => {
+    const endpoint = new Endpoint(parseAddress(address), sharedWorld());
+    clients.push(endpoint);
+    return linkThrough(endpoint);
   };
   const connect = (places: readonly string[] = options.server): KvClient => {
     const servers = places.map((place) => (UNIX_ADDRESS.test(place) ? "relay:1" : place));
@@ -174,6 +178,16 @@ export async function runCommand(
     silence.end();
     for (const client of clients) client.close();
   }
+}
+
+/** Returns a link that sends each call over the endpoint's current connection. */
+function linkThrough(endpoint: Endpoint): CommandLink {
+  return {
+    call: (procedure, args, options) => endpoint.rpc.call(procedure, args, options),
+    get roundTripMs() {
+      return endpoint.roundTripMs;
+    },
+  };
 }
 
 /**

@@ -3,10 +3,14 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { certificates } from "../../../src/kv/index.ts";
+import { CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
 import { KV_CLIENT, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { withServers } from "../../support/real-cluster.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { startSecureServer } from "../clients/scenarios/secure-server.ts";
 import { certify, certsOf } from "../released/certified.ts";
 
 test("the relay leaves a server that cannot serve, and leads to one that can", () =>
@@ -49,5 +53,25 @@ test("the relay leaves a server that cannot serve, and leads to one that can", (
     relay.process.kill("SIGTERM");
     assert.is((await relay.ended).code, 0);
   }));
+
+testThatNeeds(lackOf(CERTIFICATE_TOOLS_MISSING), "the checks move to a renewed certificate", async () => {
+  const { cluster, port, folder, authority } = await startSecureServer();
+  const certs = folder("admin");
+  const oldPath = await TcpProxy.listen(port);
+  const proxy = await TcpProxy.listen(oldPath.port);
+  const [listenPort] = await freePorts(1);
+  const flags = [`--server=127.0.0.1:${proxy.port}`, `--certs=${certs}`];
+  const relay = start([process.execPath, KV_CLIENT, ...flags, "relay", `--listen=localhost:${listenPort}`]);
+  try {
+    await eventually("the relay connects", () => oldPath.hasOpenConnections || undefined);
+    proxy.targetPort = port;
+    certificateFolder("client", authority.issue({ commonName: "admin" }), authority.cert, certs);
+    await eventually("the old connection is closed", () => !oldPath.hasOpenConnections || undefined);
+    await cluster.client({ servers: [`localhost:${listenPort}`] }).put("key", "value");
+  } finally {
+    relay.process.kill("SIGTERM");
+    await Promise.all([relay.ended, proxy.close(), oldPath.close(), cluster.stop()]);
+  }
+});
 
 test.run();
