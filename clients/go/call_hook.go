@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime/debug"
+	"sync"
 	"time"
 )
 
@@ -14,7 +15,7 @@ const waitOperation = "wait"
 // "lease_grant" and "txn", and a scan makes one call for each page.
 type Call struct {
 	// Operation is the procedure's name in lower case, such as "put", "txn" or "lease_renew". It is "wait" for a wait
-	// in the client that precedes such a call, such as an update's wait for its turn.
+	// between such calls, as for an update's turn or for a lock that is not free.
 	Operation string
 	// Background is true for polls, and for calls that the client makes automatically, such as renewals.
 	Background bool
@@ -51,11 +52,14 @@ func newCallHooks(config Config) *callHooks {
 
 // callReport collects the result of a call whose start has been reported.
 type callReport struct {
-	hooks  *callHooks
-	call   Call
+	hooks *callHooks
+	call  Call
+	began time.Time
+	onEnd func(CallResult)
+
+	// mu guards result, because the request for a lock can make attempts after its caller has left.
+	mu     sync.Mutex
 	result CallResult
-	began  time.Time
-	onEnd  func(CallResult)
 }
 
 type backgroundKey struct{}
@@ -77,9 +81,6 @@ func (h *callHooks) start(ctx context.Context, name string) (report *callReport)
 
 // reportWait runs a wait behind the client's other work, and reports it as a call of its own (rule 20.4). h may be nil.
 func (h *callHooks) reportWait(ctx context.Context, wait func() error) error {
-	if h == nil {
-		return wait()
-	}
 	report := h.newReport(ctx, waitOperation)
 	err := wait()
 	report.end(err)
@@ -103,7 +104,11 @@ func (h *callHooks) takeSlot(ctx context.Context, slots chan<- struct{}) error {
 	})
 }
 
+// newReport reports the start of a call. It returns nil if h is nil.
 func (h *callHooks) newReport(ctx context.Context, name string) (report *callReport) {
+	if h == nil {
+		return nil
+	}
 	isPoll := name == procWatch.name || name == procLockWait.name
 	report = &callReport{hooks: h, began: time.Now()}
 	report.call = Call{Operation: name, Background: isPoll || ctx.Value(backgroundKey{}) != nil}
@@ -114,18 +119,32 @@ func (h *callHooks) newReport(ctx context.Context, name string) (report *callRep
 	return report
 }
 
+func (r *callReport) noteAttempt(server string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.result.Attempts++
+	r.result.Server = server
+}
+
+// end reports the end of the call. r may be nil.
 func (r *callReport) end(err error) {
-	r.result.Duration = time.Since(r.began)
-	if r.call.Operation == waitOperation {
-		r.result.Queued = r.result.Duration
+	if r == nil {
+		return
 	}
-	r.result.Outcome = outcomeOf(err)
+	r.mu.Lock()
+	result := r.result
+	r.mu.Unlock()
+	result.Duration = time.Since(r.began)
+	if r.call.Operation == waitOperation {
+		result.Queued = result.Duration
+	}
+	result.Outcome = outcomeOf(err)
 	if r.hooks.isLogging {
-		logCall(r.call, r.result)
+		logCall(r.call, result)
 	}
 	if r.onEnd != nil {
 		defer r.hooks.logPanic()
-		r.onEnd(r.result)
+		r.onEnd(result)
 	}
 }
 

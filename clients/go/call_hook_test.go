@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 )
@@ -51,6 +52,25 @@ func TestALockThatIsCanceledBehindOtherLockRequestsIsReported(t *testing.T) {
 	client.Lock(ctx, "l", LockOptions{})
 	if len(reports) != 1 || reports[0] != "wait ABORTED" {
 		t.Fatal(reports)
+	}
+}
+
+func TestAHeldContextHasOnlyTheApplicationsValuesOfItsCaller(t *testing.T) {
+	type spanKey struct{}
+	client, err := New(Config{Servers: []string{"unix:" + t.TempDir() + "/unused"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	caller, cancel := context.WithCancel(context.WithValue(context.Background(), spanKey{}, "parent"))
+	ctx := client.keep(withJob(withoutAdmission(caller), &job{}), "a lock", now(), time.Hour, nil, nil).Context()
+	if cancel(); ctx.Err() != nil || ctx.Value(spanKey{}) != "parent" {
+		t.Fatal(ctx.Err(), ctx.Value(spanKey{}))
+	}
+	if jobOf(ctx) != nil || ctx.Value(operationKey{}) != nil {
+		t.Fatal("calls with the context would belong to the acquisition")
+	}
+	if client.Close(); ctx.Err() == nil || !errors.Is(context.Cause(ctx), ErrLost) {
+		t.Fatal(context.Cause(ctx))
 	}
 }
 

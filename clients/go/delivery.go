@@ -53,6 +53,8 @@ type callOptions struct {
 	onFailure func(error)
 	// route, if set, chooses the first server in place of the client's preference.
 	route *route
+	// report, if set, is the report of the call, which the caller has started and will end.
+	report *callReport
 }
 
 // route keeps a series of calls on a server of its own. The client's other calls are not affected.
@@ -99,8 +101,8 @@ func call[Args, Res any](
 		return none, err
 	}
 	defer end()
-	var report *callReport
-	if c.hooks != nil {
+	report := options.report
+	if c.hooks != nil && report == nil {
 		report = c.hooks.start(ctx, proc.name)
 		defer func() { report.end(err) }()
 	}
@@ -115,8 +117,7 @@ func call[Args, Res any](
 	for server := d.firstServer(); !d.hasEnded(ctx); server = serverAfter(server, d.servers) {
 		d.refreshServers()
 		if report != nil {
-			report.result.Attempts++
-			report.result.Server = server.Address
+			report.noteAttempt(server.Address)
 		}
 		link, done := server.linkFor(options.traffic)
 		progress := d.progressOn(link)

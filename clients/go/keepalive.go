@@ -22,6 +22,8 @@ type kept struct {
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	giveBack func(context.Context) error
+	// caller has the values of the context with which the application has acquired the lock or lease.
+	caller context.Context
 	// interruptible is set only for a lock of WithLock. It ends with ctx, or earlier when Shutdown calls interrupt.
 	interruptible context.Context
 	interrupt     context.CancelCauseFunc
@@ -42,8 +44,10 @@ type kept struct {
 // renewal returns the new time to live, or ErrLost.
 type renewal func(context.Context, callOptions) (time.Duration, error)
 
-func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, giveBack func(context.Context) error) *kept {
-	k := &kept{what: what, client: c, giveBack: giveBack, since: since, ttl: ttl}
+func (c *Client) keep(
+	ctx context.Context, what string, since, ttl time.Duration, renew renewal, giveBack func(context.Context) error,
+) *kept {
+	k := &kept{what: what, client: c, giveBack: giveBack, caller: context.WithoutCancel(ctx), since: since, ttl: ttl}
 	k.ctx, k.end = context.WithCancelCause(context.Background())
 	// On a slow network, connecting could use up the time of the first renewal.
 	c.startConnecting(c.preferred.Load().renewals)
@@ -90,9 +94,30 @@ func (h *heldContext) Err() error {
 	return h.Context.Err()
 }
 
+// withCallerValues adds the application's values to a context. It leaves out the values that the client has added to
+// the caller's context, because they describe an operation that has ended.
+type withCallerValues struct {
+	context.Context
+	caller context.Context
+}
+
+func (w withCallerValues) Value(key any) any {
+	switch key.(type) {
+	case operationKey, seriesKey, jobKey, backgroundKey:
+		return nil
+	}
+	// context.Cause finds the cancellation through a value.
+	if own := w.Context.Value(key); own != nil {
+		return own
+	}
+	return w.caller.Value(key)
+}
+
 // Context returns a context that is canceled, with ErrLost as its cause, before the lock or lease can expire on the
-// servers. Release also cancels it.
-func (k *kept) Context() context.Context { return &heldContext{k.signal(), func() { k.left() }} }
+// servers. Release also cancels it. It has the values of the context with which the lock or lease was acquired.
+func (k *kept) Context() context.Context {
+	return &heldContext{withCallerValues{k.signal(), k.caller}, func() { k.left() }}
+}
 
 // Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
 // correct even immediately after the process resumes from a pause.

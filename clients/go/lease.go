@@ -114,7 +114,7 @@ func (c *Client) keepLease(ctx context.Context, id LeaseID, since, ttl time.Dura
 		}
 	}
 	revoke := func(ctx context.Context) error { return c.revoke(ctx, id, releaseOptions) }
-	return &Lease{c.keep("the lease "+id.String(), since, ttl, renew, revoke), id}, nil
+	return &Lease{c.keep(ctx, "the lease "+id.String(), since, ttl, renew, revoke), id}, nil
 }
 
 func (c *Client) renewLease(ctx context.Context, id LeaseID, options callOptions) (time.Duration, error) {

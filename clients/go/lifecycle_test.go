@@ -35,7 +35,7 @@ func TestOverlappingShutdownsBothReportTheResultOfARelease(t *testing.T) {
 		<-client.open.Done()
 		return ErrClosed
 	}
-	client.releaseOnShutdown(client.keep("a lease", now(), time.Hour, nil, release))
+	client.releaseOnShutdown(client.keep(context.Background(), "a lease", now(), time.Hour, nil, release))
 	first := client.Shutdown(context.Background())
 	if err := <-second; !errors.Is(first, ErrClosed) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatal(first, err)

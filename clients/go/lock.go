@@ -70,7 +70,6 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 	// The request may still be retried after this function has returned.
 	value := slices.Clone(options.Value)
 	args := wire.KvLockArgs{Name: []byte(name), Value: value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
-	joining := callOptions{giveUp: ctx.Done(), mustSettle: !options.NoWait}
 	var place []byte
 	var since time.Duration
 	var polls *route
@@ -90,15 +89,11 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			defer func() { <-c.joins }()
 			since = now()
 		}
-		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
-		join := func(ctx context.Context) (wire.KvLockRes, error) {
-			return c.joinQueue(ctx, &args, options.Limit, joining)
-		}
-		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) {
-			c.abandon(inBackground(ctx), res.Result.Ok.Place, ttl)
-		})
+		return c.requestEntry(ctx, &args, options.Limit)
 	}
 	hasRejoined := false
+	// waiting reports the time for which the current entry is behind a holder.
+	var waiting *callReport
 	for err == nil && ctx.Err() == nil {
 		var res wire.KvLockRes
 		if options.NoWait {
@@ -111,7 +106,8 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		}
 		switch ok := res.Result.Ok; {
 		case res.Result.Status == wire.KV_GONE:
-			place, err = nil, nil
+			waiting.end(err)
+			place, waiting, err = nil, nil, nil
 			if !hasRejoined && !options.NoWait {
 				hasRejoined = true
 				leave := c.rejoins.admit(ctx, name)
@@ -122,15 +118,20 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			place = ok.Place
 		// An answer that took long would give a lock that is about to be lost.
 		case ok.Held && now()-since < duration(ok.ValidMs)/2:
-			return c.hold(lockQueue{name, string(ok.Place), queue.hasLimit}, ok, since, ttl, section), nil
+			waiting.end(nil)
+			return c.hold(ctx, lockQueue{name, string(ok.Place), queue.hasLimit}, ok, since, ttl, section), nil
 		case place == nil:
 			place = ok.Place
+			if !ok.Held {
+				waiting = c.hooks.newReport(ctx, waitOperation)
+			}
 		// A server with too many waiters answers at once.
 		case now()-since < pause:
 			sleep(ctx, pause)
 		}
 		c.locks.setPlace(queue, place)
 	}
+	waiting.end(withContextError(ctx, err))
 	if place != nil {
 		c.abandon(ctx, place, ttl)
 	}
@@ -176,12 +177,31 @@ func (l *Lock) loss() error {
 
 // abandon deletes the queue entry of a waiter or a former holder. It keeps trying until the entry would expire anyway.
 func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
-	ended, cancel := context.WithCancel(withJob(ctx, nil))
+	ended, cancel := context.WithCancel(inBackground(withJob(ctx, nil)))
 	cancel()
 	leave := func(ctx context.Context) (any, error) {
 		return outlast(ctx, c, func() (any, error) { return nil, c.leaveQueue(ctx, place) })
 	}
 	_, _ = finishInBackground(ended, ttl, leave, func(any) {})
+}
+
+// requestEntry joins a lock's queue. The request can outlast ctx, because only its response names the entry, which would
+// otherwise block the lock until it expires. For the hook, the call ends when this function returns.
+func (c *Client) requestEntry(ctx context.Context, args *wire.KvLockArgs, limit int) (wire.KvLockRes, error) {
+	name := procLock.name
+	if limit > 1 {
+		name = procLockLimit.name
+	}
+	ttl := duration(args.TtlMs)
+	options := callOptions{giveUp: ctx.Done(), mustSettle: !args.OnlyIfFree, report: c.hooks.newReport(ctx, name)}
+	join := func(ctx context.Context) (wire.KvLockRes, error) { return c.joinQueue(ctx, args, limit, options) }
+	res, err := finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) { c.abandon(ctx, res.Result.Ok.Place, ttl) })
+	if err != nil && ctx.Err() == context.Canceled {
+		options.report.end(contextError(ctx))
+	} else {
+		options.report.end(err)
+	}
+	return res, err
 }
 
 // joinQueue adds an entry to a lock's queue. It sends a limit of 1 as KV_LOCK, which older servers know.
@@ -217,7 +237,9 @@ func (c *Client) pollTurn(ctx context.Context, place []byte, l callOptions) (wir
 	return res, err
 }
 
-func (c *Client) hold(queue lockQueue, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {
+func (c *Client) hold(
+	ctx context.Context, queue lockQueue, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection,
+) *Lock {
 	renew := func(ctx context.Context, l callOptions) (time.Duration, error) {
 		res, err := c.askTurn(ctx, ok.Place, l)
 		if err != nil {
@@ -233,7 +255,7 @@ func (c *Client) hold(queue lockQueue, ok *wire.KvLockOk, since, ttl time.Durati
 		if !errors.Is(err, ErrNotFound) {
 			if err != nil && isFirst {
 				// The entry survives an outage, and would block the lock for its whole TTL.
-				go c.abandon(inBackground(ctx), ok.Place, ttl)
+				go c.abandon(ctx, ok.Place, ttl)
 			}
 			return err
 		}
@@ -244,7 +266,7 @@ func (c *Client) hold(queue lockQueue, ok *wire.KvLockOk, since, ttl time.Durati
 		return nil
 	}
 	what := fmt.Sprintf("the lock at %q", ok.Place)
-	held = c.keep(what, since, duration(ok.ValidMs), renew, leave)
+	held = c.keep(ctx, what, since, duration(ok.ValidMs), renew, leave)
 	if section.hasWork {
 		c.callbacks.begin()
 	}

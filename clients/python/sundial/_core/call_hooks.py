@@ -29,8 +29,8 @@ WAIT = "wait"
 class Call:
     """One request to the cluster, with all of its attempts. A method such as `update` makes several calls."""
 
-    #: The procedure's name in lower case and without KV_, such as "put" or "lease_renew". It is "wait" for a wait in
-    #: the client that precedes such a call, such as an update's wait for its turn.
+    #: The procedure's name in lower case and without KV_, such as "put" or "lease_renew". It is "wait" for a wait
+    #: between such calls, as for an update's turn or for a lock that is not free.
     operation: str
     #: True for long polls, and for the calls that the client makes by itself, such as renewals.
     background: bool
@@ -117,8 +117,8 @@ class CallReport:
         while self._end_hooks:
             self._run(self._end_hooks.pop(), result)
 
-    def __enter__(self) -> None:
-        pass
+    def __enter__(self) -> CallReport:
+        return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         self.end("OK" if error is None else outcome_of(error))

@@ -95,7 +95,7 @@ async def call(
             report.note_attempt(loan.endpoint.address)
     except BaseException as error:
         if report is not None:
-            report.end(outcome_of(error))
+            report.end("ABORTED" if operation.is_abandoned and isinstance(error, ClosedError) else outcome_of(error))
         raise
     if report is not None:
         report.end(response.result.status.name.removeprefix("KV_"))
@@ -105,7 +105,8 @@ async def call(
 def _report_start(operation: Operation, procedure: Procedure[Args, Res]) -> CallReport:
     cluster = operation.engine.cluster
     started = Call(procedure.name, operation.is_background or procedure.is_poll)
-    return CallReport(started, cluster.call_hooks, cluster.warnings)
+    operation.report = CallReport(started, cluster.call_hooks, cluster.warnings)
+    return operation.report
 
 
 def _encode(procedure: Procedure[Args, Res], args: Args) -> bytearray:
@@ -412,7 +413,8 @@ class _Delivery(Generic[Args, Res]):
             return refused(KvStatus.KV_INVALID, f"an argument is invalid; numbers must be within 2^53 ({reasons})")
         if self._finds_only_other_cluster():
             return OtherClusterError(reasons)
-        error = UnavailableError(f"no server is available ({reasons})")
+        problem = "a server is too old for this call" if "PROC_UNAVAIL" in codes else "no server is available"
+        error = UnavailableError(f"{problem} ({reasons})")
         error.is_lasting = codes.isdisjoint(_TEMPORARY)
         error.is_unsupported = "PROC_UNAVAIL" in codes
         return error

@@ -96,8 +96,8 @@ class Engine:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    def report_wait(self) -> contextlib.AbstractContextManager[None]:
-        """Reports a block that waits behind the client's other work as a call of its own (rule 20.4)."""
+    def report_wait(self) -> contextlib.AbstractContextManager[CallReport | None]:
+        """Reports a block that waits for a lock or the client's other work as a call of its own (rule 20.4)."""
         if not self.cluster.call_hooks:
             return contextlib.nullcontext()
         return CallReport(Call(WAIT, background=False), self.cluster.call_hooks, self.cluster.warnings)
@@ -138,6 +138,8 @@ class Operation:
     is_continuation = False
     #: Whether the timeout restarts while a request waits in a queue that advances.
     outlasts_queue = False
+    #: The report of the latest call, if the client has a hook.
+    report: CallReport | None = None
 
     def __init__(
         self, engine: Engine, kind: Kind, timeout: float | None = None, *, outlives_cancel: bool = False
@@ -172,6 +174,11 @@ class Operation:
         """Whether the operation is overdue, stopped or cancelled, even if its task has not noticed that yet."""
         is_cancelled = self._paused is not None and self._paused.cancelled() and not self._outlives_cancel
         return is_cancelled or self._is_stopped or self.kind in self.engine.stopped_kinds or self.time_left <= 0
+
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether the operation was stopped by its owner, and not by closing the client."""
+        return self._is_stopped and self.kind not in self.engine.stopped_kinds
 
     @property
     def has_sent(self) -> bool:

@@ -10,6 +10,7 @@ from .._errors import Error, TakenError, UnavailableError, UncertainError, refus
 from ..gen import kv
 from ..gen.kv import KvStatus
 from . import procedures
+from .call_hooks import outcome_of
 from .cluster import checked_timeout, seconds, ttl_milliseconds
 from .delivery import Route, call
 from .engine import Engine, Operation
@@ -114,9 +115,9 @@ class LockWaiter:
                     await self._wait_for_deletions(operation, deletions)
             try:
                 return await self._wait_for_turn(operation)
-            except (Exception, asyncio.CancelledError):
-                self._limit_join()
-                leaving = self._engine.start(cleanup_for(self._engine, self._ttl), self._leave, for_caller=True)
+            except (Exception, asyncio.CancelledError) as error:
+                self._limit_join(error)
+                leaving = self._engine.start(cleanup_for(self._engine, self._ttl), self._leave)
                 # The program may exit next. If the servers are slow, leaving continues in the background.
                 await asyncio.wait([leaving], timeout=0.5 + 4 * self._engine.servers.preferred.rtt)
                 raise
@@ -140,20 +141,33 @@ class LockWaiter:
 
     async def _wait_for_turn(self, operation: Operation, *, is_rejoining: bool = False) -> LockHold:
         while True:
-            if self._job is None:
-                await self._advance(operation)
-            else:
-                await self._job.retry(operation, lambda: self._advance(operation))
-                self._job.has_succeeded |= self._entry is not None
-            operation.require_running()
+            await self._advance_with_retries(operation)
+            if self._entry is not None and not self._entry.held:
+                await self._wait_behind_holder(operation)
             if self._entry is None:
                 if is_rejoining or self._wait == 0:
                     continue
                 return await self._rejoin(operation)
-            if self._entry.held and is_fresh(self._since, self._entry.valid_ms / 1000):
+            if is_fresh(self._since, self._entry.valid_ms / 1000):
                 return LockHold(self._engine, self.queue, self._entry, self._since, self._ttl)
-            if not self._entry.held and time.monotonic() >= self._wait_ends:
-                raise self._taken()
+
+    async def _wait_behind_holder(self, operation: Operation) -> None:
+        """Returns when the entry holds the lock, or has expired."""
+        with self._engine.report_wait() as report:
+            while self._entry is not None and not self._entry.held:
+                if time.monotonic() >= self._wait_ends:
+                    raise self._taken()
+                await self._advance_with_retries(operation)
+            if self._entry is None and report is not None:
+                report.end("GONE")
+
+    async def _advance_with_retries(self, operation: Operation) -> None:
+        if self._job is None:
+            await self._advance(operation)
+        else:
+            await self._job.retry(operation, lambda: self._advance(operation))
+            self._job.has_succeeded |= self._entry is not None
+        operation.require_running()
 
     async def _advance(self, operation: Operation) -> None:
         self._since = lease_clock()
@@ -224,10 +238,12 @@ class LockWaiter:
         if self._entry is not None and not self._entry.held:
             await operation.pause(min(began + _POLL_MIN, self._wait_ends) - time.monotonic())
 
-    def _limit_join(self) -> None:
+    def _limit_join(self, error: BaseException) -> None:
         """Stops a request that has not been sent. Otherwise, its response is needed until the entry would expire."""
         if self._joining is not None:
             request, _ = self._joining
+            if request.report is not None:
+                request.report.end(outcome_of(error))
             request.deadline = min(request.deadline, time.monotonic() + self._ttl)
             if not request.has_sent:
                 request.stop()

@@ -1,4 +1,5 @@
 import { logFor } from "../../../base/debug-log.ts";
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvError } from "../errors.ts";
@@ -29,6 +30,22 @@ export function reportWait<Result>(
   background: boolean = false,
 ): Promise<Result> {
   return areCallsObserved() ? new CallReport(clock, WAIT, background).follow(wait()) : wait();
+}
+
+/**
+ * Runs the wait of an entry in a lock's queue, which returns undefined if the entry has expired, and reports it as one
+ * call (rule 20.4).
+ * @param gaveUp  see `CallReport.followUntil`
+ */
+export function reportLockWait<Result>(
+  clock: Pick<Clock, "nowMs">,
+  wait: () => Promise<Result | undefined>,
+  gaveUp: AbortSignal,
+): Promise<Result | undefined> {
+  if (!areCallsObserved()) return wait();
+  return new CallReport(clock, WAIT, false).followUntil(gaveUp, wait(), (held) =>
+    held === undefined ? KvStatus.KV_GONE : KvStatus.KV_OK,
+  );
 }
 
 /** Reports that an operation has no time left for its next call (rule 20.4). */
@@ -71,6 +88,21 @@ export class CallReport {
       this.end(error instanceof KvError ? error.code : "INVALID");
       throw error;
     }
+  }
+
+  /** Like `follow`, but publishes the end as soon as `gaveUp` is aborted with the caller's error, even if the call goes on. */
+  async followUntil<Result>(
+    gaveUp: AbortSignal,
+    running: Promise<Result>,
+    statusOf?: (result: Result) => KvStatus,
+  ): Promise<Result> {
+    const awaited = new Promise<Result>((resolve, reject) => {
+      if (gaveUp.aborted) reject(gaveUp.reason);
+      const stopListening = onAbort(gaveUp, () => reject(gaveUp.reason));
+      void running.then(resolve, reject).then(stopListening);
+    });
+    await this.follow(awaited, statusOf).catch(() => {});
+    return running;
   }
 
   /** Publishes the end of the call. */

@@ -11,7 +11,7 @@ export interface InternalCallOptions extends KvCallOptions {
    * server, its timeout starts again whenever the server completes a call.
    */
   readonly outlastsQueue?: boolean | undefined;
-  /** Cancels the call only while it is queued. Default: `signal`. */
+  /** Cancels the call only while it is queued. Later, it only ends the call for the hook. Default: `signal`. */
   readonly queueSignal?: AbortSignal | undefined;
 }
 

@@ -133,7 +133,9 @@ export class Delivery implements TimeoutExtender {
       procedure.name,
       this.limits.options?.inBackground === true,
     );
-    return report.follow(this.deliver(recipient, procedure, args, report));
+    const running = this.deliver(recipient, procedure, args, report);
+    const gaveUp = this.limits.options?.queueSignal;
+    return gaveUp === undefined ? report.follow(running) : report.followUntil(gaveUp, running);
   }
 
   private deliver<Args, Res extends StatusResult, Outcome>(

@@ -104,6 +104,7 @@ export async function leaveQueueEventually(
   core: ClientCore,
   place: Uint8Array,
   ttlMs: number,
+  options?: InternalCallOptions,
 ): Promise<unknown> {
   const { world, lifecycle } = core;
   const expiry = new Deadline(world, ttlMs);
@@ -116,7 +117,7 @@ export async function leaveQueueEventually(
     });
   };
   try {
-    return await leaveQueue(core, place);
+    return await leaveQueue(core, place, options);
   } catch (error) {
     retryAfter(error);
     throw error;

@@ -5,6 +5,8 @@ import { badLimitMessage, isLockLimit } from "../../protocol/lease.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import { checkedTtl, millisecondsOf, signalOf } from "../arguments/read-arguments.ts";
+import { reportLockWait } from "../calls/call-report.ts";
+import { IN_BACKGROUND } from "../calls/delivery-limits.ts";
 import type { Job } from "../calls/job.ts";
 import { ReservedSession } from "../calls/session-pool.ts";
 import type { ClientCore } from "../client-core.ts";
@@ -130,16 +132,18 @@ export class LockWaiter {
     this.isBehindHolder = !entry.held;
     try {
       const granted = { since, validMs: entry.validMs };
-      const route = this.request.limit > 1 ? new WaiterRoute() : undefined;
-      const held =
-        entry.held && isFresh(core.world, granted)
-          ? granted
-          : await waitForTurn(core, entry, this.wait, route);
+      const held = entry.held && isFresh(core.world, granted) ? granted : await this.pollUntilHeld(entry);
       this.stop.signal.throwIfAborted();
       return held && new KvLock(core, this.request, entry, held, this.scope);
     } catch (error) {
-      await core.lifecycle.cleanUp(leaveQueueEventually(core, entry.place, this.request.ttlMs));
+      await core.lifecycle.cleanUp(leaveQueueEventually(core, entry.place, this.request.ttlMs, IN_BACKGROUND));
       throw error;
     }
+  }
+
+  private pollUntilHeld(entry: KvLockOk): Promise<Held | undefined> {
+    const route = this.request.limit > 1 ? new WaiterRoute() : undefined;
+    const poll = (): Promise<Held | undefined> => waitForTurn(this.core, entry, this.wait, route);
+    return entry.held ? poll() : reportLockWait(this.core.world, poll, this.stop.signal);
   }
 }

@@ -8,6 +8,14 @@ async function callsOf(client: Driver): Promise<string[]> {
   return (await client.ask("calls")).split(" ").map((call) => call.replace(/,\d+,\d+$/, ""));
 }
 
+/** Returns the operation, outcome and label of each foreground call that has ended since the last request. */
+async function foregroundCallsOf(client: Driver): Promise<string[]> {
+  return (await callsOf(client))
+    .map((call) => call.split(","))
+    .filter(([, , , , kind]) => kind === "foreground")
+    .map(([operation, outcome, , , , label]) => `${operation} ${outcome} ${label}`);
+}
+
 export const CALL_HOOK_SCENARIOS: Scenarios = {
   async "20.1, 20.2: the hook reports each call once, in its caller's context"({ drive, proxy, port }) {
     proxy.redirect(undefined);
@@ -91,6 +99,29 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     assert.match(await client.ask("calls"), "wait,OK,-,0,foreground");
   },
 
+  async "20.4: the wait for a lock that is not free is one call"({ drive, kv }) {
+    const client = drive();
+    const holder = await kv.lock("traced-lock", { ttlMs: LONG });
+    await client.says("report-calls → -", `start traced first lock traced-lock ${LONG} me → -`);
+    await repeatUntil(client, "waits-begun", /^1$/);
+    await client.says("cancel → -", "result → error ABORTED");
+    assert.equal(await foregroundCallsOf(client), ["lock OK first", "wait ABORTED first"]);
+    await client.says(`start traced second lock traced-lock ${LONG} me → -`);
+    await repeatUntil(client, "waits-begun", /^2$/);
+    await holder.release();
+    await client.says("result → #");
+    assert.equal(await foregroundCallsOf(client), ["lock OK second", "wait OK second"]);
+  },
+
+  async "20.2: a lock request that is cancelled in an outage ends with its caller"({ drive, proxy }) {
+    const client = drive();
+    proxy.redirect(undefined);
+    await client.says("report-calls → -", `start traced gone lock unreached ${LONG} me → -`);
+    await eventually("it tries to connect", () => proxy.connections || undefined);
+    await client.says("cancel → -", "result → error ABORTED");
+    assert.equal(await foregroundCallsOf(client), ["lock ABORTED gone"]);
+  },
+
   async "6.17, 20.4: only 32 waiters that have lost their entries rejoin at a time"({ drive, kv }) {
     const client = drive();
     const holder = await kv.lock("crowded", { ttlMs: LONG });
@@ -101,7 +132,8 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
       });
     await client.says("report-calls → -", "start crowd crowded 40 10000 → -");
     await Promise.all((await entries(40)).map((key) => kv.delete(key)));
-    await repeatUntil(client, "waits-begun", /^8$/);
+    // Each of the 40 old and 32 new entries waits for the lock, and 8 waiters wait to rejoin.
+    await repeatUntil(client, "waits-begun", /^80$/);
     await entries(32);
     await holder.release();
     await client.says("result → 40");
