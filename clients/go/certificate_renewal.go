@@ -27,6 +27,11 @@ func (c *Client) followCertificate(s *server) {
 	}
 }
 
+// hasCurrentCertificate is false if the client does not know the certificate, as behind a relay.
+func (c *Client) hasCurrentCertificate(conn *liveness.Conn) bool {
+	return c.certs != nil && conn.CertificateChain() == c.certs.Load().Chain
+}
+
 func (c *Client) replaceOutdatedConns(s *server) error {
 	chain := c.certs.Load().Chain
 	for _, l := range s.links() {

@@ -138,7 +138,7 @@ func call[Args, Res any](
 			return none, err
 		}
 		// Only a new handshake can present a renewed certificate (rule 19.2).
-		if conn := link.openConn(); conn != nil && isAnyOf(err, denials) && jobOf(ctx) != nil {
+		if conn := link.openConn(); conn != nil && isAnyOf(err, denials) && jobOf(ctx) != nil && !c.hasCurrentCertificate(conn) {
 			conn.Retire()
 		}
 		// A single impatient caller does not prove that the server has failed.

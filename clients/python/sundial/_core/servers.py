@@ -131,8 +131,13 @@ class Servers:
         """Moves new calls to new connections after a denial, because only a handshake shows a renewed certificate."""
         for connections in self._connections.values():
             for connection in connections:
-                if connection.was_denied and connection.is_available:
+                if connection.was_denied and connection.is_available and not self._has_current_certificate(connection):
                     connection.retire()
+
+    def _has_current_certificate(self, connection: Connection) -> bool:
+        """False if the client does not know the certificate, as behind a relay."""
+        certificates = self._cluster.certificates
+        return certificates is not None and not connection.has_other_chain(certificates.latest_chain())
 
     def lend(self) -> None:
         """Lends an idle connection to the preferred server, if there is one."""

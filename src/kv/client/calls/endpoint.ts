@@ -138,10 +138,14 @@ export class Endpoint {
     this.deniedLink = link;
   }
 
-  /** Moves new calls to a new connection if a call was denied, because only a handshake shows a renewed certificate. */
+  /**
+   * Moves new calls to a new connection if a call was denied, because only a handshake shows a renewed certificate. A
+   * connection that is known to have the current certificate stays.
+   */
   replaceDeniedLink(): void {
-    if (!this.isClosed && this.client !== undefined && this.client === this.deniedLink)
-      this.retire(this.client);
+    const { client } = this;
+    if (this.isClosed || client === undefined || client !== this.deniedLink) return;
+    if (client.hasOldCertificate?.() !== false) this.retire(client);
   }
 
   private switchTo(link: ServerLink, { cluster, server }: KvHeader): void {

@@ -148,7 +148,7 @@ export class ServerList {
     for (const list of lists) list.survey = this.survey;
   }
 
-  /** Makes the client's next calls avoid each connection on which a call was denied. */
+  /** Calls `Endpoint.replaceDeniedLink` for all connections of the client. */
   replaceDeniedConnections(): void {
     for (const list of this.shared.lists) for (const endpoint of list.endpoints) endpoint.replaceDeniedLink();
   }
