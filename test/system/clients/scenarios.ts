@@ -12,6 +12,7 @@ import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
 import { CLUSTER_BINDING_SCENARIOS } from "./scenarios/cluster-binding.ts";
 import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
+import { FALSE_SIGN_SCENARIOS, SECURE_FALSE_SIGN_SCENARIOS } from "./scenarios/false-signs.ts";
 import { JOB_SCENARIOS, SECURE_JOB_SCENARIOS } from "./scenarios/jobs.ts";
 import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
@@ -49,6 +50,8 @@ export const SCENARIOS: Scenarios = {
   ...JOB_SCENARIOS,
   ...SECURE_JOB_SCENARIOS,
   ...CALL_HOOK_SCENARIOS,
+  ...FALSE_SIGN_SCENARIOS,
+  ...SECURE_FALSE_SIGN_SCENARIOS,
 };
 
 /** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */
@@ -86,7 +89,8 @@ export function testScenarios(
     }
   };
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
-    const usesTls = name in CERTIFICATE_SCENARIOS || name in SECURE_JOB_SCENARIOS;
+    const usesTls =
+      name in CERTIFICATE_SCENARIOS || name in SECURE_JOB_SCENARIOS || name in SECURE_FALSE_SIGN_SCENARIOS;
     const lackOfTools = usesTls ? lackOf(CERTIFICATE_TOOLS_MISSING) : undefined;
     if (SELECTED.test(name)) testThatNeeds(lack ?? lackOfTools, `${language}: ${name}`, play(scenario));
   }

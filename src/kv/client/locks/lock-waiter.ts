@@ -136,7 +136,9 @@ export class LockWaiter {
       this.stop.signal.throwIfAborted();
       return held && new KvLock(core, this.request, entry, held, this.scope);
     } catch (error) {
-      await core.lifecycle.cleanUp(leaveQueueEventually(core, entry.place, this.request.ttlMs, IN_BACKGROUND));
+      await core.lifecycle.cleanUp(
+        leaveQueueEventually(core, entry.place, this.request.ttlMs, IN_BACKGROUND),
+      );
       throw error;
     }
   }

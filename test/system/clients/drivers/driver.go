@@ -677,6 +677,16 @@ func nested(ctx context.Context, key string) error {
 	return err
 }
 
+func hangInSecondRun(ctx context.Context, key string) error {
+	_, err := incrementAround(ctx, key, func(run int) error {
+		if run == 2 {
+			<-ctx.Done()
+		}
+		return nil
+	})
+	return err
+}
+
 func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	numbers, err := kv.WithCodec(client.Namespace(prefix), kv.JSON[int]()).Cache(ctx, kv.Span{}, kv.CacheOptions{})
 	if err != nil {
@@ -790,6 +800,8 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return len(failures), errors.Join(failures...)
 	case "nested":
 		err = nested(ctx, key)
+	case "stuck":
+		err = errors.Join(concurrently(number(w[0]), func() error { return hangInSecondRun(ctx, key) })...)
 	case "contend":
 		return race(number(w[0]), func() (int64, error) { return increment(ctx, key) }), nil
 	default:

@@ -154,6 +154,11 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
       return read.join(" ");
     }, limits());
   },
+  /** Runs concurrent updates of a key whose callbacks never return from their second run. */
+  stuck(key, count) {
+    const hang = (run: number): unknown => run === 2 && new Promise(() => {});
+    return Promise.all(Array.from({ length: Number(count) }, () => increment(kv(), key, hang)));
+  },
   /** Runs concurrent updates that each add 1 to a key, and counts their distinct results. */
   async contend(key, count) {
     return new Set(await Promise.all(Array.from({ length: Number(count) }, () => increment(kv(), key)))).size;

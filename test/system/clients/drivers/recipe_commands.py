@@ -127,6 +127,8 @@ class RecipeCommands:
             case ["steps", *steps]:
                 self.runs = 0
                 return await call(kv.update, callback(lambda tx: self.run_steps(tx, steps)))
+            case ["stuck", key, count]:
+                await asyncio.gather(*(hang_in_second_run(kv, key) for _ in range(int(count))))
             case ["contend", key, count]:
                 return len(set(await asyncio.gather(*(increment(kv, key) for _ in range(int(count))))))
             case ["backlog", key, count, milliseconds]:
@@ -248,6 +250,17 @@ async def increment_nested(kv: Dynamic, key: str) -> None:
         if next(runs) <= 2:
             await increment(kv, key)
         put_sum(tx, key, pair)
+
+    await call(kv.update, callback(work))
+
+
+async def hang_in_second_run(kv: Dynamic, key: str) -> None:
+    runs = itertools.count(1)
+
+    async def work(tx: Dynamic) -> None:
+        put_sum(tx, key, await uncancelled(tx.get, key))
+        if next(runs) == 2:
+            await asyncio.Event().wait()
 
     await call(kv.update, callback(work))
 

@@ -24,6 +24,10 @@ class OwnLocks(unittest.IsolatedAsyncioTestCase):
         self.addAsyncCleanup(self.kv.close)
         self.addAsyncCleanup(self.old.close)
 
+    async def test_the_error_for_a_limit_names_the_server_that_is_too_old(self) -> None:
+        with self.assertRaisesRegex(sundial.UnavailableError, f"too old.*{OLD_ADDRESS}"):
+            await self.old.lock("own/limited", limit=4)
+
     async def start_txn(self, *steps: Any) -> tuple[asyncio.Task[Any], asyncio.Future[None]]:  # noqa: ANN401
         """Returns once a transaction is applied. Its response is delayed until the future is done."""
         applied = asyncio.Event()

@@ -130,6 +130,17 @@ export const UPDATE_SCENARIOS: Scenarios = {
     assert.is(warnings.length, 1);
   },
 
+  async "16.6: stuck callbacks delay another update by one timeout in all"({ drive, proxy, kv }) {
+    const client = drive({ timeoutMs: 3_000 });
+    await repeatUntil(client, "get stuck", /^-$/);
+    // The delay lets all of them read before the first commit.
+    proxy.delayMs = 100;
+    await client.says("start stuck stuck 40 → -");
+    await eventually("the first has committed", () => kv.get("stuck"));
+    // With one timeout for each, the driver would be killed as stuck.
+    await repeatUntil(client, "steps get,stuck put,stuck,0", /^\d+$/);
+  },
+
   async "16.7: updates of several keys meet in the queue of the key that they share"({ drive }) {
     const client = drive();
     const orders = Array.from({ length: 60 }, (_, at) => at);
