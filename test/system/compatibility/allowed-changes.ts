@@ -17,6 +17,26 @@ export interface AllowedChange {
 }
 
 export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
+  "queues-keep-their-order": {
+    wrongResult:
+      "One timeout reordered a client's queued calls, and each stuck update callback delayed the others by a timeout.",
+    concerns: /overload|update/,
+    row: [
+      "queues more calls than a client can send, or has update callbacks that get stuck",
+      "has its calls sent in order, unless the oldest cannot finish in time. After a callback has been stuck for the client's timeout, all waiting updates of its key run their callbacks again.",
+      "None.",
+    ],
+  },
+  "lock-wait-is-reported": {
+    wrongResult:
+      "The call hook left out the wait for a lock, and reported calls in the foreground after their caller had left.",
+    concerns: /call-hook/,
+    row: [
+      "observes the calls of a client that waits for locks",
+      "also gets a `wait` call for a lock that is not free. A cancelled request ends as `ABORTED`, and the deletion of its entry is a background call.",
+      "Leave out `wait` if you measure the servers' latency.",
+    ],
+  },
   "status-shows-own-memory": {
     wrongResult:
       "The table of `status` counted mapped files, which the system can drop, as a server's memory.",

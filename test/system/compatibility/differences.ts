@@ -47,6 +47,24 @@ const NEW_RESOURCES = {
 };
 
 export const TEST_EDITS: readonly TestEdit[] = [
+  {
+    cites: "queues-keep-their-order",
+    file: "test/system/clients/python/test_overload.py",
+    released: "yields_at -= 30",
+    today: "deadline -= 30",
+  },
+  {
+    cites: "queues-keep-their-order",
+    file: "test/system/clients/python/test_overload.py",
+    released: "[await young, await old]",
+    today: "[await old, await young]",
+  },
+  {
+    cites: "lock-wait-is-reported",
+    file: "test/system/clients/scenarios/call-hook.ts",
+    released: "/^8$/",
+    today: "/^80$/",
+  },
   ...Object.entries(NEW_RESOURCES).map(([next, rows]) => ({
     cites: "addition",
     file: "released/src/kv/protocol/resources.ts",

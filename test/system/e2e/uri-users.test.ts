@@ -114,7 +114,9 @@ async function checkUriUsers(address: string, httpPort: number, audit: string): 
     assert.match(await as("namesake", "whoami"), `user:${WEB}\n`);
 
     // No common name is needed to set the cluster up, and the setting alone restricts nobody.
+    await as("ops", "access revoke setting:uri-users", 1);
     await as("ops", "access uri-users on");
+    await as("ops", "access revoke setting:uri-users", 2);
     await as("namesake", "put open 1");
     await as("ops", `access grant user:${OPS} admin user:ann admin user:${WEB} read,write web/`);
     await as("ops", `access grant user:${LONG} read,write long/ user:both admin`);

@@ -103,9 +103,11 @@ export async function accessRevoke(
   rights: string | undefined,
   prefix: string | undefined,
 ): Promise<void> {
-  const who = parseWho(whoText);
   const client = context.connect();
   const { rights: all } = await client.access.list();
+  // While the setting is off, its name is like any other name without permissions.
+  const isUnusedSetting = isUriUsers({ who: whoText }) && !all.some(isUriUsers);
+  const who = isUnusedSetting ? whoText : parseWho(whoText);
   const may = rights === undefined ? ALL : mayOf(rights);
   const start = prefix === undefined ? undefined : Buffer.from(parseData(prefix, context.options.hex));
   const revoked = all
