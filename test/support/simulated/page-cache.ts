@@ -22,7 +22,7 @@ export class SimulatedPageCache implements RecordLoader {
   readonly concurrency = 8;
   isCold = true;
   /** The records whose reads would have blocked the event loop. */
-  readonly faults = new Set<number>();
+  readonly faults: Set<number> = new Set();
   /** The number of loads, and the number of records in them. */
   loads = 0;
   loadedRecords = 0;

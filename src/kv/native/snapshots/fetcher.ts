@@ -58,7 +58,7 @@ export interface FetchedSnapshot {
 
 export interface SnapshotFetcherParts {
   readonly raft: Pick<Raft, "commitIndex" | "role">;
-  readonly store: Pick<MvccStore, "receiveSnapshot">;
+  readonly store: Pick<MvccStore, "receiveSnapshot" | "cold">;
   readonly peers: { snapshotsOf(server: ServerId): SnapshotPeer | undefined };
   readonly clock: Clock;
   /** The size of a full piece. Smaller pieces are combined up to this size, because each write syncs the disk. */
@@ -221,7 +221,10 @@ export class SnapshotFetcher {
     offer: RaftSnapshotOpenOk,
     incoming: IncomingSnapshot,
   ): Promise<boolean> {
-    while (incoming.takeLeftovers(offer.revision)) await this.pause();
+    while (incoming.takeLeftovers(offer.revision)) {
+      await this.parts.store.cold.loadSlice(incoming.nextRevision, offer.revision);
+      await this.pause();
+    }
     let asking = this.askRecords(peer, offer, incoming.nextRevision);
     for (;;) {
       this.reportProgress(from, offer, incoming);

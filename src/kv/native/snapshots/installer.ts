@@ -107,7 +107,10 @@ export class SnapshotInstaller {
     const configuration = { index: membership.cluster.index, data: encodeConfiguration(membership.cluster) };
     raft.restore({ index: appliedIndex, term: appliedTerm }, configuration, term);
     node.wake();
-    while (machine.store.catchUp(pieceBytes)) await this.pause();
+    while (machine.store.catchUp(pieceBytes)) {
+      await this.pause();
+      await machine.store.prepareCatchUp();
+    }
     machine.restore(position, await this.sectionsOf(stateItems));
     checkpointer.restored(appliedIndex);
     return true;

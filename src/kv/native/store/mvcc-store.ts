@@ -486,6 +486,11 @@ export class MvccStore {
     return false;
   }
 
+  /** Brings the records for the next call of `catchUp` into memory. */
+  prepareCatchUp(): Promise<void> {
+    return this.cold.loadSlice(this.nextCounted, this.savedRevision);
+  }
+
   /** Adds a snapshot record to the index and returns its change, or undefined if an earlier record is missing. */
   private loadRecord(revision: number, item: Uint8Array): Change | undefined {
     const snapshotChain = this.snapshotChain!;

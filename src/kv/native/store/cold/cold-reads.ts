@@ -2,10 +2,12 @@
  * This folder keeps the event loop from waiting for the disk when the store is larger than the page cache (ADR 60).
  * Start reading at `ColdReads.read`.
  */
+
+import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../gen/kv.ts";
 import { COLD_ROUND_BYTES, COLD_SCAN_RECORDS } from "../../policy.ts";
 import type { RecordLoader } from "../format/record-loader.ts";
 import type { RecordStore } from "../format/record-store.ts";
-import { BACKGROUND, DiskQueue, type Reader } from "./disk-queue.ts";
+import { APPLYING, BACKGROUND, DiskQueue, type Reader } from "./disk-queue.ts";
 import { RecordsNeeded } from "./records-needed.ts";
 import { WaitingRead } from "./waiting-read.ts";
 
@@ -148,6 +150,19 @@ export class ColdReads {
       });
     if (missing !== undefined)
       throw new RecordsNeeded({ first: missing, last, limitRecords, limitBytes: COLD_ROUND_BYTES });
+  }
+
+  /** In a cold store, loads the next slice of a scan that cannot be interrupted. */
+  async loadSlice(first: number, last: number): Promise<void> {
+    if (!this.isCold || first > last) return;
+    // A slice can continue to the end of a transaction.
+    const span = {
+      first,
+      last,
+      limitRecords: COLD_SCAN_RECORDS + KV_OPS_MAX,
+      limitBytes: COLD_ROUND_BYTES + KV_ITEM_MAX,
+    };
+    await this.loader!.loadSpan(span, this.queue.turnsOf(APPLYING));
   }
 
   /** Loads what a commit reads in order to remove these records. */
