@@ -492,7 +492,7 @@ export const HASH_CHECK_FIRST_MS = 100;
 export const HASH_CHECK_MAX_MS = 10_000;
 /** The pause between verifying two batches of records on an idle store. A batch takes 1 to 2 ms. */
 export const SCRUB_IDLE_PAUSE_MS = 50;
-/** The pause between verifying two batches of records on a busy store. */
+/** The pause between verifying two batches of records on a busy store, or on one that is read from the disk. */
 export const SCRUB_BUSY_PAUSE_MS = 1_000;
 /** The pause between two passes over all records. */
 export const SCRUB_REST_MS = 86_400_000;

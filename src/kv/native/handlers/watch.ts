@@ -57,6 +57,8 @@ const FIRST_SCAN_CHANGES = 200;
 const INDEXED_CHANGES_MIN = 32;
 /** How many keys and changes one watch may visit in the key index. */
 const INDEX_LOOKS_MAX = 1_000;
+/** The same for a cold store, where a scan would read all the missed changes from the disk. */
+const COLD_INDEX_LOOKS_MAX = 10_000;
 const RANDOM_RANGE = 2 ** 53;
 
 const TOO_MANY = "too many clients are watching at this server; try another server";
@@ -218,7 +220,8 @@ function candidatesFor(
 ): SpanRecords | undefined {
   const missed = store.revision + 1 - from;
   if (isInstalling || missed < INDEXED_CHANGES_MIN) return undefined;
-  return store.spans.recordsFrom(spans.map(keyOrSpan), from, Math.min(missed, INDEX_LOOKS_MAX));
+  const looksMax = store.cold.isCold ? COLD_INDEX_LOOKS_MAX : INDEX_LOOKS_MAX;
+  return store.spans.recordsFrom(spans.map(keyOrSpan), from, Math.min(missed, looksMax));
 }
 
 function interestOf(machine: StateMachine, args: KvWatchArgs): Interest {

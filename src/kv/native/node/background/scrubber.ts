@@ -16,7 +16,7 @@ const NARROWING = 4;
 const WIDENING = 1.25;
 
 export interface ScrubberParts {
-  readonly store: Pick<MvccStore, "revision" | "savedRevision" | "checkRecords">;
+  readonly store: Pick<MvccStore, "revision" | "savedRevision" | "checkRecords" | "cold">;
   readonly hashCheck: Pick<HashCheck, "compareRecords">;
   readonly clock: Clock;
   readonly onFailure: (error: unknown) => void;
@@ -97,6 +97,6 @@ export class Scrubber {
     if (comparison === "partly") this.restMs = Math.min(SCRUB_REST_MS, SCRUB_SHORT_REST_MS);
     this.width = Math.ceil(this.width * WIDENING);
     this.first = span.last + 1;
-    this.continueAfter(isBusy ? SCRUB_BUSY_PAUSE_MS : SCRUB_IDLE_PAUSE_MS);
+    this.continueAfter(isBusy || store.cold.isCold ? SCRUB_BUSY_PAUSE_MS : SCRUB_IDLE_PAUSE_MS);
   }
 }

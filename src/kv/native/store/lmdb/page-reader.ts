@@ -1,8 +1,16 @@
 import { LruCache } from "../../../../base/lru-cache.ts";
 import type { DiskTurn } from "../format/record-loader.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
-import { type LmdbTree, PAGE_HEADER_BYTES, treeAt } from "./lmdb-trees.ts";
-import { type Extent, TreePage } from "./tree-page.ts";
+import { type LmdbTree, LmdbTreeError, PAGE_HEADER_BYTES, treeAt } from "./lmdb-trees.ts";
+import {
+  type Child,
+  type Extent,
+  type ParsePage,
+  parseBranch,
+  parseDatabases,
+  parseLeaf,
+  type Value,
+} from "./tree-page.ts";
 
 /** Fills `target` from a byte offset of the file. */
 export type ReadFile = (target: Buffer, position: number) => Promise<unknown>;
@@ -12,13 +20,16 @@ const DATABASES_AT = PAGE_HEADER_BYTES + 72;
 const TRANSACTION_AT = PAGE_HEADER_BYTES + 128;
 /** The most pages between two wanted pages that are read along, to save a disk read. */
 const GAP_PAGES_MAX = 2;
-const READ_BYTES_MAX = 512 << 10;
+const READ_BYTES_MAX = 256 << 10;
 /** More than the largest record. It bounds what a malformed leaf can make the server read. */
 const VALUE_BYTES_MAX = 4 << 20;
-const BRANCHES_KEPT = 64;
+const BRANCHES_KEPT = 32;
 
-/** The target of all reads whose bytes are not needed. The system provides its memory when it is first written. */
-const DISCARDED = Buffer.allocUnsafeSlow(READ_BYTES_MAX);
+/**
+ * The buffers that no read is using. There are as many as reads have run at once. New buffers for each read would
+ * cause frequent full garbage collections.
+ */
+const spareBuffers: Buffer[] = [];
 
 /**
  * Reads pages of an LMDB file without its mapping, and adjacent pages together. It remembers the upper parts of the
@@ -27,8 +38,8 @@ const DISCARDED = Buffer.allocUnsafeSlow(READ_BYTES_MAX);
 export class PageReader {
   private readonly readFile: ReadFile;
   private readonly pageBytes: number;
-  private readonly branches = new LruCache<number, TreePage>(BRANCHES_KEPT);
-  private databases: TreePage | undefined;
+  private readonly branches = new LruCache<number, Child[]>(BRANCHES_KEPT);
+  private databases: Map<string, LmdbTree> | undefined;
 
   constructor(readFile: ReadFile, pageBytes: number) {
     this.readFile = readFile;
@@ -38,56 +49,66 @@ export class PageReader {
   /** Returns a database as of the last commit. */
   async database(name: string, turn: DiskTurn): Promise<LmdbTree> {
     this.databases ??= await turn(async () => this.databases ?? this.readDatabases());
-    return this.databases.database(name);
+    const tree = this.databases.get(name);
+    if (tree === undefined) throw new LmdbTreeError(`there is no database "${name}"`);
+    return tree;
   }
 
-  async branch(number: number, turn: DiskTurn): Promise<TreePage> {
-    const read = async (): Promise<TreePage> => this.branches.get(number) ?? this.readPage(number);
-    const page = this.branches.get(number) ?? (await turn(read));
-    this.branches.set(number, page);
-    return page;
+  async branch(number: number, turn: DiskTurn): Promise<readonly Child[]> {
+    const known = this.branches.get(number);
+    if (known !== undefined) return known;
+    const children = await turn(async () => this.branches.get(number) ?? this.readPage(number, parseBranch));
+    this.branches.set(number, children);
+    return children;
   }
 
-  /** Returns pages in the order of their numbers in the argument. */
-  async pages(numbers: readonly number[], turn: DiskTurn): Promise<TreePage[]> {
+  /** Returns the leaf for each number. A number can occur many times. */
+  async leaves(numbers: readonly number[], turn: DiskTurn): Promise<Value[][]> {
     const { pageBytes } = this;
+    const leaves = new Map(numbers.map((number): [number, Value[]] => [number, []]));
+    const parseRun = (first: number, bytes: Buffer): void => {
+      for (let at = 0, number = first; at < bytes.length; at += pageBytes, number++)
+        if (leaves.has(number)) leaves.set(number, parseLeaf(bytes.subarray(at, at + pageBytes), number));
+    };
     const runs = this.joined(numbers.map((page) => ({ page, count: 1 })));
-    const contents = await Promise.all(runs.map((run) => turn(() => this.read(run))));
-    return numbers.map((number) => {
-      const run = runs.findLastIndex(({ page }) => page <= number);
-      const at = (number - runs[run]!.page) * pageBytes;
-      return new TreePage(contents[run]!.subarray(at, at + pageBytes), number);
-    });
+    await Promise.all(runs.map((run) => turn(() => this.read(run, (bytes) => parseRun(run.page, bytes)))));
+    return numbers.map((number) => leaves.get(number)!);
   }
 
   /** Brings pages into the page cache. */
   async touch(extents: readonly Extent[], turn: DiskTurn): Promise<void> {
-    const { pageBytes } = this;
-    const reads: Promise<unknown>[] = [];
-    for (const { page, count } of this.joined(extents)) {
-      const bytes = Math.min(count * pageBytes, VALUE_BYTES_MAX);
-      for (let at = 0; at < bytes; at += READ_BYTES_MAX)
-        reads.push(turn(() => this.readFile(DISCARDED.subarray(0, bytes - at), page * pageBytes + at)));
-    }
-    await Promise.all(reads);
+    const partPages = READ_BYTES_MAX / this.pageBytes;
+    const parts: Extent[] = [];
+    for (const { page, count } of this.joined(extents))
+      for (let at = 0; at < count && at * this.pageBytes < VALUE_BYTES_MAX; at += partPages)
+        parts.push({ page: page + at, count: Math.min(partPages, count - at) });
+    await Promise.all(parts.map((part) => turn(() => this.read(part, () => {}))));
   }
 
   /** Reads the list of databases, which fits into one leaf. */
-  private async readDatabases(): Promise<TreePage> {
-    const first = new LmdbNumbers(await this.read({ page: 0, count: 2 }));
-    const second = first.from(this.pageBytes);
-    const newer = second.u64(TRANSACTION_AT) > first.u64(TRANSACTION_AT) ? second : first;
-    return this.readPage(treeAt(newer, DATABASES_AT).root);
+  private async readDatabases(): Promise<Map<string, LmdbTree>> {
+    const { root } = await this.read({ page: 0, count: 2 }, (bytes) => {
+      const first = new LmdbNumbers(bytes);
+      const second = first.from(this.pageBytes);
+      return treeAt(second.u64(TRANSACTION_AT) > first.u64(TRANSACTION_AT) ? second : first, DATABASES_AT);
+    });
+    return this.readPage(root, parseDatabases);
   }
 
-  private async readPage(page: number): Promise<TreePage> {
-    return new TreePage(await this.read({ page, count: 1 }), page);
+  private readPage<Content>(page: number, parse: ParsePage<Content>): Promise<Content> {
+    return this.read({ page, count: 1 }, (bytes) => parse(bytes, page));
   }
 
-  private async read({ page, count }: Extent): Promise<Buffer> {
-    const bytes = Buffer.allocUnsafeSlow(count * this.pageBytes);
-    await this.readFile(bytes, page * this.pageBytes);
-    return bytes;
+  /** Reads pages, and passes them to `parse`, which must not keep the bytes. */
+  private async read<Content>({ page, count }: Extent, parse: (bytes: Buffer) => Content): Promise<Content> {
+    const buffer = spareBuffers.pop() ?? Buffer.allocUnsafeSlow(READ_BYTES_MAX);
+    try {
+      const bytes = buffer.subarray(0, count * this.pageBytes);
+      await this.readFile(bytes, page * this.pageBytes);
+      return parse(bytes);
+    } finally {
+      spareBuffers.push(buffer);
+    }
   }
 
   /** Sorts extents, and joins those that one read can fetch. */

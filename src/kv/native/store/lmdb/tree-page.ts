@@ -1,3 +1,4 @@
+/** Parses the branches and leaves of an LMDB tree. The results do not refer to the bytes, so that buffers can be reused. */
 import { LmdbNumbers } from "./lmdb-numbers.ts";
 import {
   BIG_DATA,
@@ -11,81 +12,78 @@ import {
   treeAt,
 } from "./lmdb-trees.ts";
 
+const REVISION_BYTES = 8;
+
 /** Consecutive pages of a file. */
 export interface Extent {
   readonly page: number;
   readonly count: number;
 }
 
-/** A copy of a branch or leaf of an LMDB tree. Its nodes are numbered from 0. A malformed node throws RangeError. */
-export class TreePage {
-  readonly isLeaf: boolean;
-  readonly nodeCount: number;
-  private readonly bytes: Buffer;
-  private readonly numbers: LmdbNumbers;
+/** A node of a branch. In the tree of records, `revision` is a lower bound for the records below it. */
+export interface Child {
+  readonly revision: number;
+  readonly page: number;
+}
 
-  /** @throws LmdbTreeError if the bytes are not the branch or leaf with this number */
-  constructor(bytes: Buffer, number: number) {
-    this.bytes = bytes;
-    this.numbers = new LmdbNumbers(bytes);
-    const kind = this.numbers.u16(18) & KIND_MASK;
-    if (this.numbers.u64(0) !== number || (kind !== LEAF && kind !== BRANCH))
-      throw new LmdbTreeError(`page ${number} is no part of a tree`);
-    this.isLeaf = kind === LEAF;
-    this.nodeCount = this.numbers.u16(20) >>> 1;
-  }
+/** A node of a leaf. */
+export interface Value {
+  readonly revision: number;
+  readonly bytes: number;
+  /** The pages of the value, or undefined if it is in the leaf itself. */
+  readonly overflow: Extent | undefined;
+}
 
-  /** Returns a node's key in the tree of records. The first node of a branch has no key. */
-  revisionOf(node: number): number {
-    const at = this.offsetOf(node) + NODE_HEADER_BYTES;
-    return this.bytes.readUInt32BE(at) * 2 ** 32 + this.bytes.readUInt32BE(at + 4);
-  }
+/** Parses the page with this number. It throws if the bytes are another page, or are malformed. */
+export type ParsePage<Content> = (bytes: Buffer, number: number) => Content;
 
-  /** Returns the last node whose key is at most `revision`, or the first node if there is none. */
-  find(revision: number): number {
-    let low = 0;
-    let high = this.nodeCount - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (this.revisionOf(middle) <= revision) low = middle;
-      else high = middle - 1;
-    }
-    return low;
-  }
+export const parseBranch: ParsePage<Child[]> = (bytes, number) => {
+  const page = new LmdbNumbers(bytes);
+  return nodesOf(page, number, BRANCH).map((node) => ({
+    revision: revisionAt(bytes, page, node),
+    page: page.u32(node) + page.u16(node + 4) * 2 ** 32,
+  }));
+};
 
-  /** Returns the number of the page to which a node of a branch points. */
-  childOf(node: number): number {
-    const at = this.offsetOf(node);
-    return this.numbers.u32(at) + this.numbers.u16(at + 4) * 2 ** 32;
-  }
+export const parseLeaf: ParsePage<Value[]> = (bytes, number) => {
+  const page = new LmdbNumbers(bytes);
+  return nodesOf(page, number, LEAF).map((node) => {
+    const valueBytes = page.u32(node);
+    const count = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / bytes.length);
+    const isBig = (page.u16(node + 4) & BIG_DATA) !== 0;
+    const overflow = isBig ? { page: page.u64(endOfKey(page, node)), count } : undefined;
+    return { revision: revisionAt(bytes, page, node), bytes: valueBytes, overflow };
+  });
+};
 
-  valueBytesOf(node: number): number {
-    return this.numbers.u32(this.offsetOf(node));
+/** Parses the leaf that lists the databases. LMDB stores each name with a terminating zero byte. */
+export const parseDatabases: ParsePage<Map<string, LmdbTree>> = (bytes, number) => {
+  const page = new LmdbNumbers(bytes);
+  const databases = new Map<string, LmdbTree>();
+  for (const node of nodesOf(page, number, LEAF)) {
+    const valueAt = endOfKey(page, node);
+    databases.set(bytes.toString("latin1", node + NODE_HEADER_BYTES, valueAt - 1), treeAt(page, valueAt));
   }
+  return databases;
+};
 
-  /** Returns the pages of a leaf's value, or undefined if the value is in the leaf itself. */
-  overflowOf(node: number): Extent | undefined {
-    if ((this.numbers.u16(this.offsetOf(node) + 4) & BIG_DATA) === 0) return undefined;
-    const count = Math.ceil((PAGE_HEADER_BYTES + this.valueBytesOf(node)) / this.bytes.length);
-    return { page: this.numbers.u64(this.valueOffsetOf(node)), count };
-  }
+/** Returns the offsets of a page's nodes, in the order of their keys. */
+function nodesOf(page: LmdbNumbers, number: number, kind: number): number[] {
+  if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
+    throw new LmdbTreeError(`page ${number} has the wrong number or type`);
+  const nodes: number[] = [];
+  const end = PAGE_HEADER_BYTES + page.u16(20);
+  for (let at = PAGE_HEADER_BYTES; at < end; at += 2) nodes.push(PAGE_HEADER_BYTES + page.u16(at));
+  return nodes;
+}
 
-  /** Looks up a database in the leaf that lists them. LMDB stores each name with a terminating zero byte. */
-  database(name: string): LmdbTree {
-    for (let node = 0; node < this.nodeCount; node++) {
-      const valueAt = this.valueOffsetOf(node);
-      const key = this.bytes.toString("latin1", this.offsetOf(node) + NODE_HEADER_BYTES, valueAt);
-      if (key === `${name}\0`) return treeAt(this.numbers, valueAt);
-    }
-    throw new LmdbTreeError(`there is no database "${name}"`);
-  }
+function endOfKey(page: LmdbNumbers, node: number): number {
+  return node + NODE_HEADER_BYTES + page.u16(node + 6);
+}
 
-  private offsetOf(node: number): number {
-    return PAGE_HEADER_BYTES + this.numbers.u16(PAGE_HEADER_BYTES + 2 * node);
-  }
-
-  private valueOffsetOf(node: number): number {
-    const at = this.offsetOf(node);
-    return at + NODE_HEADER_BYTES + this.numbers.u16(at + 6);
-  }
+/** Returns a node's key, or 0 if it is no revision. The first node of a branch has no key. */
+function revisionAt(bytes: Buffer, page: LmdbNumbers, node: number): number {
+  if (page.u16(node + 6) !== REVISION_BYTES) return 0;
+  const at = node + NODE_HEADER_BYTES;
+  return bytes.readUInt32BE(at) * 2 ** 32 + bytes.readUInt32BE(at + 4);
 }

@@ -1,7 +1,7 @@
 import type { DiskTurn, SpanToLoad } from "../format/record-loader.ts";
-import { type LmdbTree, LmdbTreeError } from "./lmdb-trees.ts";
+import { LmdbTreeError } from "./lmdb-trees.ts";
 import type { PageReader } from "./page-reader.ts";
-import type { Extent, TreePage } from "./tree-page.ts";
+import type { Child, Extent, Value } from "./tree-page.ts";
 
 /** The names of the databases in the file (`idl/store.x`). */
 const RECORDS = "records";
@@ -9,12 +9,6 @@ const STATE_ITEMS = "sessions";
 /** The number of leaves that a scan reads first. The next batches are larger, unless the values turn out to be large. */
 const FIRST_LEAVES = 4;
 const LEAVES_MAX = 128;
-
-/** A leaf, and a lower bound for its revisions. */
-interface LeafPlace {
-  readonly page: number;
-  readonly lowest: number;
-}
 
 /**
  * Reads the pages that LMDB would read for some records, which leaves them in the page cache. It holds no transaction,
@@ -42,14 +36,13 @@ export class TreeWalk {
       const branches = await this.branches(reader, pages);
       pages = revisions.map((revision, at) => {
         const branch = branches[at]!;
-        const node = branch.find(revision);
-        if (isRemoval) others.push({ page: branch.childOf(node === 0 ? 1 : node - 1), count: 1 });
-        return branch.childOf(node);
+        const node = childFor(branch, revision);
+        if (isRemoval) others.push({ page: branch[node === 0 ? 1 : node - 1]!.page, count: 1 });
+        return branch[node]!.page;
       });
     }
-    for (const [at, leaf] of (await this.leaves(reader, pages)).entries()) {
-      const node = leaf.find(revisions[at]!);
-      const value = leaf.revisionOf(node) === revisions[at] ? leaf.overflowOf(node) : undefined;
+    for (const [at, leaf] of (await reader.leaves(pages, turn)).entries()) {
+      const value = leaf.find(({ revision }) => revision === revisions[at])?.overflow;
       if (value !== undefined) others.push(isRemoval ? { ...value, count: 1 } : value);
     }
     if (others.length > 0) await reader.touch(others, turn);
@@ -61,14 +54,12 @@ export class TreeWalk {
     let records = 0;
     let bytes = 0;
     let end: number | undefined;
-    const add = (leaf: TreePage): void => {
-      for (let node = 0; node < leaf.nodeCount && end === undefined; node++) {
-        const revision = leaf.revisionOf(node);
-        if (revision < first) continue;
-        const value = leaf.overflowOf(node);
-        if (value !== undefined) values.push(value);
+    const add = (leaf: readonly Value[]): void => {
+      for (const { revision, overflow, bytes: valueBytes } of leaf) {
+        if (revision < first || end !== undefined) continue;
+        if (overflow !== undefined) values.push(overflow);
         records += 1;
-        bytes += leaf.valueBytesOf(node);
+        bytes += valueBytes;
         if (revision >= last || records >= limitRecords || bytes >= limitBytes) end = revision;
       }
     };
@@ -77,14 +68,14 @@ export class TreeWalk {
       const doneShare = Math.max(records / limitRecords, bytes / limitBytes);
       const leavesLeft = doneShare === 0 ? FIRST_LEAVES : Math.ceil(leavesRead / doneShare - leavesRead);
       const reader = this.reader();
-      const { places, after } = await this.leavesFrom(reader, next);
-      const batch = places
+      const { leaves, after } = await this.leavesFrom(reader, next);
+      const batch = leaves
         .slice(0, Math.max(1, Math.min(leavesLeft, limitRecords, LEAVES_MAX)))
-        .filter(({ lowest }, at) => at === 0 || lowest <= last)
+        .filter(({ revision }, at) => at === 0 || revision <= last)
         .map(({ page }) => page);
-      for (const leaf of await this.leaves(reader, batch)) add(leaf);
+      for (const leaf of await reader.leaves(batch, this.turn)) add(leaf);
       leavesRead += batch.length;
-      const following = places[batch.length]?.lowest ?? after;
+      const following = leaves[batch.length]?.revision ?? after;
       if (following <= next) throw new LmdbTreeError("the keys of a branch are out of order");
       next = following;
     }
@@ -94,25 +85,21 @@ export class TreeWalk {
 
   async loadStateItems(): Promise<void> {
     const reader = this.reader();
-    const tree = await reader.database(STATE_ITEMS, this.turn);
-    if (tree.depth > 0) await this.loadBelow(reader, [tree.root], tree.depth);
+    const { root, depth } = await reader.database(STATE_ITEMS, this.turn);
+    if (depth > 0) await this.loadBelow(reader, [root], depth);
   }
 
-  /** Loads pages of one level of a tree, and all that they point to. */
-  private async loadBelow(
-    reader: PageReader,
-    numbers: readonly number[],
-    depth: LmdbTree["depth"],
-  ): Promise<void> {
-    for (const page of await reader.pages(numbers, this.turn)) {
-      const nodes = Array.from({ length: page.nodeCount }, (_, node) => node);
-      if (page.isLeaf) {
-        const values = nodes.flatMap((node) => page.overflowOf(node) ?? []);
-        await reader.touch(values, this.turn);
-      } else if (depth > 1) {
-        const children = nodes.map((node) => page.childOf(node));
-        await this.loadBelow(reader, children, depth - 1);
-      }
+  /** Loads pages of one level of a tree, and all that they point to. Leaves have level 1. */
+  private async loadBelow(reader: PageReader, pages: readonly number[], level: number): Promise<void> {
+    const { turn } = this;
+    if (level === 1) {
+      const overflows = (await reader.leaves(pages, turn)).flat().flatMap(({ overflow }) => overflow ?? []);
+      await reader.touch(overflows, turn);
+      return;
+    }
+    for (const branch of pages) {
+      const children = (await reader.branch(branch, turn)).map(({ page }) => page);
+      await this.loadBelow(reader, children, level - 1);
     }
   }
 
@@ -120,32 +107,27 @@ export class TreeWalk {
   private async leavesFrom(
     reader: PageReader,
     revision: number,
-  ): Promise<{ readonly places: LeafPlace[]; readonly after: number }> {
+  ): Promise<{ readonly leaves: readonly Child[]; readonly after: number }> {
     const { root, depth } = await reader.database(RECORDS, this.turn);
-    let places: LeafPlace[] = depth === 0 ? [] : [{ page: root, lowest: revision }];
+    let siblings: readonly Child[] = depth === 0 ? [] : [{ page: root, revision }];
     let after = Number.POSITIVE_INFINITY;
     for (let level = depth; level > 1; level--) {
-      after = places[1]?.lowest ?? after;
-      const branch = (await this.branches(reader, [places[0]!.page]))[0]!;
-      const found = branch.find(revision);
-      places = [{ page: branch.childOf(found), lowest: revision }];
-      for (let node = found + 1; node < branch.nodeCount; node++)
-        places.push({ page: branch.childOf(node), lowest: branch.revisionOf(node) });
+      after = siblings[1]?.revision ?? after;
+      const branch = await reader.branch(siblings[0]!.page, this.turn);
+      siblings = branch.slice(childFor(branch, revision));
     }
-    return { places, after };
+    return { leaves: siblings, after };
   }
 
   /** Returns the branch for each number. A number can occur many times. */
-  private async branches(reader: PageReader, numbers: readonly number[]): Promise<TreePage[]> {
+  private async branches(reader: PageReader, numbers: readonly number[]): Promise<(readonly Child[])[]> {
     const distinct = [...new Set(numbers)];
-    const pages = await Promise.all(distinct.map((number) => reader.branch(number, this.turn)));
-    if (pages.some(({ isLeaf }) => isLeaf)) throw new LmdbTreeError("a branch has become a leaf");
-    return numbers.map((number) => pages[distinct.indexOf(number)]!);
+    const branches = await Promise.all(distinct.map((number) => reader.branch(number, this.turn)));
+    return numbers.map((number) => branches[distinct.indexOf(number)]!);
   }
+}
 
-  private async leaves(reader: PageReader, numbers: readonly number[]): Promise<TreePage[]> {
-    const pages = await reader.pages(numbers, this.turn);
-    if (!pages.every(({ isLeaf }) => isLeaf)) throw new LmdbTreeError("a leaf has become a branch");
-    return pages;
-  }
+/** Returns the position of the child below which a revision belongs. */
+function childFor(branch: readonly Child[], revision: number): number {
+  return branch.findLastIndex((child, at) => at === 0 || child.revision <= revision);
 }
