@@ -15,7 +15,7 @@ const waitOperation = "wait"
 // "lease_grant" and "txn", and a scan makes one call for each page.
 type Call struct {
 	// Operation is the procedure's name in lower case, such as "put", "txn" or "lease_renew". It is "wait" for a wait
-	// between such calls, as for an update's turn or for a lock that is not free.
+	// between such calls, as for an update's turn or, with Config.ReportLockWaits, for a lock that is not free.
 	Operation string
 	// Background is true for polls, and for calls that the client makes automatically, such as renewals.
 	Background bool

@@ -56,6 +56,8 @@ type Config struct {
 	// is called at the end. Both must be safe for concurrent use, and must not block or use the client. A panic in them
 	// is logged, and does not affect the call.
 	OnCall func(context.Context, Call) func(CallResult)
+	// ReportLockWaits makes the client also report the wait for a lock that is not free, as a "wait" call.
+	ReportLockWaits bool
 }
 
 // Client is a client of one cluster. It is safe for concurrent use. Ordinary calls share one connection. Renewals,

@@ -122,7 +122,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			return c.hold(ctx, lockQueue{name, string(ok.Place), queue.hasLimit}, ok, since, ttl, section), nil
 		case place == nil:
 			place = ok.Place
-			if !ok.Held {
+			if !ok.Held && c.config.ReportLockWaits {
 				waiting = c.hooks.newReport(ctx, waitOperation)
 			}
 		// A server with too many waiters answers at once.

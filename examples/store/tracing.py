@@ -44,5 +44,8 @@ if __name__ == "__main__":
     trace.set_tracer_provider(provider)
 
     servers = sys.argv[1:] or ["localhost:9001", "localhost:9002", "localhost:9003"]
-    with sundial.Client(servers, on_call=trace_call) as kv, tracer.start_as_current_span("checkout"):
+    with (
+        sundial.Client(servers, on_call=trace_call, report_lock_waits=True) as kv,
+        tracer.start_as_current_span("checkout"),
+    ):
         kv.put("orders/1", "paid")

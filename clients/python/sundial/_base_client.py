@@ -42,6 +42,7 @@ class BaseClient:
         discover_members: bool = False,
         on_outage: OnOutage | None = None,
         on_call: OnCall | None = None,
+        report_lock_waits: bool = False,
     ) -> None:
         self._client = BorrowingClient(
             servers,
@@ -52,6 +53,7 @@ class BaseClient:
             discover_members=discover_members,
             on_outage=in_thread("on_outage", on_outage),
             on_call=on_call,
+            report_lock_waits=report_lock_waits,
         )
 
     def close(self) -> None:

@@ -33,6 +33,7 @@ class Client(BaseClient):
 
     `on_call` receives a `Call` at the start of each request, and can return a function that receives its `CallResult`.
     Both see the caller's context variables, but may run on the client's own thread, so they must not block.
+    With `report_lock_waits`, the wait for a lock that is not free is also reported, as a `wait` call.
 
     Reads are linearizable by default: they reflect every write that completed before the call. With
     `serializable`, one server responds from its own data, which may be stale. With `revision`, the store is read

@@ -55,7 +55,7 @@ func main() {
 	defer provider.Shutdown(context.Background())
 	otel.SetTracerProvider(provider)
 
-	client, err := kv.New(kv.Config{Servers: os.Args[1:], OnCall: traceCall})
+	client, err := kv.New(kv.Config{Servers: os.Args[1:], OnCall: traceCall, ReportLockWaits: true})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -38,6 +38,7 @@ export class ClientCore {
   readonly world: ClientWorld;
   readonly timeoutMs: number;
   readonly tryTimeoutMs: number;
+  readonly reportLockWaits: boolean;
   readonly connections: Connections;
   readonly sessions: SessionPool;
   readonly outages: Outages;
@@ -61,6 +62,7 @@ export class ClientCore {
     this.world = world;
     this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS, "tryTimeoutMs");
+    this.reportLockWaits = options.reportLockWaits === true;
     const { callPolicy = { isPlain: options.world === undefined && transport === tcpTransport } } = options;
     this.connections = new Connections(new ServerList(endpointsOf(servers, world), world, callPolicy));
     if (options.preferNearest === true) this.connections.data.preferNearest();

@@ -43,6 +43,8 @@ export interface KvClientOptions {
    * warning per outage that lasts 10 seconds.
    */
   readonly onOutage?: OnOutage | undefined;
+  /** If true, `observeCalls` also reports the wait for a lock that is not free, as a `wait` call. Default: false. */
+  readonly reportLockWaits?: boolean | undefined;
   /** @internal Set by the command line and the HTTP front end. */
   readonly callPolicy?: CallPolicy | undefined;
   /** @internal The clock, network and source of randomness. Default: those of the process. */

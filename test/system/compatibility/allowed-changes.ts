@@ -27,16 +27,6 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
       "None.",
     ],
   },
-  "lock-wait-is-reported": {
-    wrongResult:
-      "The call hook left out the wait for a lock, and reported calls in the foreground after their caller had left.",
-    concerns: /call-hook/,
-    row: [
-      "observes the calls of a client that waits for locks",
-      "also gets a `wait` call for a lock that is not free. A cancelled request ends as `ABORTED`, and the deletion of its entry is a background call.",
-      "Leave out `wait` if you measure the servers' latency.",
-    ],
-  },
   "status-shows-own-memory": {
     wrongResult:
       "The table of `status` counted mapped files, which the system can drop, as a server's memory.",

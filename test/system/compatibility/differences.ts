@@ -59,12 +59,6 @@ export const TEST_EDITS: readonly TestEdit[] = [
     released: "[await young, await old]",
     today: "[await old, await young]",
   },
-  {
-    cites: "lock-wait-is-reported",
-    file: "test/system/clients/scenarios/call-hook.ts",
-    released: "/^8$/",
-    today: "/^80$/",
-  },
   ...Object.entries(NEW_RESOURCES).map(([next, rows]) => ({
     cites: "addition",
     file: "released/src/kv/protocol/resources.ts",

@@ -32,6 +32,7 @@ class Cluster:
     #: Whether a member of any cluster has responded. Until then, the addresses may be wrong.
     has_reached_server: bool = False
     call_hooks: Sequence[OnCall] = ()
+    report_lock_waits: bool = False
     warnings: RareWarnings = field(default_factory=RareWarnings)
 
     @property

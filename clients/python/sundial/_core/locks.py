@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
 import time
 
@@ -153,7 +154,8 @@ class LockWaiter:
 
     async def _wait_behind_holder(self, operation: Operation) -> None:
         """Returns when the entry holds the lock, or has expired."""
-        with self._engine.report_wait() as report:
+        is_reported = self._engine.cluster.report_lock_waits
+        with self._engine.report_wait() if is_reported else contextlib.nullcontext() as report:
             while self._entry is not None and not self._entry.held:
                 if time.monotonic() >= self._wait_ends:
                     raise self._taken()

@@ -56,6 +56,7 @@ class BaseClient:
         discover_members: bool = False,
         on_outage: OnOutage | None = None,
         on_call: OnCall | None = None,
+        report_lock_waits: bool = False,
     ) -> None:
         require_plain_function("on_outage", on_outage)
         require_plain_function("on_call", on_call)
@@ -68,6 +69,7 @@ class BaseClient:
             discover_members=discover_members,
             on_outage=on_outage,
             call_hooks=hooks_for(on_call),
+            report_lock_waits=report_lock_waits,
         )
         # Each event loop has its own connections and sessions. That includes the new loop of a forked child.
         self._keepers: dict[asyncio.AbstractEventLoop, Keeper] = {}

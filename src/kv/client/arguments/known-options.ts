@@ -28,6 +28,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "endsWithKeys",
   "learner",
   "discoverMembers",
+  "reportLockWaits",
   "waitForCluster",
   "shared",
 ]);
@@ -143,6 +144,7 @@ export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
   "tryTimeoutMs",
   "transport",
   "onOutage",
+  "reportLockWaits",
 ]);
 export const CALL_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES);
 export const PUT_OPTIONS: KnownOptions = new KnownOptions([

@@ -12,7 +12,7 @@ import { RepeatedWarning } from "./repeated-warning.ts";
 export interface KvCallStart {
   /**
    * The procedure's name in lower case and without `KV_`, such as `put`, `txn` or `lease_renew`. It is `wait` for a wait
-   * between such calls, as for an update's turn or for a lock that is not free.
+   * between such calls, as for an update's turn or, with `reportLockWaits`, for a lock that is not free.
    */
   readonly operation: string;
   /** True for long polls, renewals, and other calls that the client makes by itself. */

@@ -146,6 +146,7 @@ export class LockWaiter {
   private pollUntilHeld(entry: KvLockOk): Promise<Held | undefined> {
     const route = this.request.limit > 1 ? new WaiterRoute() : undefined;
     const poll = (): Promise<Held | undefined> => waitForTurn(this.core, entry, this.wait, route);
-    return entry.held ? poll() : reportLockWait(this.core.world, poll, this.stop.signal);
+    if (entry.held || !this.core.reportLockWaits) return poll();
+    return reportLockWait(this.core.world, poll, this.stop.signal);
   }
 }

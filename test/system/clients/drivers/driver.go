@@ -347,9 +347,10 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 			}
 		}
 		client, err = kv.New(config)
-	case "report-calls", "report-calls-and-fail":
+	case "report-calls", "report-calls-and-lock-waits", "report-calls-and-fail":
 		client.Close()
 		config.OnCall = recordCall
+		config.ReportLockWaits = command == "report-calls-and-lock-waits"
 		if command == "report-calls-and-fail" {
 			config.OnCall = failingHook
 		}

@@ -86,6 +86,8 @@ class Driver:
                 return " ".join(self.outages)
             case ["report-calls"]:
                 self.kv = new_client(on_call=self.calls.record)
+            case ["report-calls-and-lock-waits"]:
+                self.kv = new_client(on_call=self.calls.record, report_lock_waits=True)
             case ["report-calls-and-fail"]:
                 self.kv = new_client(on_call=self.calls.record_and_fail)
             case ["traced", name, *command]:

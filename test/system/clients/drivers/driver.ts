@@ -50,6 +50,11 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   ),
   ...logCommands(() => kv, scope),
   ...hookCommands((words) => answerTo(words, limits)),
+  async "report-calls-and-lock-waits"() {
+    kv.close();
+    kv = new KvClient({ ...clientOptions, reportLockWaits: true });
+    await COMMANDS["report-calls"]!();
+  },
   put: async (key, value, revision) =>
     (await scope().put(key, value, { ...limits, ...ifRevision(revision) })).revision,
   expiring: async (key, ttlMs, revision) =>

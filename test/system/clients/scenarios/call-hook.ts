@@ -99,10 +99,22 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     assert.match(await client.ask("calls"), "wait,OK,-,0,foreground");
   },
 
-  async "20.4: the wait for a lock that is not free is one call"({ drive, kv }) {
+  async "20.4: by default, the wait for a lock is not reported"({ drive, kv }) {
+    const client = drive();
+    const holder = await kv.lock("untraced-lock", { ttlMs: LONG });
+    await client.says("report-calls → -", `start lock untraced-lock ${LONG} me → -`);
+    await repeatUntil(client, "calls", /^lock,OK,/);
+    await holder.release();
+    await client.says("result → #", "waits-begun → 0");
+  },
+
+  async "20.4: on request, the wait for a lock that is not free is one call"({ drive, kv }) {
     const client = drive();
     const holder = await kv.lock("traced-lock", { ttlMs: LONG });
-    await client.says("report-calls → -", `start traced first lock traced-lock ${LONG} me → -`);
+    await client.says(
+      "report-calls-and-lock-waits → -",
+      `start traced first lock traced-lock ${LONG} me → -`,
+    );
     await repeatUntil(client, "waits-begun", /^1$/);
     await client.says("cancel → -", "result → error ABORTED");
     assert.equal(await foregroundCallsOf(client), ["lock OK first", "wait ABORTED first"]);
@@ -111,6 +123,17 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     await holder.release();
     await client.says("result → #");
     assert.equal(await foregroundCallsOf(client), ["lock OK second", "wait OK second"]);
+  },
+
+  async "20.4: the wait for a lock ends as GONE if its entry is lost"({ drive, kv }) {
+    const client = drive();
+    const holder = await kv.lock("lost-wait", { ttlMs: LONG });
+    await client.says("report-calls-and-lock-waits → -", "start lock lost-wait 10000 me → -");
+    await repeatUntil(client, "waits-begun", /^1$/);
+    await kv.delete((await kv.range({ prefix: "lost-wait/" })).pairs[1]!.key);
+    await holder.release();
+    await client.says("result → #");
+    assert.equal((await foregroundCallsOf(client)).slice(0, 3), ["lock OK -", "wait GONE -", "lock OK -"]);
   },
 
   async "20.2: a lock request that is cancelled in an outage ends with its caller"({ drive, proxy }) {
@@ -132,8 +155,7 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
       });
     await client.says("report-calls → -", "start crowd crowded 40 10000 → -");
     await Promise.all((await entries(40)).map((key) => kv.delete(key)));
-    // Each of the 40 old and 32 new entries waits for the lock, and 8 waiters wait to rejoin.
-    await repeatUntil(client, "waits-begun", /^80$/);
+    await repeatUntil(client, "waits-begun", /^8$/);
     await entries(32);
     await holder.release();
     await client.says("result → 40");
