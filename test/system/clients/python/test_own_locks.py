@@ -81,10 +81,10 @@ class OwnLocks(unittest.IsolatedAsyncioTestCase):
         later.set_result(None)
 
     async def test_a_lock_waits_for_a_deletion_that_does_not_spare_it(self) -> None:
-        _, arrival = await self.start_txn(op.delete_span(Span.prefix("late/")))
-        acquisition = asyncio.create_task(self.kv.lock("late", ttl=LONG))
+        _, arrival = await self.start_txn(op.delete_span(Span.prefix("unspared/")))
+        acquisition = asyncio.create_task(self.kv.lock("unspared", ttl=LONG))
         async with self.kv.lock("elsewhere", ttl=LONG):
-            self.assertEqual(await self.kv.count(Span.prefix("late/")), 0)
+            self.assertEqual(await self.kv.count(Span.prefix("unspared/")), 0)
             # The release at the end of this block waits for the deletion.
             arrival.set_result(None)
         await acquisition
