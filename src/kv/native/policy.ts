@@ -384,6 +384,8 @@ assertPolicy(HISTORY_LOOKUP_GROWTH > 1, "the lookups of a walk reach their large
 export const COLD_SLOW_READ_MS = 0.05;
 /** A store is warm again after this long without a disk read. That outlasts the pauses of the background check. */
 export const COLD_QUIET_MS = 3_000;
+/** It is also warm again after this many reads in a row from the page cache, which cost more than a few page faults. */
+export const COLD_CACHED_READS = 512;
 /** The threads of libuv's pool that remain for the log, checkpoints and other files. It is the pool's default size. */
 export const LOG_THREADS = 4;
 /** The most disk reads at once. At 2 ms each, they use up a volume with 3,000 reads a second. */

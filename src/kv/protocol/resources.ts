@@ -201,7 +201,11 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   write_queue: { title: "queued writes", unit: "bytes", advice: SEND_LESS },
   backlog: { title: "changes awaiting a checkpoint", unit: "bytes", isNormallyFull: true },
   log: { title: "log files", unit: "bytes" },
-  disk_queue: { title: "reads queued for the disk", unit: "count", advice: MORE_PAGE_CACHE },
+  disk_queue: {
+    title: "the number or waiting time of reads queued for the disk",
+    unit: "count",
+    advice: MORE_PAGE_CACHE,
+  },
   disk_waits: { title: "requests that wait for the disk", unit: "count", advice: MORE_PAGE_CACHE },
   snapshot_downloads: { title: "snapshot downloads", unit: "count", advice: "make fewer backups at a time" },
 

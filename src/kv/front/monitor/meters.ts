@@ -23,8 +23,8 @@ export class Meters {
   leaderChanges = 0;
   droppedAuditLines = 0;
   private leader = 0;
-  /** The number of log syncs in progress. */
-  private syncing = 0;
+  /** The number of log syncs and reads that wait for the disk. */
+  private diskWaits = 0;
   readonly startedMs: number;
   private readonly peerMeters = new Map<string, PeerMeter>();
   private readonly clock: Clock;
@@ -46,14 +46,19 @@ export class Meters {
   /** Marks the start of a log sync. Call the returned function when the sync ends. */
   readonly onLogSync = (): (() => void) => {
     const beganMs = this.clock.nowMs();
-    this.syncing += 1;
-    this.timeSpent.begins("disk", beganMs);
+    this.onDiskWait(1, beganMs);
     return () => {
       const nowMs = this.clock.nowMs();
       this.logSyncs.observe(nowMs - beganMs);
-      this.syncing -= 1;
-      if (this.syncing === 0) this.timeSpent.ends("disk", nowMs);
+      this.onDiskWait(-1, nowMs);
     };
+  };
+
+  /** Marks the start (1) or the end (-1) of a wait for the disk. */
+  readonly onDiskWait = (change: number, nowMs: number = this.clock.nowMs()): void => {
+    this.diskWaits += change;
+    if (change > 0) this.timeSpent.begins("disk", nowMs);
+    else if (this.diskWaits === 0) this.timeSpent.ends("disk", nowMs);
   };
 
   /** Records the current leader's id, which is 0 if no leader is known. */

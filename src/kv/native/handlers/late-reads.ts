@@ -17,7 +17,7 @@ export interface LateReadsParts {
   readonly cold: ColdReads;
   readonly clock: Pick<Clock, "nowMs" | "after">;
   readonly header: () => KvHeader;
-  /** How long a call may wait behind the other calls of its connection. */
+  /** How long a call may wait behind other calls before its first records are loaded. */
   readonly requestTimeoutMs: number;
 }
 
@@ -33,7 +33,6 @@ interface ColdCall {
   readonly deadlineMs: number;
   /** Whether the call has one of its connection's slots, or will have one at its next attempt. */
   hasSlot: boolean;
-  hasLoaded: boolean;
   hasEnded: boolean;
   failure: { readonly error: unknown } | undefined;
   cancelExpiry: () => void;
@@ -97,7 +96,6 @@ export class LateReads {
       waiting: cold.beginWaiting(diskReader ?? reader),
       deadlineMs: clock.nowMs() + requestTimeoutMs,
       hasSlot: this.slots.tryToTake(reader),
-      hasLoaded: false,
       hasEnded: false,
       failure: undefined,
       cancelExpiry: () => {},
@@ -111,8 +109,8 @@ export class LateReads {
   }
 
   /** A full queue still takes the first calls of each connection, so that no client can keep the others out. */
-  private mustRefuse({ hasSlot, hasLoaded, deadlineMs }: ColdCall): boolean {
-    return hasSlot ? !hasLoaded && this.parts.clock.nowMs() > deadlineMs : this.calls > COLD_CALLS_MAX;
+  private mustRefuse({ hasSlot, waiting, deadlineMs }: ColdCall): boolean {
+    return hasSlot ? waiting.isEmpty && this.parts.clock.nowMs() > deadlineMs : this.calls > COLD_CALLS_MAX;
   }
 
   private refuse(call: ColdCall): BusyAnswer {
@@ -133,7 +131,6 @@ export class LateReads {
     } catch (error) {
       call.failure = { error };
     }
-    call.hasLoaded = true;
     call.cancelExpiry = clock.after(COLD_UNCLAIMED_MS, () => call.waiting.release());
   }
 

@@ -108,6 +108,8 @@ export interface MemberOptions {
   readonly reports?: Reports;
   /** Called with the duration of each checkpoint. */
   readonly onCheckpoint?: (ms: number) => void;
+  /** See `ColdReads.onWait`. */
+  readonly onDiskWait?: (change: number) => void;
   /** Called when leases have expired. */
   readonly onExpired?: HousekeeperParts["onExpired"];
   /** Called when the times of earlier changes have been corrected. */
@@ -191,7 +193,10 @@ export class Member implements KnownRights {
     this.searches = new Searches(store.cold, clock, requestTimeoutMs, options.searchPace);
     this.late = new LateReads({ cold: store.cold, clock, header: () => this.header, requestTimeoutMs });
     this.diskWaits = new DiskWaits(clock);
-    store.cold.onWait = (change) => this.diskWaits.add(change);
+    store.cold.onWait = (change) => {
+      this.diskWaits.add(change);
+      options.onDiskWait?.(change);
+    };
     this.health = this.makeHealth();
     this.followers = this.makeFollowerHealth();
     this.handover = this.makeHandover();

@@ -355,6 +355,7 @@ export class KvServer {
       },
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
+      onDiskWait: port.observation.meters.onDiskWait,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
       onTimesCorrected: ({ revision, timeMs }) =>
         onEvent({

@@ -1,3 +1,9 @@
+/**
+ * Reads changes and pairs by the revision of their record.
+ *
+ * Tested in `test/kv/native/store/` and `test/kv/native/cluster/cold-reads.test.ts`.
+ */
+
 import { LruCache } from "../../../base/lru-cache.ts";
 import { XdrError, type XdrWriter } from "../../../xdr/index.ts";
 import { KV_VALUE_MAX, kvPairCodec } from "../../gen/kv.ts";
@@ -20,8 +26,15 @@ const CHECKED_BYTES_MAX = 4096;
 /** The record size from which its metadata is cached, because fetching the record would dominate a listing's cost. */
 const LARGE_RECORD_BYTES = 32 << 10;
 const LARGE_RECORDS_REMEMBERED = 8_192;
+const POSITIONS_REMEMBERED = 256;
 /** A placeholder for values whose length is needed, but whose content is not. */
 const BLANK = new Uint8Array(KV_VALUE_MAX);
+
+/** Where a record stands in its transaction: the results of `firstWith` and `lastUpTo`. */
+interface Position {
+  readonly first: number;
+  readonly lastVisible: number;
+}
 
 /**
  * Reads changes by revision: from memory until they have been checkpointed, and from disk afterwards.
@@ -38,6 +51,8 @@ export class ChangeReader {
   private readonly cache: RecordCache;
   /** Caches the metadata of large records, because the LMDB binding can only copy whole records. */
   private readonly largeMetadata = new LruCache<number, Omit<Pair, "key">>(LARGE_RECORDS_REMEMBERED);
+  /** Caches the positions of records on disk, because a client often reads many keys at one revision. */
+  private readonly positions = new LruCache<number, Position>(POSITIONS_REMEMBERED);
   private readonly recent: () => RecentRecords;
   private readonly oldest: () => number;
 
@@ -203,8 +218,21 @@ export class ChangeReader {
    * @throws StoreDamagedError
    */
   lastUpTo(revision: number): number {
+    return this.positionOf(revision)?.lastVisible ?? this.leapOver(revision) ?? revision;
+  }
+
+  private positionOf(revision: number): Position | undefined {
+    const isKeptOnDisk = revision < this.firstInMemory && revision >= this.oldest();
+    const known = isKeptOnDisk ? this.positions.get(revision) : undefined;
+    if (known !== undefined) return known;
     const change = revision === 0 ? undefined : this.at(revision);
-    return change === undefined ? (this.leapOver(revision) ?? revision) : lastRevisionUpTo(change);
+    if (change === undefined) return undefined;
+    const position = {
+      first: revision - (change.together?.before ?? 0),
+      lastVisible: lastRevisionUpTo(change),
+    };
+    if (isKeptOnDisk) this.positions.set(revision, position);
+    return position;
   }
 
   /**
@@ -216,6 +244,7 @@ export class ChangeReader {
   leapOver(revision: number): number | undefined {
     const last = this.firstInMemory - 1;
     if (revision <= this.oldest() || revision >= last || last < LEAP_MIN) return undefined;
+    if (this.positions.get(revision) !== undefined) return undefined;
     const { revision: next } = this.firstOnDisk(revision);
     return next !== revision && next <= last && mayBeLeap(next) ? next : undefined;
   }
@@ -249,7 +278,7 @@ export class ChangeReader {
    * @throws StoreDamagedError
    */
   firstWith(revision: number): number {
-    return revision - (this.at(revision)?.together?.before ?? 0);
+    return this.positionOf(revision)?.first ?? revision;
   }
 
   /**

@@ -4,12 +4,12 @@ import { isDeepStrictEqual } from "node:util";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvSnapshot } from "../../../../src/kv/client/admin/kv-snapshot.ts";
-import { KV_SNAPSHOT_OPEN, KV_WATCH_PREVIOUS, KvConsistency } from "../../../../src/kv/gen/kv.ts";
+import { KV_SNAPSHOT_OPEN, KV_WATCH_PREVIOUS, KvConsistency, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import type { KvClient } from "../../../../src/kv/index.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { callHandler } from "../../../../src/kv/protocol/handlers.ts";
 import { failureOf } from "../../../support/failure.ts";
-import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
+import { SimulatedCluster, TIMES } from "../../../support/simulated/cluster.ts";
 
 const KEYS = 300;
 const UNTIL_CHECKPOINT_MS = 12_000;
@@ -80,6 +80,7 @@ async function watchWithPrevious({ leader }: Scene) {
 const READS: readonly [name: string, loadsMax: number, read: (scene: Scene) => Promise<unknown>][] = [
   ["a get", 1, ({ kv }) => kv.get("b/10")],
   ["a get of the past", 2, ({ kv }) => kv.get("a/7", { revision: 2 * KEYS })],
+  ["another get at that revision", 1, ({ kv }) => kv.get("a/8", { revision: 2 * KEYS })],
   ["a range", 15, ({ kv }) => take(kv.scan({ prefix: "b/" }))],
   ["a range of the past", 12, ({ kv }) => take(kv.scan({ prefix: "a/", revision: 2 * KEYS }))],
   ["a range of several pages", 20, ({ kv }) => take(kv.scan({ prefix: "large/" }))],
@@ -200,6 +201,22 @@ test("a range of the past gets the usual error if its revision is compacted whil
   const { kv } = scene;
   const read = () => failureOf(kv.range({ prefix: "a/", revision: 2 * KEYS }));
   assert.match(String(await delayed(scene, read, () => changeAndCompact(kv))), /compacted/);
+});
+
+test("a range that has waited for other ranges until the request timeout is refused without a disk read", async () => {
+  const { cluster, leader, cache, run } = await filled(true);
+  cache.gate = new Promise((resolve) => cluster.clock.after(2 * TIMES.requestTimeoutMs, resolve));
+  const args = {
+    start: Buffer.from("b/"),
+    end: Buffer.from("b0"),
+    limit: 0,
+    revision: 0,
+    consistency: KvConsistency.KV_SERIALIZABLE,
+  };
+  const range = async () => (await callHandler(leader.node.kv, "range", args)).result.status;
+  const statuses = await run(Promise.all([range(), range(), range()]));
+  assert.equal(statuses, [KvStatus.KV_OK, KvStatus.KV_OK, KvStatus.KV_BUSY]);
+  assert.is(cache.loadedRecords, 2 * KEYS);
 });
 
 test("a store at its quota loads the old value to decide whether a put frees space", async () => {

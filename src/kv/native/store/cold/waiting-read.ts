@@ -35,6 +35,10 @@ export class WaitingRead {
     this.copySlots = queue.copySlotsOf(reader);
   }
 
+  get isEmpty(): boolean {
+    return this.loaded.size + this.outlines.size + this.spans.length === 0;
+  }
+
   has(revision: number): boolean {
     return this.loaded.has(revision);
   }

@@ -97,6 +97,7 @@ export class LmdbLoader implements RecordLoader {
   private readonly readFile = (target: Buffer, position: number): Promise<unknown> => {
     const read = this.file.read(target, 0, target.length, position);
     this.onRead(read);
+    this.mode.noteLoad();
     return read;
   };
 }

@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { COLD_CACHED_READS } from "../../../../../src/kv/native/policy.ts";
 import { ColdMode } from "../../../../../src/kv/native/store/lmdb/cold-mode.ts";
 
 function modeOfFakeProcess() {
@@ -8,7 +9,10 @@ function modeOfFakeProcess() {
   const mode = new ColdMode({
     usage: () => ({ ...usage }),
     nowMs: () => 0,
-    after: (_, callback) => timers.push(callback),
+    after: (_, callback) => {
+      timers.push(callback);
+      return () => timers.pop();
+    },
   });
   return { usage, mode, readFor: (ms: number) => mode.noteRead(-ms), passPeriod: () => timers.shift()!() };
 }
@@ -32,6 +36,18 @@ test("the store stays cold while the process reads from a disk, and earlier faul
   assert.is(mode.isOn, true);
   passPeriod();
   readFor(10);
+  assert.is(mode.isOn, false);
+});
+
+test("the store is warm again after many loads in a row from the page cache", () => {
+  const { usage, mode, readFor } = modeOfFakeProcess();
+  const loadMany = () => Array.from({ length: COLD_CACHED_READS }, () => mode.noteLoad());
+  usage.majorPageFault += 1;
+  readFor(10);
+  usage.fsRead += 8;
+  loadMany();
+  assert.is(mode.isOn, true);
+  loadMany();
   assert.is(mode.isOn, false);
 });
 
