@@ -20,6 +20,7 @@ interface PageCacheParts extends ColdStoreOptions {
 /** Delays the loading of records, and notes each read of a record that has not been loaded. */
 export class SimulatedPageCache implements RecordLoader {
   readonly concurrency = 8;
+  readonly isClosed = false;
   isCold = true;
   /** The records whose reads would have blocked the event loop. */
   readonly faults: Set<number> = new Set();

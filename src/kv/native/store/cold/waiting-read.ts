@@ -57,7 +57,9 @@ export class WaitingRead {
   /** Replaces a large record by its change without the value, for a read that may pass any number of them. */
   keepOutline(revision: number, outline: Change): void {
     this.outlines.set(revision, outline);
-    this.loaded.delete(revision);
+    // The next round drops the record, unless its value is read before then.
+    const record = this.loaded.get(revision);
+    if (record !== undefined) record.wasRead = false;
   }
 
   /** Returns the revision up to which a scan from `first` finds its records loaded. It is less than `first` if none is. */
@@ -109,7 +111,7 @@ export class WaitingRead {
     while (count > 0 && missing.length > 0) {
       const batch = missing.splice(0, count);
       await this.loader.loadRecords(batch, this.turn);
-      if (!this.loader.isCold) return;
+      if (this.loader.isClosed) return;
       for (const revision of batch) {
         const copy = this.records.record(revision);
         this.loaded.set(revision, { copy, wasRead: false });

@@ -16,6 +16,8 @@ export interface SpanToLoad {
 export interface RecordLoader {
   /** Whether a read is likely to wait for the disk. Any read of the store can turn this on. */
   readonly isCold: boolean;
+  /** Whether the store has been closed, which can happen during a load. */
+  readonly isClosed: boolean;
   /** The number of disk reads that may run at once. */
   readonly concurrency: number;
   /** Loads these records, which need not exist. */

@@ -17,12 +17,12 @@ const WALKS_MAX = 3;
 export class LmdbLoader implements RecordLoader {
   readonly mode: ColdMode = new ColdMode();
   readonly concurrency: number = spareThreads();
+  isClosed = false;
   private readonly pageBytes: number;
   private readonly onRead: (read: Promise<unknown>) => void;
   private file: FileHandle;
   private reader: PageReader | undefined;
   private readerUntilMs = 0;
-  private isClosed = false;
 
   /** @param onRead called when a disk read starts, with a promise that settles when it has ended */
   constructor(file: FileHandle, pageBytes: number, onRead: (read: Promise<unknown>) => void) {
