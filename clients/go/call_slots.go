@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"container/list"
+	"cmp"
 	"sync"
 	"time"
 )
@@ -20,13 +20,7 @@ const overtakingFactor = 1.5
 type callSlots struct {
 	mu      sync.Mutex
 	taken   int
-	waiters list.List
-}
-
-type slotWaiter struct {
-	granted  chan struct{}
-	deadline time.Time
-	position *list.Element
+	waiters slotWaiters
 }
 
 func (s *callSlots) tryTake() bool {
@@ -44,7 +38,7 @@ func (s *callSlots) request(deadline time.Time) *slotWaiter {
 	waiter := &slotWaiter{granted: make(chan struct{}), deadline: deadline}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waiter.position = s.waiters.PushBack(waiter)
+	s.waiters.add(waiter)
 	s.grantNext(0)
 	return waiter
 }
@@ -55,7 +49,7 @@ func (s *callSlots) withdraw(waiter *slotWaiter) {
 	if isClosed(waiter.granted) {
 		s.taken--
 	} else {
-		s.waiters.Remove(waiter.position)
+		s.waiters.remove(waiter)
 	}
 	s.grantNext(0)
 }
@@ -70,25 +64,22 @@ func (s *callSlots) release(used time.Duration) {
 
 // grantNext gives a free slot to a waiting call. The caller must hold mu.
 func (s *callSlots) grantNext(needed time.Duration) {
-	if s.waiters.Len() == 0 || s.taken == maxCallsInFlight {
+	if s.waiters.isEmpty() || s.taken == maxCallsInFlight {
 		return
 	}
 	s.taken++
-	close(s.waiters.Remove(s.next(needed)).(*slotWaiter).granted)
+	waiter := s.next(needed)
+	s.waiters.remove(waiter)
+	close(waiter.granted)
 }
 
 // next returns the oldest call, unless it has less time left than needed and a younger call has ample time.
-func (s *callSlots) next(needed time.Duration) *list.Element {
+func (s *callSlots) next(needed time.Duration) *slotWaiter {
 	now := time.Now()
-	timeLeft := func(call *list.Element) time.Duration { return call.Value.(*slotWaiter).deadline.Sub(now) }
+	oldest := s.waiters.oldest()
+	if oldest.deadline.Sub(now) >= needed {
+		return oldest
+	}
 	ample := time.Duration(overtakingFactor * float64(needed))
-	call := s.waiters.Front()
-	// The check of the newest call avoids searching a batch that is late as a whole.
-	if timeLeft(call) >= needed || timeLeft(s.waiters.Back()) < ample {
-		return call
-	}
-	for timeLeft(call) < ample {
-		call = call.Next()
-	}
-	return call
+	return cmp.Or(s.waiters.firstFrom(now.Add(ample)), oldest)
 }

@@ -25,6 +25,22 @@ func TestACallYieldsOnlyASlotInWhichItCannotFinish(t *testing.T) {
 	}
 }
 
+func TestCallsWithMixedDeadlinesOvertakeInOrderOfArrival(t *testing.T) {
+	slots := callSlots{taken: maxCallsInFlight}
+	request := func(hours time.Duration) *slotWaiter { return slots.request(time.Now().Add(hours * time.Hour)) }
+	var late, ample []*slotWaiter
+	for index := range time.Duration(50) {
+		late = append(late, request(1))
+		slots.withdraw(request(20))
+		ample = append(ample, request(10+index%7))
+	}
+	for index, waiter := range append(ample, late...) {
+		if slots.release(3 * time.Hour); !isClosed(waiter.granted) {
+			t.Fatal("the wrong call has got slot", index)
+		}
+	}
+}
+
 func TestOnlyEarlierCallsCountAsProgressOfAnAttempt(t *testing.T) {
 	var p progress
 	due := time.Now()

@@ -11,7 +11,8 @@ wrapper that runs an asyncio client on a background thread. From top to bottom:
     direct, loan, stand_in                          a blocking call's first attempt, made on the caller's thread
     engine                                          the operations of one client on one loop, and how they end
     servers, nearest, discovery, rotation           the choice of a server and a connection
-    connection, call_queue, attempt, liveness       concurrent calls on one socket, and detecting a dead peer
+    connection, attempt, liveness                   concurrent calls on one socket, and detecting a dead peer
+    call_queue, deadline_tree                       the order of the calls that wait for a connection
     dial, endpoint, tls, certificates, cluster      connecting, and the client's settings
     loop_delay, helper_thread, loop_end             an application's event loop that is busy or ends
     call_hooks, rare_warnings                       what the client reports about its calls

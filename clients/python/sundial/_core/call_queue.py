@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import time
 from collections import OrderedDict
-from itertools import islice
 
 from .attempt import Attempt
+from .deadline_tree import DeadlineTree
 
 # A call overtakes a late call only if it has this multiple of the time that it needs, because response times vary.
 _OVERTAKING_FACTOR = 1.5
@@ -22,27 +22,27 @@ class CallQueue:
     def __init__(self) -> None:
         self.size = 0
         self._waiting: OrderedDict[Attempt, None] = OrderedDict()
+        #: Leaves out the attempts that go first, because no late attempt is ahead of them.
+        self._deadlines = DeadlineTree()
 
     def add(self, attempt: Attempt, goes_first: bool) -> None:
         self.size += 1
         self._waiting[attempt] = None
         if goes_first:
             self._waiting.move_to_end(attempt, last=False)
+        else:
+            self._deadlines.add(attempt)
 
     def remove(self, attempt: Attempt) -> None:
         self._waiting.pop(attempt, None)
+        self._deadlines.discard(attempt)
         self.size = len(self._waiting)
 
-    def take(self) -> Attempt:
-        self.size -= 1
-        return self._waiting.popitem(last=False)[0]
-
-    def choose(self, slots: int, needed: float) -> list[Attempt]:
-        """Returns the oldest attempt, or those that overtake it because it has less than `needed` seconds left."""
+    def take(self, needed: float = 0) -> Attempt:
+        """Removes the oldest attempt, or one that overtakes it because it has less than `needed` seconds left."""
         now = time.monotonic()
-        oldest = next(iter(self._waiting))
-        ample = now + needed * _OVERTAKING_FACTOR
-        # The check of the newest attempt avoids searching a batch that is late as a whole.
-        if oldest.deadline >= now + needed or next(reversed(self._waiting)).deadline < ample:
-            return [oldest]
-        return list(islice((attempt for attempt in self._waiting if attempt.deadline >= ample), slots))
+        attempt = next(iter(self._waiting))
+        if attempt.deadline < now + needed:
+            attempt = self._deadlines.first_from(now + needed * _OVERTAKING_FACTOR) or attempt
+        self.remove(attempt)
+        return attempt

@@ -270,11 +270,7 @@ class Connection(asyncio.Protocol):
         if self.queue.size and self._endpoint.cluster.is_other(self.cluster_id):
             self._reject_queued()
         while self.queue.size and self._has_room():
-            for attempt in self.queue.choose(_CALLS_IN_FLIGHT_MAX - len(self._in_flight), needed):
-                if not self._has_room():
-                    return
-                self.queue.remove(attempt)
-                self._send(attempt)
+            self._send(self.queue.take(needed))
 
     def _send(self, attempt: Attempt) -> None:
         if (args := attempt.encode()) is None:

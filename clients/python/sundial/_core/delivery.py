@@ -288,12 +288,11 @@ class _Delivery(Generic[Args, Res]):
         attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
         # An operation that has begun must not queue again behind a burst, while its lease or session ages.
         goes_first = operation.has_sent or operation.is_continuation
+        if not goes_first and not operation.outlasts_queue:
+            attempt.deadline = operation.deadline
         connection.submit(attempt, goes_first=goes_first)
-        if attempt.xid is None and not goes_first:
-            if operation.outlasts_queue:
-                self._queued_for = endpoint
-            else:
-                attempt.deadline = operation.deadline
+        if attempt.xid is None and not goes_first and operation.outlasts_queue:
+            self._queued_for = endpoint
         return connection, attempt, time.monotonic()
 
     async def _wait_for_reply(

@@ -3,6 +3,7 @@ import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError, type ServerFailure } from "../errors.ts";
 import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX, OVERTAKING_FACTOR, QUEUE_SHARE } from "../policy.ts";
+import { DeadlineTree } from "./deadline-tree.ts";
 import { Tasks } from "./tasks.ts";
 
 /**
@@ -53,6 +54,8 @@ export class CallQueue {
   private readonly callsLimit: number;
   /** The queued calls in order of arrival, between calls that have left. All share one timer, to keep a backlog cheap. */
   private calls: QueuedCall[] = [];
+  /** The deadlines of `calls`. After a call has left, its deadline stays until a search finds it. */
+  private deadlines = new DeadlineTree([]);
   /** The calls before this index have left. */
   private oldest = 0;
   private waiters = 0;
@@ -83,7 +86,7 @@ export class CallQueue {
     lastProgressMs?: () => number,
   ): Promise<boolean> {
     if (signal?.aborted) return Promise.resolve(false);
-    if (this.calls.length > 2 * this.waiters) this.compact();
+    if (this.calls.length > 2 * this.waiters || this.calls.length === this.deadlines.capacity) this.compact();
     this.waiters += 1;
     const queuedMs = this.clock.nowMs();
     this.checkWithin(timeoutMs, queuedMs);
@@ -97,6 +100,7 @@ export class CallQueue {
         stopListening: undefined,
       };
       call.stopListening = signal && onAbort(signal, () => this.finish(call, false));
+      this.deadlines.set(this.calls.length, latestDeadlineMs(call));
       this.calls.push(call);
     });
   }
@@ -136,16 +140,15 @@ export class CallQueue {
 
   /** Returns the oldest call, unless it has less than `neededMs` left and a younger call has ample time. */
   private next(neededMs: number, nowMs: number): QueuedCall {
-    const { calls } = this;
     const first = this.first();
-    const ampleMs = neededMs * OVERTAKING_FACTOR;
-    // The check of the newest call avoids searching a batch that is late as a whole.
-    if (timeLeftMs(first, nowMs) >= neededMs || timeLeftMs(calls.at(-1)!, nowMs) < ampleMs) return first;
-    for (let index = this.oldest + 1; index < calls.length; index += 1) {
-      const call = calls[index]!;
-      if (isWaiting(call) && timeLeftMs(call, nowMs) >= ampleMs) return call;
+    if (timeLeftMs(first, nowMs) >= neededMs) return first;
+    for (;;) {
+      const position = this.deadlines.firstFrom(nowMs + neededMs * OVERTAKING_FACTOR);
+      if (position === undefined) return first;
+      const call = this.calls[position]!;
+      if (isWaiting(call)) return call;
+      this.deadlines.clear(position);
     }
-    return first;
   }
 
   /** Makes the timer fire after `delayMs` or sooner. */
@@ -183,6 +186,7 @@ export class CallQueue {
 
   private compact(): void {
     this.calls = this.calls.filter(isWaiting);
+    this.deadlines = new DeadlineTree(this.calls.map(latestDeadlineMs));
     this.oldest = 0;
   }
 }
@@ -194,6 +198,11 @@ function isWaiting({ resolve }: QueuedCall): boolean {
 /** Returns how much of its timeout a call has used. */
 function waitedMs({ queuedMs, lastProgressMs }: QueuedCall, nowMs: number): number {
   return nowMs - Math.max(queuedMs, lastProgressMs?.() ?? queuedMs);
+}
+
+/** Progress can postpone a deadline without limit. */
+function latestDeadlineMs({ queuedMs, timeoutMs, lastProgressMs }: QueuedCall): number {
+  return lastProgressMs === undefined ? queuedMs + timeoutMs / QUEUE_SHARE : Number.POSITIVE_INFINITY;
 }
 
 /** Returns the time until a call's deadline, which is later than the end of its wait. */

@@ -51,6 +51,20 @@ test("a call yields only a slot in which it cannot finish", async () => {
   assert.equal(admitted, ["young", "old", "youngest"]);
 });
 
+test("calls with mixed timeouts overtake in order of arrival", async () => {
+  const queue = new CallQueue({ nowMs: () => 0, after: () => () => {} }, 1);
+  const calls = Array.from({ length: 100 }, (_, at) => at);
+  const isLate = (at: number): boolean => at % 3 === 0;
+  const admitted: number[] = [];
+  queue.tryAdmit(0);
+  const waits = calls.map((at) =>
+    queue.wait(0, isLate(at) ? 100 : 1_000 + (at % 7), undefined).then(() => admitted.push(at)),
+  );
+  for (const _ of calls) queue.release(0, -300);
+  await Promise.all(waits);
+  assert.equal(admitted, [...calls.filter((at) => !isLate(at)), ...calls.filter(isLate)]);
+});
+
 simulated("queued calls with different timeouts each end at their own time", async ({ kv }) => {
   throttle(kv, { callsInFlight: 1, delayMs: 3_000 });
   const admitted = kv.put("k", "v");
