@@ -79,7 +79,8 @@ type updater struct {
 	contestBegan time.Time
 	attemptBegan time.Time
 	// hasMoved is true once a conflict has moved the update to another queue.
-	hasMoved bool
+	hasMoved     bool
+	wasDismissed bool
 }
 
 // attempt runs work once, and commits its writes. Unless the update is done, it returns when the next attempt should start.
@@ -99,6 +100,7 @@ func (u *updater) attempt(ctx context.Context, work func(*updateAttempt) error) 
 	if u.turn == nil && len(contended) > 0 {
 		turn, isFree := u.client.updates.join(contended...)
 		if !isFree {
+			u.client.updates.noteReturn(turn.key, u.attemptBegan)
 			return false, u.waitForFirstTurn(ctx, turn, contended, attempt)
 		}
 		u.turn = turn
@@ -175,6 +177,7 @@ func (u *updater) commit(ctx context.Context, attempt *updateAttempt) (isApplied
 
 // waitForTurn returns when the next attempt should start. If the update was dismissed, that attempt has no turn.
 func (u *updater) waitForTurn(ctx context.Context, turn *updateTurn, attempt *updateAttempt) error {
+	turn.wasDismissed.Store(u.wasDismissed)
 	wait := func() error { return u.takeTurn(ctx, turn, attempt) }
 	if turn.position == nil && u.client.updates.restLeft(turn.key) == 0 {
 		return wait()
@@ -194,7 +197,9 @@ func (u *updater) takeTurn(ctx context.Context, turn *updateTurn, attempt *updat
 		u.contestBegan = time.Now()
 		u.known = nil
 	}
-	if !turn.began.IsZero() {
+	if turn.began.IsZero() {
+		u.wasDismissed = true
+	} else {
 		u.turn = turn
 		u.known = attempt.newest(u.known, turn.inherited)
 		u.rest(ctx)

@@ -13,7 +13,7 @@ import (
 // updateQueues lets the updates of one client take turns on a contended key, because only one commit could succeed
 // (rules 16.5 and 16.6). A queue can also rest, which gives other clients their turns.
 type updateQueues struct {
-	// maxTurn is how long one update can keep the others waiting. The wait in a queue that advances has no limit.
+	// maxTurn is how long one update can keep the others waiting without progress. A queue that advances has no limit.
 	maxTurn                       time.Duration
 	stallWarning, conflictWarning rateLimitedWarning
 
@@ -29,6 +29,8 @@ type updateQueue struct {
 	waiters list.List
 	// stallTimer ends the holder's turn. It is nil until an update waits for that holder.
 	stallTimer *time.Timer
+	// progress is the latest time at which noteReturn has restarted the limit of a turn.
+	progress time.Time
 	// lastTurn is the duration of the latest turn that was used.
 	lastTurn time.Duration
 }
@@ -41,6 +43,8 @@ type updateTurn struct {
 	position *list.Element
 	// attempt is the latest run of the update's function that began in this turn.
 	attempt atomic.Pointer[updateAttempt]
+	// wasDismissed is true if the update was dismissed from an earlier wait.
+	wasDismissed atomic.Bool
 	// ready is closed when the update gets its turn or is dismissed. The fields below do not change after that.
 	ready chan struct{}
 	// began is zero if the update was dismissed.
@@ -68,6 +72,16 @@ func (q *updateQueues) join(keys ...string) (_ *updateTurn, isFree bool) {
 		q.limitTurn(turn.queue)
 	}
 	return turn, isFree
+}
+
+// noteReturn restarts the turn's time limit if a function from before the turn has returned. The holder may be waiting
+// behind such functions, for example in a database pool. Later ones do not count, because they could arrive for ever.
+func (q *updateQueues) noteReturn(key string, runBegan time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if queue := q.byKey[key]; queue != nil && !runBegan.After(queue.holder.began) {
+		queue.progress = time.Now()
+	}
 }
 
 // busiest returns the first of the keys with the longest queue.
@@ -128,7 +142,7 @@ func (q *updateQueues) dismissWaiters(key string) {
 	}
 }
 
-// displace passes on a turn that has lasted too long, unless no update is waiting any more.
+// displace passes on a turn that has lasted too long without progress, unless no update is waiting any more.
 func (q *updateQueues) displace(turn *updateTurn) (isDisplaced bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -139,10 +153,14 @@ func (q *updateQueues) displace(turn *updateTurn) (isDisplaced bool) {
 	if turn.queue.waiters.Len() == 0 {
 		return false
 	}
+	if turn.queue.progress.After(turn.began) && time.Since(turn.queue.progress) < q.maxTurn {
+		q.limitTurn(turn.queue)
+		return false
+	}
 	// The waiters' functions may get stuck too, so they all run now. If the store is slow instead, their
 	// reads would only add to its backlog.
 	if attempt := turn.attempt.Load(); attempt != nil && attempt.isInApplication.Load() {
-		turn.queue.dismissWaiters()
+		turn.queue.dismissWaitersOnce()
 	}
 	q.passOn(turn, nil)
 	return true
@@ -179,7 +197,8 @@ func (q *updateQueues) limitTurn(queue *updateQueue) {
 		return
 	}
 	holder := queue.holder
-	queue.stallTimer = time.AfterFunc(q.maxTurn-time.Since(holder.began), func() {
+	idle := min(time.Since(holder.began), time.Since(queue.progress))
+	queue.stallTimer = time.AfterFunc(q.maxTurn-idle, func() {
 		if q.displace(holder) {
 			q.stallWarning.log("an update has kept other updates of its key waiting for the client's timeout, so the next " +
 				"update starts; its function may be stuck, or wait for another update of that key, or no server responds")
@@ -190,6 +209,17 @@ func (q *updateQueues) limitTurn(queue *updateQueue) {
 func (q *updateQueue) dismissWaiters() {
 	for q.waiters.Len() > 0 {
 		close(q.takeWaiter().ready)
+	}
+}
+
+// dismissWaitersOnce keeps the updates that were dismissed before, because their extra runs may have caused the delay.
+func (q *updateQueue) dismissWaitersOnce() {
+	for range q.waiters.Len() {
+		if first := q.waiters.Front(); first.Value.(*updateTurn).wasDismissed.Load() {
+			q.waiters.MoveToBack(first)
+		} else {
+			close(q.takeWaiter().ready)
+		}
 	}
 }
 

@@ -23,6 +23,28 @@ func TestAnUpdateThatWaitsForTheStoreIsReplacedByOnlyOneWaiter(t *testing.T) {
 	}
 }
 
+func TestOnlyAFunctionFromBeforeATurnProlongsIt(t *testing.T) {
+	for _, offset := range []time.Duration{-time.Second, time.Second} {
+		queues, turns := queueOfThree()
+		turns[0].began = turns[0].began.Add(-time.Hour)
+		queues.noteReturn("k", turns[0].began.Add(offset))
+		if isDisplaced := queues.displace(turns[0]); isDisplaced != (offset > 0) {
+			t.Fatal(offset, isDisplaced)
+		}
+	}
+}
+
+func TestAStuckFunctionDismissesNoUpdateTwice(t *testing.T) {
+	queues, turns := queueOfThree()
+	var stuck updateAttempt
+	stuck.isInApplication.Store(true)
+	turns[0].attempt.Store(&stuck)
+	turns[2].wasDismissed.Store(true)
+	if queues.displace(turns[0]); !isClosed(turns[1].ready) || !queues.holds(turns[2]) {
+		t.Fatal("the wrong updates were dismissed")
+	}
+}
+
 func TestAnUnusedTurnPassesOnItsKeysAndTheLastTurnRemovesTheQueue(t *testing.T) {
 	queues, turns := queueOfThree()
 	known := &snapshot{}

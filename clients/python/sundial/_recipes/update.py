@@ -61,6 +61,7 @@ class Updater:
         self._turn: Turn | None = None
         #: Whether a conflict has moved the update to another queue.
         self._has_moved = False
+        self._was_dismissed = False
 
     def __enter__(self) -> Updater:
         self._engine.updates[self] = self._caller
@@ -90,6 +91,7 @@ class Updater:
         if contended and self._turn is None:
             key = self._queues.busiest(contended)
             if self._queues.must_wait(key):
+                self._queues.note_return(key, self._attempt_began)
                 await self._wait_for_first_turn(key, contended, attempt.revision or 0)
                 return False
             self._join_queue(key)
@@ -155,7 +157,7 @@ class Updater:
 
     def _join_queue(self, key: bytes) -> Turn:
         self._leave_queue()
-        turn = self._turn = Turn(key, self._timeout or math.inf, self._deadline)
+        turn = self._turn = Turn(key, self._timeout or math.inf, self._deadline, was_dismissed=self._was_dismissed)
         self._queues.join(turn)
         return turn
 
@@ -179,6 +181,7 @@ class Updater:
                 is_usable = turn.inherited is not None and turn.inherited.revision >= seen_revision
                 self._snapshot = turn.inherited if is_usable else None
             if turn.state == "dismissed":
+                self._was_dismissed = True
                 self._turn = None
             elif (rest := self._queues.rest_left(key)) > 0:
                 await self._rest(rest)

@@ -36,6 +36,8 @@ class Turn:
     inherited: Snapshot | None = None
     #: The latest run of the callback that began in this turn.
     attempt: UpdateAttempt | None = None
+    #: Whether the update was dismissed from an earlier wait.
+    was_dismissed: bool = False
 
 
 @dataclass
@@ -44,12 +46,14 @@ class _Queue:
     waiters: OrderedDict[Turn, None] = field(default_factory=OrderedDict)
     #: Limits the holder's turn. The waiters have no timers, because a long queue that advances is not a failure.
     timer: asyncio.TimerHandle | None = None
+    #: The latest time at which `note_return` has restarted the limit of a turn.
+    progress_at: float = -math.inf
 
-    def dismiss_waiters(self) -> None:
-        for turn in self.waiters:
+    def dismiss(self, turns: list[Turn]) -> None:
+        for turn in turns:
+            del self.waiters[turn]
             turn.state = "dismissed"
             turn.wake()
-        self.waiters.clear()
 
 
 class UpdateQueues:
@@ -97,11 +101,20 @@ class UpdateQueues:
         else:
             queue.waiters.pop(turn, None)
 
+    def note_return(self, key: bytes, run_began: float) -> None:
+        """Restarts the turn's time limit if a callback from before the turn has returned.
+
+        The holder may be waiting behind such callbacks, for example in a database pool. Later callbacks do not count,
+        because they could arrive for ever.
+        """
+        if (queue := self._queues.get(key)) is not None and run_began <= queue.holder.granted_at:
+            queue.progress_at = time.monotonic()
+
     def note_outage(self, failed: Turn) -> None:
         """Dismisses the waiters, which would otherwise fail one after another, each after a whole timeout."""
         queue = self._queues.get(failed.key)
         if queue is not None and time.monotonic() - failed.granted_at >= self._cluster.timeout / 2:
-            queue.dismiss_waiters()
+            queue.dismiss(list(queue.waiters))
 
     def _pass_on(self, queue: _Queue, snapshot: Snapshot | None) -> None:
         now = time.monotonic()
@@ -120,17 +133,19 @@ class UpdateQueues:
 
     def _limit_turn(self, queue: _Queue) -> None:
         if queue.timer is None and queue.waiters:
-            left = queue.holder.granted_at + self._cluster.timeout - time.monotonic()
-            queue.timer = call_later(left, self._displace, queue, queue.holder)
+            since = max(queue.holder.granted_at, queue.progress_at)
+            left = since + self._cluster.timeout - time.monotonic()
+            queue.timer = call_later(left, self._displace, queue, queue.holder, since)
 
-    def _displace(self, queue: _Queue, turn: Turn) -> None:
+    def _displace(self, queue: _Queue, turn: Turn, since: float) -> None:
         queue.timer = None
-        if queue.holder is turn and queue.waiters:
+        if queue.holder is turn and queue.waiters and queue.progress_at <= since:
             turn.state = "displaced"
             # The waiters' callbacks may get stuck too, so they all run now. If the store is slow instead, their
             # reads would only add to its backlog.
             if turn.attempt is not None and turn.attempt.is_in_application:
-                queue.dismiss_waiters()
+                # Each is dismissed only once, because the extra runs may have caused the delay.
+                queue.dismiss([waiter for waiter in queue.waiters if not waiter.was_dismissed])
             self._pass_on(queue, None)
             self._cluster.warnings.log(
                 "an update has kept other updates of its key waiting for the client's timeout, so the next update "

@@ -14,13 +14,14 @@ export interface Handover {
 export interface Contender {
   /** Whether the update waits for its callback, and not for the store. */
   readonly isInApplication: boolean;
+  readonly wasDismissed: boolean;
   /** Ends the update's wait. Without a handover, the update has been dismissed from the queue. */
   wake(handover?: Handover): void;
 }
 
 interface QueueOptions {
   readonly clock: Pick<ClientWorld, "nowMs" | "after">;
-  /** The longest turn, if other updates are waiting. */
+  /** The longest time that a turn can last without progress, if other updates are waiting. */
   readonly turnLimitMs: number;
   onStall(): void;
   onEmpty(): void;
@@ -35,6 +36,7 @@ export class UpdateQueue {
   private readonly waiters = new WaitingList<Contender>();
   private holder: Contender | undefined;
   private grantedMs: number;
+  private progressMs = Number.NEGATIVE_INFINITY;
   private turnMs = 0;
   private cancelTimer: (() => void) | undefined;
 
@@ -60,6 +62,15 @@ export class UpdateQueue {
   add(waiter: Contender): void {
     this.waiters.add(waiter);
     this.limitTurn();
+  }
+
+  /**
+   * Restarts the turn's time limit if a callback from before the turn has returned. The holder may be waiting behind
+   * such callbacks, for example in a database pool. Later callbacks do not count, because they could arrive for ever.
+   */
+  noteReturn(runStartMs: number): void {
+    if (runStartMs > this.grantedMs) return;
+    this.progressMs = this.options.clock.nowMs();
   }
 
   /** Removes an update. If it holds the turn, the next update gets the turn and the snapshot. */
@@ -88,13 +99,28 @@ export class UpdateQueue {
 
   private limitTurn(): void {
     const { clock, turnLimitMs } = this.options;
-    this.cancelTimer ??= clock.after(Math.max(this.grantedMs + turnLimitMs - clock.nowMs(), 0), () => {
-      this.options.onStall();
-      // The waiters' callbacks may get stuck too, so they all run now. If the store is slow instead, their
-      // reads would only add to its backlog.
-      if (this.holder?.isInApplication === true) this.dismissWaiters();
-      this.passTurn(undefined);
+    const sinceMs = Math.max(this.grantedMs, this.progressMs);
+    this.cancelTimer ??= clock.after(Math.max(sinceMs + turnLimitMs - clock.nowMs(), 0), () => {
+      this.cancelTimer = undefined;
+      if (this.progressMs > sinceMs) this.limitTurn();
+      else this.displaceHolder();
     });
+  }
+
+  private displaceHolder(): void {
+    this.options.onStall();
+    // The waiters' callbacks may get stuck too, so they all run now. If the store is slow instead, their
+    // reads would only add to its backlog.
+    if (this.holder?.isInApplication === true) this.dismissWaitersOnce();
+    this.passTurn(undefined);
+  }
+
+  /** Keeps the updates that were dismissed before, because their extra runs may have caused the delay. */
+  private dismissWaitersOnce(): void {
+    for (const waiter of this.waiters.takeAll()) {
+      if (waiter.wasDismissed) this.waiters.add(waiter);
+      else waiter.wake();
+    }
   }
 
   private stopTimer(): void {

@@ -34,6 +34,10 @@ export class UpdateQueues {
     return names.reduce((best, name) => (this.lengthOf(name) > this.lengthOf(best) ? name : best));
   }
 
+  noteReturn(name: string, runStartMs: number): void {
+    this.queues.get(name)?.noteReturn(runStartMs);
+  }
+
   startRest(name: string, durationMs: number): void {
     const nowMs = this.core.world.nowMs();
     // Forget the oldest rests. Examining all of them would take quadratic time with many contended keys.

@@ -86,6 +86,7 @@ export async function update<Value, Result>(
 /** Commits the attempts of one update, and decides when the next attempt starts (rule 16.2). */
 class Updater implements Contender {
   wake: Contender["wake"] = () => {};
+  wasDismissed = false;
   private readonly store: Store;
   private readonly core: ClientCore;
   private readonly shared: SharedState;
@@ -146,6 +147,7 @@ class Updater implements Contender {
     if (this.turn === undefined && contended.length > 0) {
       const name = this.shared.queues.busiest(contended);
       if (this.shared.queues.has(name)) {
+        this.shared.queues.noteReturn(name, this.attemptStartMs);
         await this.waitForFirstTurn(name, contended, attempt);
         return false;
       }
@@ -274,6 +276,7 @@ class Updater implements Contender {
     // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
     // reads. Older keys could lack writes that had completed before this update began.
     this.snapshot = (handover?.snapshot?.revision ?? -1) >= knownRevision ? handover?.snapshot : undefined;
+    this.wasDismissed ||= handover === undefined;
     if (handover === undefined) this.leaveQueue();
     else turn.grantedMs = world.nowMs();
     if (timeoutMs === undefined) return;

@@ -53,6 +53,46 @@ simulated(
   },
 );
 
+simulated("callbacks that wait in one pool for many timeouts run twice each", async ({ connect, sleep }) => {
+  const kv = connect("busy", { timeoutMs: 500 });
+  let pool: Promise<unknown> = Promise.resolve();
+  const query = (): Promise<unknown> => {
+    pool = pool.then(() => sleep(50));
+    return pool;
+  };
+  const runs = await Promise.all(
+    Array.from({ length: 40 }, () => increment(kv, (run) => run <= 2 && query())),
+  );
+  assert.is(Math.max(...runs), 2);
+});
+
+simulated("a second stall does not make the same updates start again", async ({ connect }) => {
+  const kv = connect("busy", { timeoutMs: 500 });
+  throttle(kv, { callsInFlight: 1, delayMs: 0 });
+  void increment(kv);
+  void increment(kv, hangInTurn);
+  void increment(kv);
+  void increment(kv, (run) => run === 3 && new Promise(() => {}));
+  const runs = await Promise.all(Array.from({ length: 5 }, () => increment(kv)));
+  assert.is(Math.max(...runs), 3);
+});
+
+simulated("steady arrivals do not prolong the turns of stuck callbacks", async ({ connect, sleep }) => {
+  const kv = connect("busy", { timeoutMs: 500 });
+  throttle(kv, { callsInFlight: 1, delayMs: 0 });
+  void increment(kv);
+  for (let stuck = 0; stuck < 3; stuck++) void increment(kv, hangInTurn);
+  const startMs = kv.core.world.nowMs();
+  const delayMs = increment(kv).then(() => kv.core.world.nowMs() - startMs);
+  const arrivals: Promise<number>[] = [];
+  for (let ms = 0; ms < 1_500; ms += 50) {
+    arrivals.push(increment(kv, () => sleep(60)));
+    await sleep(50);
+  }
+  await Promise.all(arrivals);
+  assert.ok((await delayMs) < 1_000);
+});
+
 simulated("a deadline, a cancellation and close() each end the wait for a turn", async ({ kv, warnings }) => {
   throttle(kv, { callsInFlight: 1, delayMs: 0 });
   const controller = new AbortController();

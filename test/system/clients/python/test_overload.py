@@ -10,6 +10,8 @@ from support import ADDRESS
 
 import sundial
 from sundial._core import connection
+from sundial._core.attempt import Attempt
+from sundial._core.call_queue import CallQueue
 from sundial._recipes.update_attempt import Snapshot
 from sundial._recipes.update_queues import Turn, UpdateQueues
 
@@ -94,6 +96,38 @@ class Overload(unittest.IsolatedAsyncioTestCase):
         full._send_queued()
         self.assertTrue(read.has_sent)
         self.assertIsNone(await update)
+
+    async def test_calls_with_mixed_deadlines_overtake_in_order_of_arrival(self) -> None:
+        queue = CallQueue()
+
+        def add(hours: int) -> Attempt:
+            attempt = Attempt(0, bytes, lambda: None)
+            attempt.deadline = time.monotonic() + hours * 3600
+            queue.add(attempt, goes_first=False)
+            return attempt
+
+        late, ample = [], []
+        for index in range(50):
+            late.append(add(1))
+            queue.remove(add(20))
+            ample.append(add(10 + index % 7))
+        self.assertEqual([queue.take(3 * 3600) for _ in range(queue.size)], ample + late)
+
+    async def test_only_earlier_callbacks_prolong_a_turn_and_no_update_is_dismissed_twice(self) -> None:
+        queues = UpdateQueues(mock.Mock(timeout=60))
+        turns = holder, fresh, repeated = [Turn(b"k", math.inf, math.inf) for _ in range(3)]
+        holder.attempt = mock.Mock(is_in_application=True)
+        repeated.was_dismissed = True
+        with mock.patch("sundial._recipes.update_queues.call_later") as call_later:
+            queues.join(holder)
+            holder.granted_at -= 60
+            queues.join(fresh)
+            queues.join(repeated)
+            for offset, states in (-1, ["holding", "waiting", "waiting"]), (1, ["displaced", "dismissed", "holding"]):
+                queues.note_return(b"k", holder.granted_at + offset)
+                _, fire, *arguments = call_later.call_args.args
+                fire(*arguments)
+                self.assertEqual([turn.state for turn in turns], states)
 
     async def test_the_turn_and_the_snapshot_skip_waiters_that_have_left_or_cannot_finish(self) -> None:
         queues = UpdateQueues(self.kv._cluster)
