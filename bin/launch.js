@@ -3,17 +3,17 @@
 /** The exit code of Node.js for a top-level await that never ends. */
 const UNFINISHED = 13;
 
-function load(path) {
-  const explain = (error) => import("./require-build.mjs").then(() => Promise.reject(error));
-  return import(`../dist/cli/${path}`).catch(explain);
-}
-
-/** Runs a launcher's code, and passes it a function that imports a module of the programs. */
+/** Runs a launcher's code. If that fails in an unbuilt clone, the user is told to build it. */
 module.exports = async function launch(main) {
   const fail = () => {
     process.exitCode ??= UNFINISHED;
   };
   process.on("beforeExit", fail);
-  await main(load);
+  try {
+    await main();
+  } catch (error) {
+    await import("./require-build.mjs");
+    throw error;
+  }
   process.off("beforeExit", fail);
 };

@@ -59,6 +59,12 @@ export const TEST_EDITS: readonly TestEdit[] = [
     released: "[await young, await old]",
     today: "[await old, await young]",
   },
+  {
+    cites: "queues-keep-their-order",
+    file: "test/kv/client/recipes/update-backlog.test.ts",
+    released: '2);\n    assert.equal(warnings, ["SUNDIAL_UPDATE_STALLED"]);',
+    today: '3);\n    assert.equal(warnings, ["SUNDIAL_UPDATE_STALLED"]);',
+  },
   ...Object.entries(NEW_RESOURCES).map(([next, rows]) => ({
     cites: "addition",
     file: "released/src/kv/protocol/resources.ts",
