@@ -19,6 +19,9 @@ const RUN_COMMANDS = join(ROOT, "test", "system", "released", "run-commands.mjs"
 const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert", "clients"]);
 
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?/g;
+/** A report chooses the unit by the measured value, so a slow machine can print minutes where the recording has seconds. */
+const DURATION = /\b0 ?(?:ms|[smhd])(?:0[smh])*\b/g;
+const SIZE = /\b0 (?:bytes|B|[kKMGT]i?B)\b/g;
 
 /** `sale.txt`, for `kv_client txn`. Kept transcripts depend on it. */
 const SALE = `
@@ -122,7 +125,12 @@ function comparableExportLine(line: string): string {
 }
 
 function wordsOf(text: string): string[] {
-  return text.match(/\w+|[^\w\s]/g) ?? [];
+  return (
+    text
+      .replace(DURATION, "<duration>")
+      .replace(SIZE, "<size>")
+      .match(/\w+|[^\w\s]/g) ?? []
+  );
 }
 
 /** Without what is always different, or may be: sessions are drawn, and how they are kept is nobody's business. */
