@@ -43,7 +43,7 @@ export function shellBlocks(): ShellBlock[] {
 
 /** Matches a line that keeps the terminal until the user ends it. */
 export const LASTING_COMMAND: RegExp = new RegExp(
-  `^(?!.* &(?: |$))(?:.* && )? *(?:sudo )?(?:bin/)?(?:${[
+  `^(?!.* &(?: |$))(?:.* && )? *(?:sudo )?(?:bin/|\\./)?(?:${[
     "npm start",
     "npm run docs$",
     "kv_server (?!.*--(?:version|help|inspect|salvage))",

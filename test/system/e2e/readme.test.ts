@@ -1,8 +1,8 @@
 // test-budget-s: 60
 // test-limit-ms: 800000
 /**
- * Types the README from its first command to its last into an interactive bash and zsh, and then the first program of each
- * language's guide. The commands name ports, so the test has its own network.
+ * Types the README from its first command to its last into an interactive bash and zsh, and then the tour and the first
+ * program of each language's guide. The commands name ports, so the test has its own network.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -54,7 +54,9 @@ function firstProgramOf(guide: string): string {
 function setUp(): void {
   mkdirSync(CLONE);
   const manifests = readdirSync(ROOT).filter((name) => name.endsWith(".json"));
-  execFileSync("cp", ["-pR", "bin", "dist", "man", "tools", ...manifests, CLONE], { cwd: ROOT });
+  execFileSync("cp", ["-pR", "kv_server", "kv_client", "bin", "dist", "man", "tools", ...manifests, CLONE], {
+    cwd: ROOT,
+  });
   for (const name of ["src", "node_modules", "idl", "examples", "clients", "page"])
     symlinkSync(join(ROOT, name), join(CLONE, name));
   writeFileSync(join(HOME, "hosts"), "127.0.0.1 localhost\n127.0.0.11 db1\n127.0.0.12 db2\n127.0.0.13 db3\n");
@@ -115,7 +117,11 @@ async function typeBlock(shell: Shell, block: string, expected: string | undefin
 
 /** An `sh` block holds commands, and a `text` block after it holds their output. Any other block is a file. */
 async function followPages(shell: Shell, guides: readonly string[]): Promise<void> {
-  const pages = [readFileSync(join(ROOT, "README.md"), "utf8"), ...guides.map(firstProgramOf)];
+  const pages = [
+    readFileSync(join(ROOT, "README.md"), "utf8"),
+    readFileSync(join(ROOT, "docs/guides/tour.md"), "utf8"),
+    ...guides.map(firstProgramOf),
+  ];
   const blocks = [...pages.join("\n").matchAll(/^```(\w*)\n(.*?)^```/gms)];
   const [install, quickTests, ...steps] = blocks.map(([, language, text]) => ({ language, text: text! }));
   assert.equal([install!.text, quickTests!.text], ["npm ci && npm start\n", "npm test\n"]);

@@ -1,4 +1,4 @@
-/** The README's example programs, for a project that has installed one of the packages. */
+/** The example programs of the README and the tour, for a project that has installed one of the packages. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
@@ -9,16 +9,16 @@ import { withCluster } from "../../support/real-cluster.ts";
 /** Runs a TypeScript file of the project, and returns its standard output. */
 export type RunScript = (file: string) => Promise<string>;
 
-const README = readFileSync(join(ROOT, "README.md"), "utf8");
+const PAGES = ["README.md", "docs/guides/tour.md"].map((page) => readFileSync(join(ROOT, page), "utf8"));
 
-const STORE_OUTPUTS: Readonly<Record<string, string>> = {
+export const STORE_OUTPUTS: Readonly<Record<string, string>> = {
   "hello.mts": "Hello from TypeScript\n",
   "jobs.mts": "web/1 is at 10.0.0.7:80\nann has 70\nbob has 130\n",
 };
 
 /** Returns the code block whose first line is a comment with this file name. */
-function example(file: string, packageName: string): string {
-  const [code] = new RegExp(`^/[/*] ${file}\\b.*?(?=\`{3})`, "ms").exec(README)!;
+export function example(file: string, packageName: string): string {
+  const [code] = new RegExp(`^/[/*] ${file}\\b.*?(?=\`{3})`, "ms").exec(PAGES.join("\n"))!;
   return code.replaceAll("sundial-kv", packageName);
 }
 

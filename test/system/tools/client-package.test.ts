@@ -10,6 +10,7 @@ import { ROOT } from "../../support/child-programs.ts";
 import { succeed } from "../../support/languages.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { example, STORE_OUTPUTS } from "../package/readme-examples.ts";
 import { compileProject } from "../released/compile-project.ts";
 
 const cwd = scratchDirectory();
@@ -31,23 +32,15 @@ test("the client package depends only on debug, and loads with require", async (
 });
 
 test("the README's examples compile and run with the client package", async () => {
-  const readme = readFileSync(join(ROOT, "README.md"), "utf8");
-  const outputs = {
-    hello: "Hello from TypeScript\n",
-    jobs: "web/1 is at 10.0.0.7:80\nann has 70\nbob has 130\n",
-  };
   await withCluster({ size: 1 }, async (cluster) => {
     const { address } = await cluster.leader();
-    for (const name of Object.keys(outputs)) {
-      const [example] = new RegExp(`// ${name}\\.mts\\n.*?(?=\`{3})`, "s").exec(readme)!;
-      const program = example
-        .replace("sundial-kv", "sundial-client")
-        .replace(/servers: \[.*?\]/, `servers: ["${address}"]`);
-      writeFileSync(join(cwd, `${name}.ts`), program);
+    for (const file of Object.keys(STORE_OUTPUTS)) {
+      const program = example(file, "sundial-client").replace(/servers: \[.*?\]/, `servers: ["${address}"]`);
+      writeFileSync(join(cwd, file.replace(".mts", ".ts")), program);
     }
     assert.is(await compileProject(cwd, { emit: true }), "");
-    for (const [name, output] of Object.entries(outputs))
-      assert.is(await succeed([process.execPath, `${name}.js`], { cwd }), output);
+    for (const [file, output] of Object.entries(STORE_OUTPUTS))
+      assert.is(await succeed([process.execPath, file.replace(".mts", ".js")], { cwd }), output);
   });
 });
 
