@@ -20,7 +20,7 @@ const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "sett
 
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?/g;
 /** A report chooses the unit by the measured value, so a slow machine can print minutes where the recording has seconds. */
-const DURATION = /\b0 ?(?:ms|[smhd])(?:0[smh])*\b/g;
+const DURATION = /\b0 ?(?:ms|[smhd])(?: 0[smh])*\b/g;
 const SIZE = /\b0 (?:bytes|B|[kKMGT]i?B)\b/g;
 
 /** `sale.txt`, for `kv_client txn`. Kept transcripts depend on it. */
