@@ -138,7 +138,7 @@ func (d *dispatcher) refuseVersion(prog uint32) error {
 func (d *dispatcher) execute(call *servedCall, called procedure, replyLimit int) error {
 	// MSG_ACCEPTED, an empty verifier and SUCCESS.
 	writeWords(&call.reply, 0, 0, 0, 0)
-	err := d.runInTurn(call, called)
+	isRefusal, err := d.runInTurn(call, called)
 	if err == nil {
 		err = call.reply.Err()
 	}
@@ -150,7 +150,7 @@ func (d *dispatcher) execute(call *servedCall, called procedure, replyLimit int)
 	case call.args.Err() != nil:
 		d.log.warnRarely("cannot decode the arguments", "procedure", called.name, "peer", peer, "error", call.args.Err())
 		return ErrGarbageArgs
-	case err == nil || err == errStopping || wordsOfRefusal(err) != nil:
+	case err == nil || err == errStopping || isRefusal:
 		return err
 	default:
 		d.log.Error("a handler failed", "procedure", called.name, "peer", peer, "error", err)
@@ -158,20 +158,26 @@ func (d *dispatcher) execute(call *servedCall, called procedure, replyLimit int)
 	}
 }
 
-func (d *dispatcher) runInTurn(call *servedCall, called procedure) (err error) {
+func (d *dispatcher) runInTurn(call *servedCall, called procedure) (isRefusal bool, err error) {
 	if !d.isConcurrent {
 		d.turn.Lock()
 		defer d.turn.Unlock()
 	}
 	if d.serving.Err() != nil {
-		return errStopping
+		return false, errStopping
 	}
+	hasReturned := false
 	defer func() {
 		if problem := recover(); problem != nil {
 			err = fmt.Errorf("panic: %v\n%s", problem, debug.Stack())
+		} else if !hasReturned {
+			d.log.Error("a handler called runtime.Goexit", "procedure", called.name, "peer", call.request.Peer)
 		}
 	}()
-	return called.run(call, &call.args, &call.reply)
+	err = called.run(call, &call.args, &call.reply)
+	hasReturned = true
+	// The error's own methods can panic too, as those of a nil pointer do.
+	return err != nil && wordsOfRefusal(err) != nil, err
 }
 
 func word(message []byte, index int) uint32 { return binary.BigEndian.Uint32(message[4*index:]) }

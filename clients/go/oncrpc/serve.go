@@ -83,7 +83,7 @@ func newServer(options ServerOptions, services []*Service) (*server, error) {
 	}
 	s := &server{limits: limits}
 	s.services = map[programVersion]*Service{}
-	s.decoding = *cmp.Or(options.Decoding, &decodingAsInC)
+	s.decoding = *cmp.Or(options.Decoding, ServerDecoding())
 	s.log = &serverLog{Logger: cmp.Or(options.Logger, slog.Default()), warnedAt: map[string]time.Time{}}
 	s.isConcurrent = options.Concurrent
 	for _, service := range services {

@@ -20,6 +20,8 @@ const (
 	uncountedBytes = 64 << 10
 	// Small fragments cost CPU time out of proportion to their size, so their number is limited.
 	smallFragmentBytes, smallFragmentsLimit = 512, 1024
+	// contendedStallTimeout replaces ServerLimits.StallTimeout for a connection whose memory other calls wait for.
+	contendedStallTimeout = 5 * time.Second
 	// lingerTime is how long input is discarded before a connection is closed.
 	lingerTime = 50 * time.Millisecond
 	notIdle    = math.MaxInt64
@@ -28,13 +30,15 @@ const (
 // violation is the reason why the server closes a connection.
 type violation struct{ error }
 
+var errBuffersFull = errors.New("the server's buffers are full (ServerLimits.BufferedBytes)")
+
 // serverConn answers a client's calls in order. While a reply is unsent, it neither reads nor starts calls.
 type serverConn struct {
 	server *tcpServer
 	socket *net.TCPConn
 	in     *bufio.Reader
 	origin origin
-	// idleSince is a time of tcpServer.activity, or notIdle while a call is executed or answered.
+	// idleSince is a time of tcpServer.activity, or notIdle while a call waits for memory, runs or is answered.
 	idleSince       atomic.Int64
 	countedBytes    int
 	isInsideRecord  bool
@@ -56,11 +60,7 @@ func (c *serverConn) serve() {
 	defer context.AfterFunc(c.server.serving, func() { c.socket.SetReadDeadline(time.Now()) })()
 	defer context.AfterFunc(c.server.handling, func() { c.socket.Close() })()
 	err := c.answerCalls()
-	c.hold(0)
 	c.markIdle()
-	if errors.Is(err, os.ErrDeadlineExceeded) && c.server.serving.Err() == nil {
-		err = violation{fmt.Errorf("it made no progress for %v (ServerLimits.StallTimeout)", c.server.limits.StallTimeout)}
-	}
 	if err == errNotACall || errors.As(err, new(violation)) {
 		c.server.log.warnRarely("closed a connection", "peer", c.origin.peer, "reason", err)
 	}
@@ -71,6 +71,7 @@ func (c *serverConn) serve() {
 }
 
 func (c *serverConn) answerCalls() error {
+	defer c.hold(0)
 	var callBuffer, replyBuffer []byte
 	for {
 		call, err := c.readCall(callBuffer[:0])
@@ -126,19 +127,21 @@ func (c *serverConn) readCall(record []byte) ([]byte, error) {
 		if mark == 0 || smallFragments > smallFragmentsLimit {
 			return nil, violation{errors.New("the call has an empty fragment, or too many small fragments")}
 		}
-		if record, err = c.readFragment(record, length); err != nil || mark&lastFragment != 0 {
+		isLast := mark&lastFragment != 0
+		if record, err = c.readFragment(record, length, isLast); err != nil || isLast {
 			return record, err
 		}
 	}
 }
 
-func (c *serverConn) readFragment(record []byte, length int) ([]byte, error) {
+func (c *serverConn) readFragment(record []byte, length int, isLast bool) ([]byte, error) {
 	for end := len(record) + length; len(record) < end; {
 		if len(record) == cap(record) {
 			size := min(max(2*len(record), smallFragmentBytes), c.server.limits.RecordBytes)
-			if err := c.hold(size); err != nil {
-				return nil, err
+			if isLast && size > uncountedBytes {
+				size = min(size, end)
 			}
+			c.reserve(size)
 			record = append(make([]byte, 0, size), record...)
 		}
 		count, err := c.in.Read(record[len(record):min(end, cap(record))])
@@ -154,7 +157,21 @@ func (c *serverConn) readFragment(record []byte, length int) ([]byte, error) {
 func (c *serverConn) Read(into []byte) (int, error) {
 	if c.isInsideRecord {
 		c.markIdle()
-		c.socket.SetReadDeadline(time.Now().Add(c.server.limits.StallTimeout))
+	}
+	for stalled := c.stallPeriod(); ; stalled += c.stallPeriod() {
+		count, err := c.readOnce(into)
+		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) || c.server.serving.Err() != nil {
+			return count, err
+		}
+		if err := c.checkStall(stalled); err != nil {
+			return 0, err
+		}
+	}
+}
+
+func (c *serverConn) readOnce(into []byte) (int, error) {
+	if c.isInsideRecord {
+		c.socket.SetReadDeadline(time.Now().Add(c.stallPeriod()))
 	} else if c.hasReadDeadline {
 		c.socket.SetReadDeadline(time.Time{})
 	}
@@ -172,9 +189,15 @@ func (c *serverConn) writeReply(reply []byte) error {
 	}
 	binary.BigEndian.PutUint32(reply, lastFragment|uint32(len(reply)-markBytes))
 	// Setting a deadline for each reply is costly, so the deadline is renewed only when it has passed.
-	for isRenewed := false; ; isRenewed = true {
+	for stalled := time.Duration(0); ; stalled += c.stallPeriod() {
 		count, err := c.socket.Write(reply)
-		if !errors.Is(err, os.ErrDeadlineExceeded) || (isRenewed && count == 0) {
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		if count > 0 {
+			stalled = 0
+		}
+		if err := c.checkStall(stalled); err != nil {
 			return err
 		}
 		reply = reply[count:]
@@ -183,7 +206,32 @@ func (c *serverConn) writeReply(reply []byte) error {
 }
 
 func (c *serverConn) renewWriteDeadline() {
-	c.socket.SetWriteDeadline(time.Now().Add(c.server.limits.StallTimeout))
+	c.socket.SetWriteDeadline(time.Now().Add(c.stallPeriod()))
+}
+
+// stallPeriod is the time between two checks of a connection that makes no progress.
+func (c *serverConn) stallPeriod() time.Duration {
+	return min(c.server.limits.StallTimeout, contendedStallTimeout)
+}
+
+// checkStall fails if the connection must be closed after this time without progress.
+func (c *serverConn) checkStall(stalled time.Duration) error {
+	if timeout := c.server.limits.StallTimeout; stalled >= timeout {
+		return violation{fmt.Errorf("it made no progress for %v (ServerLimits.StallTimeout)", timeout)}
+	}
+	if stalled >= contendedStallTimeout && c.countedBytes > 0 && c.server.buffers.hasWaiters() {
+		return violation{fmt.Errorf("it made no progress for %v, and %w", stalled, errBuffersFull)}
+	}
+	return nil
+}
+
+// reserve waits until the connection's call may grow to this size. Meanwhile, TCP holds back the client's data.
+func (c *serverConn) reserve(size int) {
+	if size > uncountedBytes {
+		c.idleSince.Store(notIdle)
+		c.server.buffers.reserve(c.countedBytes, size)
+		c.countedBytes = size
+	}
 }
 
 // hold records how much memory the connection holds. It fails if that has grown beyond the server's limit.
@@ -196,8 +244,8 @@ func (c *serverConn) hold(size int) error {
 		return nil
 	}
 	c.countedBytes = size
-	if total := c.server.bufferedBytes.Add(int64(grown)); grown > 0 && total > c.server.limits.BufferedBytes {
-		return violation{errors.New("the server's buffers are full (ServerLimits.BufferedBytes)")}
+	if !c.server.buffers.add(grown) {
+		return violation{errBuffersFull}
 	}
 	return nil
 }

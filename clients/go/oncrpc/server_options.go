@@ -24,8 +24,7 @@ type ServerOptions struct {
 	// Concurrent runs handlers in parallel. The calls of one TCP connection still run in order. By default, the server
 	// runs one handler at a time, so handlers need no locks.
 	Concurrent bool
-	// Decoding configures how arguments are decoded. By default, the server accepts what a C server accepts: padding
-	// that is not zero, trailing bytes, unknown enum values, which it can also send, and 1,000 levels of nesting.
+	// Decoding configures how arguments are decoded. It replaces all of the default, which is ServerDecoding().
 	Decoding *xdr.Options
 	Limits   ServerLimits
 	// Logger receives the errors of handlers, and warnings. The default is slog.Default().
@@ -42,22 +41,27 @@ type ServerLimits struct {
 	// UDPReplyBytes is the maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR. The
 	// default is the 8,800 bytes that libtirpc's clients accept.
 	UDPReplyBytes int
-	// BufferedBytes is the total size of the calls and replies in memory. A connection that needs more is closed,
-	// unless it holds at most 64 KiB. The default is 256 MiB, and the minimum is twice RecordBytes.
+	// BufferedBytes is the total size of the calls and replies in memory. A call above 64 KiB waits until the other
+	// connections leave room for RecordBytes. A reply above 64 KiB that does not fit closes its connection. The default
+	// is 256 MiB, and the minimum is twice RecordBytes.
 	BufferedBytes int64
 	// Connections is the maximum number of connections. At the limit, a new connection replaces the one that has been
-	// idle longest. The default is 4,096.
+	// idle longest. Keep it well below the process's hard limit on open files. The default is 4,096.
 	Connections int
 	// StallTimeout closes a connection whose partly received call or unsent reply makes no progress for this long.
-	// A stalled reply may be noticed only after three times as long. The default is ten minutes.
+	// The default is ten minutes. A connection whose memory other calls wait for gets at most five seconds. A stall
+	// may be noticed up to 15 seconds late.
 	StallTimeout time.Duration
 	// StopTimeout is how long a stopping server waits for running handlers, and for clients to read their replies.
 	// The default is five seconds.
 	StopTimeout time.Duration
 }
 
-var decodingAsInC = xdr.Options{
-	DepthLimit: 1000, AllowNonZeroPadding: true, AllowTrailingBytes: true, AllowUnknownEnums: true,
+// ServerDecoding returns a copy of the default for ServerOptions.Decoding, in which single fields can be changed. It
+// accepts what a C server accepts: padding that is not zero, trailing bytes, unknown enum values, which the server can
+// also send, and 1,000 levels of nesting.
+func ServerDecoding() *xdr.Options {
+	return &xdr.Options{DepthLimit: 1000, AllowNonZeroPadding: true, AllowTrailingBytes: true, AllowUnknownEnums: true}
 }
 
 func (l ServerLimits) withDefaults() (ServerLimits, error) {

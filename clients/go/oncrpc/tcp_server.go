@@ -15,7 +15,7 @@ const acceptRetryDelay = 50 * time.Millisecond
 // tcpServer accepts connections, and enforces the limits that they share.
 type tcpServer struct {
 	*server
-	bufferedBytes atomic.Int64
+	buffers *bufferBudget
 	// activity is a clock that advances whenever a connection becomes idle.
 	activity atomic.Int64
 
@@ -24,7 +24,8 @@ type tcpServer struct {
 }
 
 func newTCPServer(s *server) *tcpServer {
-	return &tcpServer{server: s, connections: map[*serverConn]struct{}{}}
+	buffers := &bufferBudget{limitBytes: s.limits.BufferedBytes, recordBytes: int64(s.limits.RecordBytes)}
+	return &tcpServer{server: s, buffers: buffers, connections: map[*serverConn]struct{}{}}
 }
 
 func (t *tcpServer) serve(listener *net.TCPListener) {
@@ -35,10 +36,7 @@ func (t *tcpServer) serve(listener *net.TCPListener) {
 			return
 		}
 		if err != nil {
-			t.log.warnRarely("cannot accept a connection", "error", err)
-			if isOutOfFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE); !isOutOfFiles || !t.evict() {
-				time.Sleep(acceptRetryDelay)
-			}
+			t.recoverFrom(err)
 			continue
 		}
 		if t.isFull() {
@@ -48,6 +46,8 @@ func (t *tcpServer) serve(listener *net.TCPListener) {
 				continue
 			}
 		}
+		// Probes would end an idle connection during an outage, and a C client does not reconnect.
+		socket.SetKeepAlive(false)
 		conn := newServerConn(t, socket)
 		t.mu.Lock()
 		t.connections[conn] = struct{}{}
@@ -57,6 +57,19 @@ func (t *tcpServer) serve(listener *net.TCPListener) {
 			conn.serve()
 		})
 	}
+}
+
+// recoverFrom prepares the next attempt after an error of Accept.
+func (t *tcpServer) recoverFrom(err error) {
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		t.log.warnRarely("cannot accept a connection; keep ServerLimits.Connections below the limit on open files", "error", err)
+		if t.evict() {
+			return
+		}
+	} else {
+		t.log.warnRarely("cannot accept a connection", "error", err)
+	}
+	time.Sleep(acceptRetryDelay)
 }
 
 func (t *tcpServer) isFull() bool {

@@ -20,6 +20,17 @@ func (s *server) serveUDP(socket *net.UDPConn) {
 	// Some systems reject a size above their limit.
 	socket.SetReadBuffer(udpReceiveBufferBytes)
 	context.AfterFunc(s.serving, func() { socket.SetReadDeadline(time.Now()) })
+	s.receiveDatagrams(socket)
+}
+
+func (s *server) receiveDatagrams(socket *net.UDPConn) {
+	isInCall := false
+	defer func() {
+		// A handler has ended this goroutine with runtime.Goexit.
+		if isInCall {
+			s.start(func() { s.receiveDatagrams(socket) })
+		}
+	}()
 	call, control, reply := make([]byte, 1<<16), make([]byte, 64), make([]byte, 0, stockDatagramBytes)
 	running := make(chan struct{}, udpCallsLimit)
 	for s.serving.Err() == nil {
@@ -37,7 +48,9 @@ func (s *server) serveUDP(socket *net.UDPConn) {
 				s.answerDatagram(socket, call, control, nil, sender)
 			})
 		default:
+			isInCall = true
 			s.answerDatagram(socket, call[:size], control[:controlSize], reply, sender)
+			isInCall = false
 		}
 	}
 }
