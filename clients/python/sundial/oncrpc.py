@@ -22,7 +22,7 @@ from ._rpc import rpcbind
 from ._rpc.auth_sys import AuthSys
 from ._rpc.connection import Caller, Connection
 from ._rpc.limits import ServerLimits
-from ._rpc.server import Server, serve
+from ._rpc.server import SERVER_DECODING, Server, serve
 from ._rpc.service import Handler, Refusal, Request, Service
 from ._rpc.udp_connection import RETRANSMIT_AFTER, STOCK_DATAGRAM_BYTES, UdpConnection
 from ._rpc_messages import RpcError
@@ -38,6 +38,7 @@ from ._sockets import (
 )
 
 __all__ = [
+    "SERVER_DECODING",
     "AuthSys",
     "Caller",
     "Connection",

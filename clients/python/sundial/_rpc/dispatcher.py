@@ -33,6 +33,10 @@ class BadStream(Exception):
     """The input is not RPC, or exceeds a limit, so it cannot be answered."""
 
 
+class Abandoned(BaseException):
+    """Interrupts a handler that keeps the server from stopping."""
+
+
 class Dispatcher:
     """Checks a call's header in the order of RFC 5531 §9, decodes its arguments and runs its handler."""
 
@@ -106,9 +110,10 @@ class Dispatcher:
             if size > reply_limit:
                 raise ValueError(f"the reply has {size} bytes; the limit is {reply_limit} (see ServerLimits)")
             return reply.data
-        except Refusal:
+        except (Refusal, Abandoned, SystemExit, KeyboardInterrupt):
             raise
-        except Exception:
+        except BaseException:
+            # Some failures are no Exception, such as asyncio's CancelledError.
             log.exception("%s failed for a call from %s", procedure.name, format_address(*request.peer))
             raise Refusal("SYSTEM_ERR") from None
 

@@ -23,11 +23,14 @@ class ServerLimits:
     #: The maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR.
     udp_reply_bytes: int = STOCK_DATAGRAM_BYTES
     #: The total memory for partly received calls and unsent replies. It is raised to twice `record_bytes`. A
-    #: connection that needs more is closed, unless it holds at most 64 KiB.
+    #: call above 64 KiB waits until the other connections leave room for `record_bytes`. A reply above 64 KiB that
+    #: does not fit closes its connection.
     buffered_bytes: int = 256 << 20
     #: The maximum number of connections. At the limit, a new connection replaces the one that has been idle longest.
+    #: It also does so if the process has only 64 file descriptors left.
     connections: int = 4096
-    #: A connection is closed if a partly received call or an unsent reply makes no progress for this long.
+    #: A connection is closed if a partly received call or an unsent reply makes no progress for this long. It
+    #: gets at most five seconds while other calls wait for its memory.
     stall_timeout: float = 600
     #: How long a stopping server waits for the running handler, and for clients to read their replies.
     stop_timeout: float = 5

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 
 from .. import xdr
 from .._sockets import format_address
-from .dispatcher import Dispatcher
+from .dispatcher import Abandoned, Dispatcher
 from .forks import in_forked_children
 from .limits import ClientWarnings, ServerLimits, log
 from .rpcbind import Entry, Registration, universal_address
@@ -21,7 +21,8 @@ from .stop_signals import stopping_on_signals
 from .tcp_listener import TcpListener
 from .udp_listener import UdpListener
 
-_AS_IN_C = xdr.DecodeOptions(
+#: How `serve` decodes by default. It accepts what a C server accepts, within Python's recursion limit.
+SERVER_DECODING = xdr.DecodeOptions(
     depth_limit=1000, allow_non_zero_padding=True, allow_trailing_bytes=True, allow_unknown_enums=True
 )
 _DEFAULT_LIMITS = ServerLimits()
@@ -37,7 +38,7 @@ def serve(
     tcp: bool = True,
     udp: bool = True,
     register: bool = True,
-    decoding: xdr.DecodeOptions = _AS_IN_C,
+    decoding: xdr.DecodeOptions = SERVER_DECODING,
     limits: ServerLimits = _DEFAULT_LIMITS,
     stop_on_signals: bool = True,
     on_ready: Callable[[Server], object] | None = None,
@@ -46,7 +47,9 @@ def serve(
 
     The host "::" serves both IPv4 and IPv6. With port 0, each transport gets a free port. With `register`, the
     services replace their entries in this machine's rpcbind, and remove them at the end. Without an rpcbind, the
-    server logs a warning and serves anyway. By default, `decoding` accepts what a C server accepts.
+    server logs a warning and serves anyway.
+
+    `decoding` replaces all defaults. To change one, pass `dataclasses.replace(SERVER_DECODING, depth_limit=50)`.
 
     `on_ready` is called once clients can connect. It gets the `Server`, which has the ports and can be stopped. On the
     main thread, SIGINT, SIGTERM and SIGHUP also stop the server, unless `stop_on_signals` is false.
@@ -73,17 +76,13 @@ def serve(
                 registered.callback(registration.remove)
             if on_ready is not None:
                 on_ready(server)
-            with contextlib.suppress(_Abandoned):
+            with contextlib.suppress(Abandoned):
                 server._answer_calls()
         if server._is_in_child:
             raise RuntimeError(
                 "a forked child cannot continue its parent's server; end the child, or fork before serve"
             )
         server._send_last_replies()
-
-
-class _Abandoned(BaseException):
-    """Interrupts a handler that keeps the server from stopping."""
 
 
 class Server:
@@ -127,7 +126,7 @@ class Server:
         self._stop_deadline = time.monotonic()
         if self._dispatcher.running is not None:
             log.warning("interrupting the handler of %s, because the server is stopping", self._dispatcher.running)
-            raise _Abandoned
+            raise Abandoned
 
     def _leave_to_parent(self) -> None:
         """Closes a forked child's descriptors. It must not read, write or unregister them: the parent shares them."""

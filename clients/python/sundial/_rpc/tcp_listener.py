@@ -9,14 +9,20 @@ import socket
 import time
 
 from .._sockets import format_address, peer_of
+from .buffer_budget import BufferBudget
 from .call_records import LAST_FRAGMENT, MARK, CallRecords
+from .descriptors import is_in_reserve
 from .dispatcher import MARK_BYTES, BadStream, Dispatcher
 from .limits import ClientWarnings, ServerLimits
 
+# The size of a read. A connection may hold this much without counting towards ServerLimits.buffered_bytes.
 _CHUNK_BYTES = 65536
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 # In seconds.
 _ACCEPT_RETRY_DELAY = 0.05
+# In seconds. It replaces ServerLimits.stall_timeout for a connection whose memory other calls wait for.
+_CONTENDED_STALL_TIMEOUT = 5
+_BUFFERS_FULL = "the server's buffers are full (ServerLimits.buffered_bytes)"
 # The most input that is discarded before a connection is closed.
 _DISCARDED_CHUNKS_MAX = 128
 _NOTHING = memoryview(b"")
@@ -40,14 +46,18 @@ class TcpListener:
         self.warnings = warnings
         self.connections: set[_Connection] = set()
         self.is_stopping = False
-        self.free_bytes = max(limits.buffered_bytes, 2 * limits.record_bytes)
+        self.buffers = BufferBudget(limits)
         selector.register(sock, selectors.EVENT_READ, self._accept)
 
     def close_stalled(self, now: float) -> None:
         """Closes the connections that had made no progress for too long when the selector was last asked, at `now`."""
         timeout = self.limits.stall_timeout
-        for connection in [one for one in self.connections if one.held_bytes and now - one.active_at > timeout]:
-            connection.abort(f"it made no progress for {timeout} s (ServerLimits.stall_timeout)")
+        for connection in [one for one in self.connections if one.held_bytes and not one.is_waiting]:
+            stalled = now - connection.active_at
+            if stalled > timeout:
+                connection.abort(f"it made no progress for {timeout} s (ServerLimits.stall_timeout)")
+            elif stalled > _CONTENDED_STALL_TIMEOUT and connection.counted_bytes and self.buffers.waiting:
+                connection.abort(f"it made no progress for {stalled:.0f} s, and {_BUFFERS_FULL}")
 
     def close_finished(self) -> None:
         """Closes the connections that have no reply left to send."""
@@ -61,6 +71,7 @@ class TcpListener:
     def leave_to_parent(self) -> None:
         """Closes a forked child's descriptors of the connections, which stay open in the parent."""
         self.is_stopping = True
+        self.buffers.waiting.clear()
         while self.connections:
             self.connections.pop().close_descriptor()
 
@@ -71,9 +82,14 @@ class TcpListener:
             if error.errno in _OUT_OF_RESOURCES:
                 self._make_room(str(error))
             return
-        if len(self.connections) >= self.limits.connections:
-            self._make_room(f"the limit is {self.limits.connections} (ServerLimits.connections)")
         try:
+            if self.connections and is_in_reserve(sock):
+                self._make_room("the remaining file descriptors are reserved for handlers (ulimit -n)")
+                # The copy gets the descriptor that has just become free.
+                with sock as reserved:
+                    sock = reserved.dup()
+            elif len(self.connections) >= self.limits.connections:
+                self._make_room(f"the limit is {self.limits.connections} (ServerLimits.connections)")
             sock.setblocking(False)
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.connections.add(_Connection(self, sock, peer_of(address)))
@@ -83,7 +99,7 @@ class TcpListener:
     def _make_room(self, reason: str) -> None:
         self.warnings.warn("no room for another connection, so idle connections are closed: %s", reason)
         if self.connections:
-            min(self.connections, key=lambda one: (bool(one.unsent), one.active_at)).close()
+            min(self.connections, key=lambda one: (bool(one.unsent) or one.is_waiting, one.active_at)).close()
         else:
             time.sleep(_ACCEPT_RETRY_DELAY)
 
@@ -91,7 +107,7 @@ class TcpListener:
 class _Connection:
     """Answers a client's calls in order. While a reply is unsent, it neither reads nor starts calls."""
 
-    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "held_bytes", "unsent")
+    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "counted_bytes", "held_bytes", "unsent")
 
     def __init__(self, listener: TcpListener, sock: socket.socket, peer: tuple[str, int]) -> None:
         self._listener = listener
@@ -100,8 +116,18 @@ class _Connection:
         self._records = CallRecords(listener.limits.record_bytes)
         self.unsent = _NOTHING
         self.held_bytes = 0
+        self.counted_bytes = 0
         self.active_at = time.monotonic()
         listener.selector.register(sock, selectors.EVENT_READ, self._on_ready)
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the call waits for memory. The socket is then not in the selector, and TCP holds back the data."""
+        return self in self._listener.buffers.waiting
+
+    def resume(self) -> None:
+        self.active_at = time.monotonic()
+        self._listener.selector.register(self._socket, selectors.EVENT_READ, self._on_ready)
 
     def abort(self, reason: object) -> None:
         self._listener.warnings.warn("closed the connection from %s: %s", format_address(*self._peer), reason)
@@ -112,8 +138,11 @@ class _Connection:
         if self not in listener.connections:
             return
         listener.connections.remove(self)
-        listener.free_bytes += self.held_bytes
-        listener.selector.unregister(self._socket)
+        if not self.is_waiting:
+            listener.selector.unregister(self._socket)
+        listener.buffers.release(self)
+        # The selector may already have reported this socket, and `_on_ready` needs a valid size for its read.
+        self.held_bytes = 0
         # Unread input would reset the connection, and the client could lose replies that are still on their way.
         with contextlib.suppress(OSError):
             for _ in range(_DISCARDED_CHUNKS_MAX):
@@ -129,7 +158,7 @@ class _Connection:
             if self.unsent:
                 self._send_rest()
                 self._answer_buffered_calls()
-            elif not (chunk := self._socket.recv(_CHUNK_BYTES)):
+            elif not (chunk := self._socket.recv((self.counted_bytes or _CHUNK_BYTES) - self.held_bytes)):
                 self.close()
             elif not self.held_bytes and self._records.is_one_record(chunk):
                 # Nearly every read is exactly one call, which needs no buffering.
@@ -173,13 +202,17 @@ class _Connection:
             self._listener.selector.modify(self._socket, selectors.EVENT_READ, self._on_ready)
 
     def _count_memory(self) -> None:
-        held = self._records.held_bytes()
+        """Counts the unsent reply, or else reserves room for the next read."""
+        buffers = self._listener.buffers
+        self.held_bytes = self._records.held_bytes()
         if self.unsent:
             # The view keeps the whole reply in memory.
-            held += memoryview(self.unsent.obj).nbytes
-        grown = held - self.held_bytes
-        if grown:
-            self.held_bytes = held
-            self._listener.free_bytes -= grown
-            if grown > 0 and held > _CHUNK_BYTES and self._listener.free_bytes < 0:
-                raise BadStream("the server's buffers are full (ServerLimits.buffered_bytes)")
+            self.held_bytes += memoryview(self.unsent.obj).nbytes
+        if self.held_bytes < _CHUNK_BYTES:
+            if self.counted_bytes:
+                buffers.release(self)
+        elif self.unsent:
+            if not buffers.hold(self, self.held_bytes):
+                raise BadStream(_BUFFERS_FULL)
+        elif not buffers.reserve(self, self.held_bytes + _CHUNK_BYTES):
+            self._listener.selector.unregister(self._socket)
