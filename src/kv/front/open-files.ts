@@ -1,26 +1,15 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
+import { openFilesLimit } from "../../base/open-files-limit.ts";
 import { RAFT_MEMBERS_MAX } from "../gen/raft.ts";
 import type { ResourceUse } from "../protocol/resources.ts";
+
+export { openFilesLimit };
 
 /** The file descriptors reserved for links to other servers, LMDB, directories, snapshots and Node itself. */
 const OWN_FILES = 96;
 
 /** The connections reserved for other members: three each, plus spares for dead connections not yet detected. */
 const GUESTS_LIMIT = 4 * RAFT_MEMBERS_MAX;
-
-/**
- * Returns the process's limit on open files, including sockets, or `MAX_SAFE_INTEGER` if it is unknown. Node raises it
- * to the hard limit at startup.
- */
-export function openFilesLimit(path: string = "/proc/self/limits"): number {
-  try {
-    const limit = /^Max open files +(\d+)/m.exec(readFileSync(path, "latin1"));
-    return limit === null ? Number.MAX_SAFE_INTEGER : Number(limit[1]);
-  } catch {
-    // Assume that there is no limit if /proc/self/limits cannot be read, as on systems other than Linux.
-    return Number.MAX_SAFE_INTEGER;
-  }
-}
 
 /** Counts the process's open files, including sockets. Returns undefined on systems other than Linux. */
 export function openFilesUse(): ResourceUse | undefined {

@@ -1,3 +1,4 @@
+import { openFilesLimit } from "../../base/open-files-limit.ts";
 import { closeOnSignals } from "../../base/stop-signals.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
 import { withInherited } from "../../base/with-inherited.ts";
@@ -81,6 +82,7 @@ export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServ
   if (options.tcp === false && options.udp === false)
     throw new TypeError("serveRpc needs a transport, but the options tcp and udp are both false");
   const server = new RpcServer(withCDefaults(options));
+  if (options.tcp !== false) warnOfFewOpenFiles(options.limits?.connectionsLimit);
   try {
     const address = { host, port: port ?? 0 };
     const tcp = options.tcp === false ? undefined : await server.listen(address);
@@ -130,6 +132,16 @@ function withCDefaults(options: ServeRpcOptions): RpcServerOptions {
     xdr: withDefaults(C_DECODING, options.xdr),
     limits: { unfinishedLimitBytes: Math.max(unfinishedLimitBytes, 2 * limits.recordLimitBytes!), ...limits },
   };
+}
+
+/** Without a descriptor, Node.js resets new connections and reports nothing, so the warning cannot wait until then. */
+function warnOfFewOpenFiles(connectionsLimit: number = DEFAULT_SERVER_LIMITS.connectionsLimit): void {
+  const openFiles = openFilesLimit();
+  if (connectionsLimit <= openFiles || !Number.isFinite(connectionsLimit)) return;
+  process.emitWarning(
+    `idle connections can use up all descriptors; keep limits.connectionsLimit (${connectionsLimit}) below the limit on open files (${openFiles})`,
+    { code: "SUNDIAL_OPEN_FILES" },
+  );
 }
 
 function programsAt(
