@@ -51,6 +51,7 @@ const CONTRACTS: Contracts = new Map<string, string | string[]>([
   ["bench/peers/xdrmem/messages.x", "bench/gen/messages.ts"],
   ["test/system/interop/c/twin.x", "test/system/interop/gen/twin.ts"],
   ["test/system/interop/c/pointer.x", "test/system/interop/gen/pointer.ts"],
+  ["test/system/clients/server-specification/spec.x", "test/system/clients/server-specification/gen/spec.ts"],
 ]);
 
 /**

@@ -1,5 +1,5 @@
 /** Memory limits that the kernel enforces, with cgroup v1 or v2. */
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 const V1_ROOT = "/sys/fs/cgroup/memory";
@@ -10,7 +10,6 @@ const REMOVAL_ATTEMPTS = 500;
 const REMOVAL_PAUSE_MS = 20;
 
 const groups = new Set<MemoryCgroup>();
-let groupsCreated = 0;
 
 // This listener runs first, so that the programs have ended before other listeners remove their directories.
 process.prependListener("exit", () => {
@@ -28,8 +27,9 @@ export class MemoryCgroup {
     const parent = v1Parent ?? parentInV2();
     if (parent === undefined) throw new Error(`no cgroup under ${V2_ROOT} offers the memory controller`);
     this.isV1 = v1Parent !== undefined;
-    this.path = join(parent, `sundial-test-${process.pid}-${++groupsCreated}`);
-    mkdirSync(this.path);
+    // The process id alone is not unique for a test that has its own namespaces.
+    this.path = mkdtempSync(join(parent, `sundial-test-${process.pid}-`));
+    chmodSync(this.path, 0o755);
     groups.add(this);
     writeFileSync(join(this.path, this.isV1 ? "memory.limit_in_bytes" : "memory.max"), String(limitBytes));
     const swap = join(this.path, this.isV1 ? "memory.swappiness" : "memory.swap.max");

@@ -27,6 +27,25 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
       "None.",
     ],
   },
+  "servers-keep-clients-and-descriptors": {
+    wrongResult:
+      "A Go server ended idle connections in an outage, and idle connections took all of a Python server's descriptors.",
+    concerns: /rpc-servers/,
+    row: [
+      "runs an RPC server in Go or Python",
+      "sends no keepalive probes in Go, and closes idle connections in Python when only 64 descriptors are left. Both make [large calls wait for room](rpc-servers.md), and then close clients that stall for five seconds.",
+      "Raise `ulimit -n` if a Python server needs those connections.",
+    ],
+  },
+  "close-delivers-one-way-calls": {
+    wrongResult: "Closing a Python or Go connection silently lost one-way calls.",
+    concerns: /rpc-interop/,
+    row: [
+      "closes a Python or Go connection right after one-way calls",
+      "[delivers them](rpcgen.md#python-and-go-stubs). Go's `Close`, or the exit of a Python process, can wait for the server.",
+      "None.",
+    ],
+  },
   "status-shows-own-memory": {
     wrongResult:
       "The table of `status` counted mapped files, which the system can drop, as a server's memory.",

@@ -1,0 +1,157 @@
+/** How a server decodes, runs and answers calls. */
+import * as assert from "uvu/assert";
+import { concat, hex, words } from "../../../support/bytes.ts";
+import { start } from "../../../support/child-programs.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { succeed } from "../../../support/languages.ts";
+import {
+  SPEC,
+  SPEC_ADD,
+  SPEC_COLOR,
+  SPEC_FAIL,
+  SPEC_NEGATE,
+  SPEC_POST,
+  SPEC_SIZE,
+  SPEC_TREE,
+} from "./gen/spec.ts";
+import { commandOf } from "./implementations.ts";
+import type { Scenarios } from "./scenario.ts";
+import {
+  accepted,
+  type Client,
+  call,
+  expectFirstReply,
+  expectReply,
+  ping,
+  send,
+  success,
+} from "./spec-server.ts";
+
+const GARBAGE_ARGS = accepted(4);
+const SYSTEM_ERR = accepted(5);
+
+/** The words of a tree that has only left branches. */
+function tree(levels: number): number[] {
+  return [...new Array(levels - 1).fill(1), 0, ...new Array(2 * levels).fill(0)];
+}
+
+function expectTree(
+  client: Client,
+  levels: number,
+  reply: Uint8Array = success(...tree(levels)),
+): Promise<void> {
+  return expectReply(client, call(SPEC_TREE, words(...tree(levels))), reply);
+}
+
+async function expectLeniency(client: Client): Promise<void> {
+  await expectReply(client, call(SPEC_SIZE, words(1, 0x01ff_ffff)), success(1));
+  await expectReply(client, concat(call(SPEC_SIZE, words(0)), words(9)), success(0));
+  await expectReply(client, call(SPEC_COLOR, words(9)), success(9));
+}
+
+export const CALL_SCENARIOS: Scenarios = {
+  async "Order of calls"(serve) {
+    const server = await serve();
+    const held = await server.hold();
+    const others = await server.bothTransports();
+    for (const client of others) send(client, call(SPEC_ADD, words(1)));
+    send(held, call(SPEC_COLOR, words(1)));
+    await server.untilReadingStops();
+    server.release();
+    assert.equal((await held.receive(2)).map(hex), [success(0), success(1)].map(hex));
+    for (const client of others) await client.receive(1);
+  },
+
+  async "Unknown or malformed calls"(serve) {
+    const client = await (await serve()).connect();
+    await expectReply(client, words(7, 0, 2, SPEC + 1, 1, 0, 0, 0, 0, 0), accepted(1));
+    await expectReply(client, words(7, 0, 2, SPEC, 2, 0, 0, 0, 0, 0), accepted(2, 1, 1));
+    await expectReply(client, call({ proc: 99 }), accepted(3));
+    await expectReply(client, call(SPEC_ADD), GARBAGE_ARGS);
+    await ping(client);
+  },
+
+  async "A handler refuses"(serve) {
+    for (const client of await (await serve()).bothTransports())
+      await expectReply(client, call(SPEC_FAIL, words(0)), words(7, 1, 1, 1, 5));
+  },
+
+  async "A handler fails"(serve) {
+    const server = await serve();
+    for (const client of await server.bothTransports()) {
+      for (const way of [5, 4, 3, 2, 1]) await expectReply(client, call(SPEC_FAIL, words(way)), SYSTEM_ERR);
+      await ping(client);
+    }
+    await server.logs(/SPEC_FAIL/);
+  },
+
+  async "A handler exits"(serve, language) {
+    const server = await serve();
+    const [stream, datagrams] = await server.bothTransports();
+    send(stream, call(SPEC_FAIL, words(6)));
+    await stream.untilClosed();
+    assert.equal(stream.messages, []);
+    if (language === "go") {
+      send(datagrams, call(SPEC_FAIL, words(6)));
+      await server.logs(/Goexit.*Goexit/s);
+      for (const client of await server.bothTransports()) await ping(client);
+    } else {
+      assert.is((await server.program.ended).code, 3);
+    }
+  },
+
+  async "Numbers out of range"(serve, language) {
+    const reply = language === "python" || language === "go" ? SYSTEM_ERR : success(255);
+    await expectReply(await (await serve()).connect(), call(SPEC_NEGATE, words(1)), reply);
+  },
+
+  async Decoding(serve) {
+    for (const client of await (await serve()).bothTransports()) await expectLeniency(client);
+  },
+
+  async Nesting(serve, language) {
+    let client = await (await serve()).connect();
+    if (language === "python") {
+      await expectTree(client, 300);
+      await expectTree(client, 1000, GARBAGE_ARGS);
+      client = await (await serve({ recursion: 4000 })).connect();
+    }
+    await expectTree(client, 1000);
+    if (language !== "c") await expectTree(client, 1001, GARBAGE_ARGS);
+  },
+
+  async "Changing one decoding option"(serve) {
+    const client = await (await serve({ depth: 10 })).connect();
+    await expectTree(client, 10);
+    await expectTree(client, 11, GARBAGE_ARGS);
+    await expectLeniency(client);
+  },
+
+  async "Repeated UDP calls"(serve) {
+    const client = await (await serve()).datagrams();
+    for (const total of [1, 2]) await expectReply(client, call(SPEC_ADD, words(1)), success(total));
+  },
+
+  async "One-way calls"(serve) {
+    for (const client of await (await serve()).bothTransports()) {
+      send(client, call(SPEC_POST, words(1)));
+      send(client, call(SPEC_COLOR, words(1)));
+      await expectFirstReply(client, success(1));
+    }
+  },
+
+  async "One-way calls before a close"(serve, language) {
+    const senders = language === "c" ? (["typescript", "python", "go"] as const) : [language];
+    for (const sender of senders) {
+      const server = await serve();
+      const { port } = server.tcp;
+      const program = start([...(await commandOf(sender)), "send", String(port), server.releasePath]);
+      const listClosed = ["ss", "-Htn", "state", "fin-wait-1", "state", "fin-wait-2", `dport = :${port}`];
+      await eventually("the client closes", async () => (await succeed(listClosed)) || undefined);
+      server.release();
+      const { code, stderr } = await program.ended;
+      assert.equal([code, stderr], [0, ""]);
+      await expectReply(await server.connect(), call(SPEC_ADD, words(0)), success(1000));
+    }
+  },
+};

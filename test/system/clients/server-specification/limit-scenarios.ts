@@ -1,0 +1,202 @@
+/** What a server does at its limits, and when it stops. */
+import { readFileSync } from "node:fs";
+import * as assert from "uvu/assert";
+import { connectRpcbind } from "../../../../src/oncrpc/index.ts";
+import { concat, words } from "../../../support/bytes.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { succeed } from "../../../support/languages.ts";
+import { MemoryCgroup } from "../../../support/memory-cgroup.ts";
+import { record } from "../../../support/raw-peer.ts";
+import { withRpcbindProgram } from "../../../support/rpcbind-programs.ts";
+import { until } from "../../../support/until.ts";
+import { SPEC, SPEC_OPEN, SPEC_SIZE, SPEC_ZEROS } from "./gen/spec.ts";
+import type { Scenarios } from "./scenario.ts";
+import {
+  accepted,
+  call,
+  expectFirstReply,
+  expectReply,
+  opaque,
+  ping,
+  type SpecServer,
+  send,
+  success,
+} from "./spec-server.ts";
+
+const MIB = 1 << 20;
+const LAST_FRAGMENT = 0x8000_0000;
+const LIBTIRPC_FRAGMENT_BYTES = 65_532;
+/** The sizes of a call of SPEC_SIZE and of a reply of SPEC_ZEROS, without their data. */
+const CALL_BYTES = 44;
+const REPLY_BYTES = 28;
+/** The kernel's buffers take only a small part of a reply of this size. */
+const HUGE_BYTES = 24 * MIB;
+
+function upload(bytes: number): Uint8Array {
+  return call(SPEC_SIZE, opaque(new Uint8Array(bytes)));
+}
+
+function fragmented(message: Uint8Array, fragmentBytes: number): Uint8Array {
+  const parts: Uint8Array[] = [];
+  let rest = message;
+  for (; rest.length > fragmentBytes; rest = rest.subarray(fragmentBytes))
+    parts.push(words(fragmentBytes), rest.subarray(0, fragmentBytes));
+  return concat(...parts, record(rest));
+}
+
+/** The calls arrive while a handler is busy. Every second call is fragmented, so that its size is unknown. */
+async function uploadAtOnce(server: SpecServer, count: number, bytes: number): Promise<void> {
+  const clients = await server.connectMany(count);
+  const forms = [record(upload(bytes)), fragmented(upload(bytes), LIBTIRPC_FRAGMENT_BYTES)];
+  await server.hold();
+  for (const [index, client] of clients.entries()) client.send(forms[index % 2]!);
+  await server.untilReadingStops();
+  server.release();
+  for (const client of clients) await expectFirstReply(client, success(bytes));
+}
+
+async function leaveReplyUnread(server: SpecServer): Promise<void> {
+  const client = await server.connect(false);
+  send(client, call(SPEC_ZEROS, words(HUGE_BYTES)));
+  await until(() => client.socket.bytesRead > 0, "the reply begins");
+}
+
+async function registeredTransports(): Promise<string[]> {
+  const rpcbind = await connectRpcbind();
+  const entries = await rpcbind.dump().finally(() => rpcbind.close());
+  return entries
+    .filter(({ prog }) => prog === SPEC)
+    .map(({ netid }) => netid)
+    .sort();
+}
+
+export const LIMIT_SCENARIOS: Scenarios = {
+  async "Size of a call"(serve) {
+    const server = await serve({ record: MIB });
+    await expectReply(await server.connect(), upload(MIB - CALL_BYTES), success(MIB - CALL_BYTES));
+    for (const excessive of [words(LAST_FRAGMENT + MIB + 1), fragmented(upload(4400), 4)]) {
+      const client = await server.connect();
+      client.send(excessive);
+      await client.untilClosed();
+    }
+  },
+
+  async "Size of a reply"(serve, language) {
+    const [stream, datagrams] = await (await serve({ record: MIB })).bothTransports();
+    assert.is((await datagrams.exchange(call(SPEC_ZEROS, words(8800 - REPLY_BYTES)))).length, 8800);
+    await expectReply(datagrams, call(SPEC_ZEROS, words(8804 - REPLY_BYTES)), accepted(5));
+    const large = call(SPEC_ZEROS, words(MIB));
+    if (language === "python" || language === "go") await expectReply(stream, large, accepted(5));
+    else assert.is((await stream.exchange(large)).length, MIB + REPLY_BYTES);
+  },
+
+  async "Many large calls"(serve) {
+    await uploadAtOnce(await serve({ record: 4 * MIB, buffered: 8 * MIB }), 8, 4 * MIB - CALL_BYTES);
+  },
+
+  async Memory(serve, language) {
+    const group = new MemoryCgroup(512 * MIB);
+    const server = await serve({}, group.wrap([]));
+    await uploadAtOnce(server, 300, MIB);
+    const peakKib = /^VmHWM:\s*(\d+)/m.exec(readFileSync(`/proc/${server.program.pid}/status`, "utf8"))![1];
+    console.log(`${language}: at most ${Math.round(Number(peakKib) / 1024)} MiB resident`);
+  },
+
+  async "Stalled clients"(serve) {
+    const server = await serve({ stallMs: 200 });
+    const idle = await server.connect();
+    await ping(idle);
+    await leaveReplyUnread(server);
+    await server.logs(/no progress|writeTimeoutMs/);
+    const mute = await server.connect();
+    mute.send(words(LAST_FRAGMENT + 256));
+    await mute.untilClosed();
+    await ping(idle);
+  },
+
+  async "Stalled clients in full buffers"(serve, language) {
+    const server = await serve({ record: 4 * MIB, buffered: 8 * MIB });
+    for (const stalled of await server.connectMany(2)) stalled.send(record(upload(3 * MIB)).subarray(0, -4));
+    await server.untilReadingStops();
+    const client = await server.connect();
+    await eventually("a call is served although the buffers were full", async () => {
+      await expectReply(client, upload(100_000), success(100_000));
+      return language === "typescript" || server.program.stderr().includes("buffers are full") || undefined;
+    });
+  },
+
+  async "Unread replies"(serve) {
+    const server = await serve({ record: HUGE_BYTES + MIB, buffered: 2 * (HUGE_BYTES + MIB) });
+    await leaveReplyUnread(server);
+    for (const client of await server.bothTransports()) await ping(client);
+    for (let count = 0; count < 2; count++)
+      send(await server.connect(false), call(SPEC_ZEROS, words(HUGE_BYTES)));
+    await server.logs(/buffers are full|allUnsentLimitBytes/);
+    await ping(await server.connect());
+  },
+
+  async "Idle connections"(serve) {
+    const server = await serve();
+    const client = await server.connect();
+    await ping(client);
+    // The kernel sends nothing on a socket without a timer, so the length of the outage does not matter.
+    await eventually(
+      "the socket has no timer",
+      async () => !(await server.sockets()).includes("timer") || undefined,
+    );
+    for (const state of ["down", "up"]) await succeed(["ip", "link", "set", "lo", state]);
+    await ping(client);
+  },
+
+  async "Too many connections"(serve) {
+    const server = await serve({ connections: 2 });
+    const silent = await server.connect();
+    const active = await server.connectMany(2);
+    await silent.untilClosed();
+    for (const client of active) await ping(client);
+  },
+
+  async "File descriptors"(serve, language) {
+    const lowHardLimit = ["prlimit", "--nofile=96"];
+    await withRpcbindProgram("debian", [], async () => {
+      for (const wrapper of [["prlimit", "--nofile=96:"], lowHardLimit]) {
+        const needsOption = wrapper === lowHardLimit && language !== "python";
+        const server = await serve(needsOption ? { connections: 32 } : {}, wrapper);
+        assert.equal(await registeredTransports(), ["tcp", "udp"]);
+        await server.connectMany(120);
+        await expectReply(await server.connect(), call(SPEC_OPEN, words(20)), success());
+        server.program.process.kill("SIGTERM");
+        await server.program.ended;
+        assert.equal(await registeredTransports(), []);
+      }
+    });
+    const server = await serve({}, lowHardLimit);
+    if (language !== "typescript") await server.connectMany(120);
+    await server.logs(/below the limit on open files|reserved for handlers/);
+  },
+
+  async "Stopping during a call"(serve) {
+    const server = await serve({ stopMs: 600_000 });
+    const client = await server.hold();
+    const { program } = server;
+    program.process.kill("SIGTERM");
+    await until(
+      () => /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${program.pid}/status`, "utf8")),
+      "the signal arrives",
+    );
+    server.release();
+    await expectFirstReply(client, success(0));
+    client.endSide();
+    await program.ended;
+  },
+
+  async "Stopping with a stuck handler"(serve) {
+    const server = await serve({ stopMs: 50 });
+    await server.hold();
+    server.program.process.kill("SIGTERM");
+    assert.match(
+      (await server.program.ended).stderr,
+      /closeTimeoutMs|interrupting the handler|still unanswered/,
+    );
+  },
+};

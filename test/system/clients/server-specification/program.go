@@ -1,0 +1,130 @@
+// spec.x in Go. implementations.ts describes the commands.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net/netip"
+	"os"
+	"os/signal"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"program/spec"
+
+	"sundial.example/kv/oncrpc"
+)
+
+type handlers struct{ counter uint32 }
+
+func (*handlers) Size(_ context.Context, data []byte) (uint32, error) { return uint32(len(data)), nil }
+func (*handlers) Zeros(_ context.Context, count uint32) ([]byte, error) {
+	return make([]byte, count), nil
+}
+func (*handlers) Tree(_ context.Context, tree spec.Tree) (spec.Tree, error)     { return tree, nil }
+func (*handlers) Color(_ context.Context, color spec.Color) (spec.Color, error) { return color, nil }
+func (*handlers) Negate(_ context.Context, number uint32) (uint32, error)       { return -number, nil }
+
+func (*handlers) Fail(_ context.Context, way uint32) ([]byte, error) {
+	switch way {
+	case 0:
+		return nil, oncrpc.ErrAuthTooWeak
+	case 1:
+		return make([]byte, 5), nil
+	case 2:
+		return nil, errors.New("as told")
+	case 3:
+		return nil, &oncrpc.Error{Code: oncrpc.ErrProgUnavail}
+	case 4:
+		return nil, (*os.PathError)(nil)
+	case 6:
+		runtime.Goexit()
+	}
+	panic("as told")
+}
+
+func (h *handlers) Hold(_ context.Context, path string) (uint32, error) {
+	fmt.Println("holding")
+	for _, err := os.Stat(path); err != nil; _, err = os.Stat(path) {
+		time.Sleep(2 * time.Millisecond)
+	}
+	return h.counter, nil
+}
+
+func (h *handlers) Add(_ context.Context, amount uint32) (uint32, error) {
+	h.counter += amount
+	return h.counter, nil
+}
+
+func (h *handlers) Post(ctx context.Context, amount uint32) error {
+	oncrpc.RequestFrom(ctx).NoReply()
+	h.counter += amount
+	return nil
+}
+
+func (*handlers) Open(_ context.Context, count uint32) error {
+	for range count {
+		file, err := os.Open(os.DevNull)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+	}
+	return nil
+}
+
+func serve(ctx context.Context, args []string) error {
+	given := map[string]int{}
+	for _, arg := range args {
+		name, value, _ := strings.Cut(arg, "=")
+		given[name], _ = strconv.Atoi(value)
+	}
+	options := oncrpc.ServerOptions{
+		Host:    "127.0.0.1",
+		OnReady: func(tcp, udp netip.AddrPort) { fmt.Println(tcp.Port(), udp.Port()) },
+		Limits: oncrpc.ServerLimits{
+			RecordBytes:   given["record"],
+			BufferedBytes: int64(given["buffered"]),
+			Connections:   given["connections"],
+			StallTimeout:  time.Duration(given["stallMs"]) * time.Millisecond,
+			StopTimeout:   time.Duration(given["stopMs"]) * time.Millisecond,
+		},
+	}
+	if depth, ok := given["depth"]; ok {
+		options.Decoding = oncrpc.ServerDecoding()
+		options.Decoding.DepthLimit = depth
+	}
+	return oncrpc.Serve(ctx, options, spec.SpecV1Service(&handlers{}))
+}
+
+func send(ctx context.Context, port, path string) error {
+	conn, err := oncrpc.Dial(ctx, "127.0.0.1:"+port, spec.SPEC, spec.SPEC_V1, oncrpc.Options{})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	client := spec.SpecV1Client{RPC: conn.OneWay()}
+	_, err = client.Hold(ctx, path)
+	for count := 0; count < 1000 && err == nil; count++ {
+		_, err = client.Add(ctx, 1)
+	}
+	return err
+}
+
+func main() {
+	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	var err error
+	if os.Args[1] == "serve" {
+		err = serve(ctx, os.Args[2:])
+	} else {
+		err = send(ctx, os.Args[2], os.Args[3])
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,86 @@
+/** spec.x in TypeScript. implementations.ts describes the commands. */
+import { closeSync, existsSync, openSync } from "node:fs";
+import { devNull } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { AuthStat, CallRefusal, RpcClient, serveRpc, tcpTransport } from "../../../../src/oncrpc/index.ts";
+import { SPEC_ADD, SPEC_HOLD, specV1Service } from "./gen/spec.ts";
+
+const host = "127.0.0.1";
+let counter = 0;
+
+function fail(way: number): Uint8Array | Promise<Uint8Array> {
+  switch (way) {
+    case 0:
+      throw new CallRefusal("as told", { authStat: AuthStat.AUTH_TOOWEAK });
+    case 1:
+      return new Uint8Array(5);
+    case 2:
+      throw new Error("as told");
+    case 3:
+      return Promise.reject(undefined);
+    case 4:
+      return sleep(0, new Uint8Array(), { signal: AbortSignal.abort() });
+    case 5:
+      // This value cannot even be converted to a string.
+      throw Object.create(null);
+    default:
+      return process.exit(3);
+  }
+}
+
+const service = specV1Service({
+  size: (data) => data.length,
+  fail,
+  zeros: (count) => new Uint8Array(count),
+  async hold(path) {
+    console.log("holding");
+    while (!existsSync(path)) await sleep(2);
+    return counter;
+  },
+  add(amount) {
+    counter += amount;
+    return counter;
+  },
+  post(amount, context) {
+    context.noReply();
+    counter += amount;
+  },
+  open(count) {
+    for (const file of Array.from({ length: count }, () => openSync(devNull, "r"))) closeSync(file);
+  },
+  tree: (tree) => tree,
+  color: (color) => color,
+  negate: (number) => -number,
+});
+
+async function serve(args: readonly string[]): Promise<void> {
+  const given = Object.fromEntries(
+    args.map((arg) => arg.split("=")).map(([name, value]) => [name, Number(value)]),
+  );
+  const { tcp, udp } = await serveRpc({
+    services: [service],
+    host,
+    xdr: { depthLimit: given.depth },
+    limits: {
+      recordLimitBytes: given.record,
+      unfinishedLimitBytes: given.buffered,
+      allUnsentLimitBytes: given.buffered,
+      connectionsLimit: given.connections,
+      recordTimeoutMs: given.stallMs,
+      writeTimeoutMs: given.stallMs,
+      closeTimeoutMs: given.stopMs,
+    },
+  });
+  console.log(`${tcp!.port} ${udp!.port}`);
+}
+
+async function send(port: number, path: string): Promise<void> {
+  const rpc = new RpcClient(tcpTransport({ host, port }));
+  await rpc.send(SPEC_HOLD, path);
+  for (let count = 0; count < 1000; count++) await rpc.send(SPEC_ADD, 1);
+  rpc.close();
+}
+
+const [command, ...args] = process.argv.slice(2);
+if (command === "serve") await serve(args);
+else await send(Number(args[0]), args[1]!);

@@ -1,0 +1,10 @@
+import type { Language, SpecOptions } from "./implementations.ts";
+import type { SpecServer } from "./spec-server.ts";
+
+/** Starts a server that lives until the scenario ends. */
+export type Serve = (options?: SpecOptions, wrapper?: readonly string[]) => Promise<SpecServer>;
+
+export type Scenario = (serve: Serve, language: Language) => Promise<void>;
+
+/** The key is the first cell of a row in docs/reference/rpc-servers.md. */
+export type Scenarios = Readonly<Record<string, Scenario>>;

@@ -1,0 +1,68 @@
+// test-limit-ms: 400000
+// test-budget-s: 25
+/** Runs the scenario of each row in docs/reference/rpc-servers.md against the servers of all languages. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ROOT } from "../../../support/child-programs.ts";
+import { lackOfGo, lackOfPython } from "../../../support/languages.ts";
+import { lackOfMemoryCgroup } from "../../../support/memory-cgroup.ts";
+import { testThatNeeds } from "../../../support/needs.ts";
+import { enterRpcbindNamespaces, MISSING_RPCBIND } from "../../../support/rpcbind-programs.ts";
+import { missingCPackages } from "../../../support/stock-rpcgen.ts";
+import { CALL_SCENARIOS } from "./call-scenarios.ts";
+import type { Language } from "./implementations.ts";
+import { LIMIT_SCENARIOS } from "./limit-scenarios.ts";
+import type { Scenario, Scenarios, Serve } from "./scenario.ts";
+import { SpecServer } from "./spec-server.ts";
+
+const LACK =
+  enterRpcbindNamespaces([...MISSING_RPCBIND, ...missingCPackages()]) ?? lackOfPython() ?? lackOfGo();
+const SCENARIOS: Scenarios = { ...CALL_SCENARIOS, ...LIMIT_SCENARIOS };
+/** These scenarios need the machine's memory, the network or rpcbind for themselves. */
+const ONE_AT_A_TIME = ["Memory", "Idle connections", "File descriptors"];
+
+const page = readFileSync(join(ROOT, "docs/reference/rpc-servers.md"), "utf8");
+const rows = [...page.matchAll(/^\| \*\*(.+?)\*\* \|.*\| (.+) \|$/gm)].map(([, topic, libtirpc]) => ({
+  topic: topic!,
+  holdsInC: libtirpc!.startsWith("The same"),
+}));
+
+async function play(scenario: Scenario, language: Language): Promise<void> {
+  const servers: SpecServer[] = [];
+  const serve: Serve = async (options = {}, wrapper = []) => {
+    const server = await SpecServer.start(language, options, wrapper);
+    servers.push(server);
+    return server;
+  };
+  try {
+    await scenario(serve, language);
+  } catch (error) {
+    if (error instanceof Error)
+      error.message += `\nthe ${language} server logged: ${servers.at(-1)?.program.stderr()}`;
+    throw error;
+  } finally {
+    for (const server of servers) await server.destroy();
+  }
+}
+
+test("the specification's rows and the scenarios correspond", () => {
+  assert.equal(
+    rows.map(({ topic }) => topic),
+    Object.keys(SCENARIOS),
+  );
+});
+
+for (const { topic, holdsInC } of rows) {
+  const languages: Language[] = ["typescript", "python", "go"];
+  if (holdsInC) languages.push("c");
+  const lack = LACK ?? (topic === "Memory" ? lackOfMemoryCgroup() : undefined);
+  for (const group of ONE_AT_A_TIME.includes(topic) ? languages.map((one) => [one]) : [languages])
+    testThatNeeds(lack, `${topic}: ${group.join(", ")}`, async () => {
+      const plays = group.map((language) => play(SCENARIOS[topic]!, language));
+      await Promise.all(plays).finally(() => Promise.allSettled(plays));
+    });
+}
+
+test.run();

@@ -1,0 +1,28 @@
+/* The service that the scenarios of docs/reference/rpc-servers.md call. */
+
+typedef opaque blob<>;
+typedef string file_name<>;
+typedef opaque tiny<4>;
+enum color { RED = 1 };
+struct tree { tree *left; int value; tree *right; };
+
+program SPEC {
+    version SPEC_V1 {
+        unsigned SPEC_SIZE(blob) = 1;
+        /* 0 refuses the call, 1 returns too many bytes, and 2 to 5 fail in the language's ways. 6 asks to exit. */
+        tiny SPEC_FAIL(unsigned) = 2;
+        blob SPEC_ZEROS(unsigned) = 3;
+        /* Prints "holding", waits until the file exists, and returns the counter. */
+        unsigned SPEC_HOLD(file_name) = 4;
+        /* Adds to the counter, and returns it. */
+        unsigned SPEC_ADD(unsigned) = 5;
+        /* Adds to the counter, and sends no reply. */
+        void SPEC_POST(unsigned) = 6;
+        /* Has so many files open at once. */
+        void SPEC_OPEN(unsigned) = 7;
+        tree SPEC_TREE(tree) = 8;
+        color SPEC_COLOR(color) = 9;
+        /* Returns the negated argument, which does not fit the type. */
+        unsigned char SPEC_NEGATE(unsigned) = 10;
+    } = 1;
+} = 0x20000e60;
