@@ -53,4 +53,18 @@ test("an idle server does not keep its last call in memory", async () => {
   await server.close();
 });
 
+test("with oneCallAtATime, an idle connection does not keep its last call in memory", async () => {
+  let call: WeakRef<object> | undefined;
+  const service = echoService((data) => {
+    call = new WeakRef(data.buffer);
+    return DATA;
+  });
+  const server = new RpcServer({ services: [service], oneCallAtATime: true });
+  const client = new RpcClient(memoryTransport((stream) => server.serve(stream)));
+  await client.call(ECHO, DATA);
+  assert.not(await isRetained(call!));
+  client.close();
+  await server.close();
+});
+
 test.run();

@@ -112,10 +112,7 @@ export class CallQueue {
   private complete(message: Uint8Array, origin: CallOrigin, hasMoreInTurn: boolean): Promise<void> {
     const { blockage } = this;
     return new Promise((resolve) => {
-      const steps = new CallSteps(() => {
-        blockage.callEnded();
-        resolve();
-      });
+      const steps = this.newSteps(resolve);
       blockage.callBegan(this.procedureNameOf(message));
       origin.steps = steps;
       steps.began();
@@ -126,6 +123,14 @@ export class CallQueue {
       blockage.handlerReturned();
       steps.ended();
       if (hasMoreInTurn || this.ready.size > 0) blockage.othersWait();
+    });
+  }
+
+  /** An idle connection keeps its last steps. A closure inside `complete` would keep the call's message with them. */
+  private newSteps(onFinished: () => void): CallSteps {
+    return new CallSteps(() => {
+      this.blockage.callEnded();
+      onFinished();
     });
   }
 
