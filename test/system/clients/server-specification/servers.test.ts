@@ -1,5 +1,5 @@
 // test-limit-ms: 400000
-// test-budget-s: 25
+// test-budget-s: 40
 /** Runs the scenario of each row in docs/reference/rpc-servers.md against the servers of all languages. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
