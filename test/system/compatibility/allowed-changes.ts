@@ -23,7 +23,7 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     concerns: /overload|update/,
     row: [
       "queues more calls than a client can send, or has update callbacks that get stuck",
-      "has its calls sent in order, unless the oldest cannot finish in time. After a callback has been stuck for the client's timeout, all waiting updates of its key run their callbacks again.",
+      "has its calls sent in order, unless the oldest cannot finish in time. After a callback has been stuck for the client's timeout, all waiting updates of its key run their callbacks again, each at most once. That timeout restarts while earlier callbacks of the key keep returning.",
       "None.",
     ],
   },
