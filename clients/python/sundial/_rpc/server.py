@@ -21,10 +21,11 @@ from .stop_signals import stopping_on_signals
 from .tcp_listener import TcpListener
 from .udp_listener import UdpListener
 
-#: How `serve` decodes by default. It accepts what a C server accepts, within Python's recursion limit.
-SERVER_DECODING = xdr.DecodeOptions(
+_AS_IN_C = xdr.DecodeOptions(
     depth_limit=1000, allow_non_zero_padding=True, allow_trailing_bytes=True, allow_unknown_enums=True
 )
+#: How `serve` decodes by default. It accepts what a C server accepts, within Python's recursion limit.
+SERVER_DECODING = _AS_IN_C
 _DEFAULT_LIMITS = ServerLimits()
 # In seconds.
 _CHECK_INTERVAL_MAX = 1.0
@@ -38,7 +39,7 @@ def serve(
     tcp: bool = True,
     udp: bool = True,
     register: bool = True,
-    decoding: xdr.DecodeOptions = SERVER_DECODING,
+    decoding: xdr.DecodeOptions = _AS_IN_C,
     limits: ServerLimits = _DEFAULT_LIMITS,
     stop_on_signals: bool = True,
     on_ready: Callable[[Server], object] | None = None,
