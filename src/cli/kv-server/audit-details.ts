@@ -6,6 +6,7 @@ import {
   KV_QUOTA_BYTES,
   KV_TIME_AND_AUTHOR,
   type KvHeader,
+  type KvLockOk,
   KvOpKind,
   type KvRight,
   type KvTxnArgs,
@@ -13,7 +14,13 @@ import {
 } from "../../kv/gen/kv.ts";
 import { withoutCondition } from "../../kv/protocol/access-condition.ts";
 import { toLatin1 } from "../../kv/protocol/model/latin1.ts";
-import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../kv/protocol/procedures.ts";
+import {
+  type ArgsOf,
+  type KvName,
+  PROCEDURES,
+  type ResOf,
+  type WriteName,
+} from "../../kv/protocol/procedures.ts";
 import { rightText } from "../../kv/protocol/right-text.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
 import { ADDING, numberedKey } from "../../kv/protocol/transaction.ts";
@@ -72,12 +79,17 @@ export interface EffectFields extends Fields {
 type OkOf<N extends KvName> =
   ResOf<N> extends { readonly result: infer Result } ? Extract<Result, { ok: unknown }>["ok"] : never;
 
+/**
+ * For each write, the keys that a successful call has changed, or null if the procedure never changes keys. The code does
+ * not compile if a write has no entry.
+ */
 export const EFFECT_FIELDS: {
-  readonly [N in KvName]?: (args: ArgsOf<N>, ok: OkOf<N>, header: KvHeader) => EffectFields;
+  readonly [N in WriteName]: ((args: ArgsOf<N>, ok: OkOf<N>, header: KvHeader) => EffectFields) | null;
 } = {
   put: ({ key }) => ({ changes: [changeOf("put", key)] }),
   delete: ({ key }) => ({ changes: [changeOf("delete", key)] }),
-  lock: (_, { place }) => ({ changes: [changeOf("put", place)] }),
+  lock: lockFields,
+  lockWithLimit: lockFields,
   txn: transactionFields,
   leaseRevoke(_, { ended, deleted }, { server, revision }) {
     if (deleted === 0) return { changes: [] };
@@ -88,7 +100,18 @@ export const EFFECT_FIELDS: {
       ? { revision, unknown: { first: revision, last: revision, count: deleted } }
       : { changes: null };
   },
+  lockWait: null,
+  leaseGrant: null,
+  leaseRenew: null,
+  compact: null,
+  changeSettings: null,
+  changeAccess: null,
+  createSecret: null,
 };
+
+function lockFields(_args: unknown, { place }: KvLockOk): EffectFields {
+  return { changes: [changeOf("put", place)] };
+}
 
 /** Describes `count` deletions that ended at `revision`. The native engine uses one revision number per key. */
 export function deletionFields(revision: number, count: number): EffectFields {

@@ -81,6 +81,7 @@ export class Audit implements Guard {
       if (!isNoted && !isDenied) return;
       const answer = status === KvStatus.KV_OK ? answerIn(name, outcome) : undefined;
       const mayBeApplied = status === KvStatus.KV_UNCERTAIN || (status === undefined && !isDenied);
+      const effectsOf = isWrite(name) ? EFFECT_FIELDS[name] : null;
       this.write({
         time,
         ...this.callerOf(context),
@@ -89,8 +90,8 @@ export class Audit implements Guard {
         ...REQUEST_FIELDS[name]?.(args as never),
         outcome: isDenied ? "DENIED" : (STATUS_NAMES.get(status!) ?? "FAILED"),
         revision: answer?.result.ok?.revision,
-        ...(mayBeApplied && name in EFFECT_FIELDS && { changes: null }),
-        ...(answer && EFFECT_FIELDS[name]?.(args as never, answer.result.ok as never, answer.header)),
+        ...(mayBeApplied && effectsOf !== null && { changes: null }),
+        ...(answer && effectsOf?.(args as never, answer.result.ok as never, answer.header)),
       });
     };
   }

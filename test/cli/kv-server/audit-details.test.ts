@@ -14,10 +14,10 @@ const path = join(scratchDirectory(), "audit.log");
 const audit = new Audit(path, (problem) => assert.unreachable(problem));
 const lines = (): string[] => readFileSync(path, "utf8").split("\n").slice(0, -1);
 
-async function lineOf(name: KvName, args: object, ok: object = {}) {
+async function lineOf(name: KvName, args: object, ok: object = {}, status: KvStatus = KvStatus.KV_OK) {
   const before = lines().length;
   const end = audit.begin(name, { cluster: true }, callContext(), args);
-  end!(KvStatus.KV_OK, { header: { server: 1, revision: 9 }, result: { status: KvStatus.KV_OK, ok } });
+  end!(status, { header: { server: 1, revision: 9 }, result: { status, ok } });
   return JSON.parse(await eventually("a line is written", () => lines()[before]));
 }
 
@@ -51,6 +51,18 @@ test("a call is still logged if its deleted keys cannot be looked up", async () 
     { ended: 1, deleted: 2 },
   );
   assert.equal([leases, revision, changes], [["ab"], 9, null]);
+});
+
+test("a lock request names its entry, with or without a limit", async () => {
+  for (const name of ["lock", "lockWithLimit"] as const) {
+    const { changes } = await lineOf(name, {}, { place: Buffer.from("locks/a/01") });
+    assert.equal(changes, [{ kind: "put", key: "locks/a/01" }], name);
+  }
+});
+
+test("an uncertain write has unknown changes, unless its procedure never changes keys", async () => {
+  assert.is((await lineOf("lockWithLimit", {}, {}, KvStatus.KV_UNCERTAIN)).changes, null);
+  assert.is((await lineOf("lockWait", {}, {}, KvStatus.KV_UNCERTAIN)).changes, undefined);
 });
 
 test.run();
