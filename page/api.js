@@ -91,9 +91,9 @@ export function sentenceOf(error) {
 
 /** What the user may do. It only decides what is offered: the server checks each call. */
 export class Rights {
-  /** @param {{ names: string[], unrestricted: boolean, rights: { denied: boolean, may: string[] }[] }} whoami */
-  constructor({ names, unrestricted, rights }) {
-    this.user = names[0]?.replace(/^user:/, "");
+  /** @param {{ names: string[], user?: string, unrestricted: boolean, rights: { denied: boolean, may: string[] }[] }} whoami */
+  constructor({ names, user, unrestricted, rights }) {
+    this.user = user ?? names[0]?.replace(/^user:/, "");
     this.isUnrestricted = unrestricted;
     this.all = rights.map((right) => ({ ...right, start: field(right, "start"), end: field(right, "end") }));
   }

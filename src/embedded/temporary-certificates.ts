@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describeSystemError } from "../base/system-error.ts";
 import { makeCertificate, type Subject } from "../cli/kv-client/certs/make-certificate.ts";
 import { AUTHORITY_FILE, certificateFile, keyFile } from "../kv/platform/certs/directory.ts";
+import { problemOfUri } from "../kv/platform/uri-name.ts";
 import { EmbeddedServerError } from "./errors.ts";
 import type { ClusterUser } from "./options.ts";
 import { LOOPBACK } from "./reserved-port.ts";
@@ -20,9 +21,11 @@ export async function writeTemporaryCertificates(
 ): Promise<void> {
   const authority = await makeCertificate({ kind: "authority", name: "Sundial temporary authority" }, DAYS);
   const files = new Map([[AUTHORITY_FILE, authority.certificate]]);
+  // A URI is the common name too, so that it names the user whether or not the cluster has URI users.
+  const uri = problemOfUri(user) === undefined ? user : undefined;
   for (const subject of [
     { kind: "server", hosts: [LOOPBACK, "localhost"] },
-    { kind: "client", user, groups },
+    { kind: "client", user, groups, uri },
   ] satisfies Subject[]) {
     const { certificate, key } = await makeCertificate(subject, DAYS, authority);
     files.set(certificateFile(subject.kind), certificate).set(keyFile(subject.kind), key);

@@ -49,6 +49,11 @@ export function formatData(bytes: Buffer, isHex: boolean): string {
   return bytes.toString("latin1").replace(/[^\x20-\x7e]|\\/g, escaped);
 }
 
+/** Escapes the same control characters as `formatData`, but keeps backslashes, because the text can contain paths. */
+export function escapeControls(text: string): string {
+  return text.replace(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, escaped);
+}
+
 /** Whether the bytes are safe to print on a terminal: UTF-8 with no control characters except tabs and newlines. */
 export function isPrintable(bytes: Buffer): boolean {
   return isUtf8(bytes) && !/[^\P{Cc}\t\n]/u.test(bytes.toString());

@@ -13,8 +13,9 @@ import {
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
 import { certificateInPkcs12 } from "../../../src/cli/kv-client/certs/pkcs12.ts";
-import { holderOf } from "../../../src/kv/platform/certs/certificate.ts";
+import { holderOf, urisOf } from "../../../src/kv/platform/certs/certificate.ts";
 import { CertificateDirectory } from "../../../src/kv/platform/certs/directory.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
@@ -243,5 +244,31 @@ testThatNeeds(
     assert.is(holderOf(certificateInPkcs12(readFileSync(file)))?.user, "bob");
   },
 );
+
+test("--uri is stored unchanged, must be able to name a user, and is not dropped silently", async () => {
+  const home = join(scratchDirectory(), "certs");
+  await made(home, "ca");
+  for (const uri of [
+    "spiffe://example.org/".padEnd(2_048, "x"),
+    "HTTPS://Example.org:443/a,b'/../%7e",
+    "urn:a:b",
+  ]) {
+    await made(home, "client", "ops", `--uri=${uri}`);
+    assert.equal(urisOf(certificateIn(home, "ops", "client.crt")), [uri]);
+  }
+  for (const uri of ["", "ops", "spiffe://example.org", "urn:a#b"])
+    assert.match(await refused(2, home, "client", "ops", `--uri=${uri}`), "--uri: ");
+  assert.match(await refused(2, home, "client", "urn:a:b"), "NAME --uri=urn:a:b");
+  assert.match((await cert(home, "client", "ops")).stderr, "lacks --uri=urn:a:b");
+});
+
+test("cert show escapes the control characters in a certificate's names", async () => {
+  const home = scratchDirectory();
+  const user = "ann\x1b[2J\u202e";
+  const { certificate } = await makeCertificate({ kind: "client", user, groups: ["a\nb", "CORP\\ops"] }, 365);
+  writeFileSync(join(home, "ann.crt"), certificate);
+  assert.match(await made(home, "show"), String.raw`ann\x1b[2J\u202e  a\nb, CORP\ops`);
+  assert.equal(JSON.parse(await made(home, "show", "-o", "json"))[0].names, [user]);
+});
 
 test.run();

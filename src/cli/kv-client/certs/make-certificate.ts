@@ -1,7 +1,7 @@
 /** This folder creates and renews X.509 certificates for `kv_client cert`. Start reading at `makeCertificate`. */
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
-import type { Extension, JsonNameParams, X509Certificate } from "@peculiar/x509";
+import type { Extension, JsonGeneralName, JsonNameParams, X509Certificate } from "@peculiar/x509";
 import { certificatesIn } from "../../../kv/platform/certs/pem.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
@@ -22,7 +22,13 @@ export type Subject =
   | { readonly kind: "authority"; readonly name: string }
   /** `hosts` holds the server's DNS names and IP addresses. */
   | { readonly kind: "server"; readonly hosts: readonly string[] }
-  | { readonly kind: "client"; readonly user: string; readonly groups: readonly string[] };
+  /** `user` is the common name. In a cluster with URI users, `uri` names the user instead. */
+  | {
+      readonly kind: "client";
+      readonly user: string;
+      readonly groups: readonly string[];
+      readonly uri?: string | undefined;
+    };
 
 /** Generates a key and its certificate. The CA `authority` signs the certificate; without a CA, it is self-signed. */
 export async function makeCertificate(
@@ -100,17 +106,23 @@ async function extensionsOf(
       ...common,
     ];
   const isServer = subject.kind === "server";
+  const names = alternativeNames(subject);
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(digitalSignature, true),
     // A server also needs clientAuth, because it connects to its peers as a TLS client.
     new x509.ExtendedKeyUsageExtension(isServer ? [serverAuth, clientAuth] : [clientAuth]),
-    ...(isServer ? [new x509.SubjectAlternativeNameExtension(subject.hosts.map(alternativeName))] : []),
+    ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
     ...common,
   ];
 }
 
-function alternativeName(host: string): { type: "ip" | "dns"; value: string } {
+function alternativeNames(subject: Exclude<Subject, { kind: "authority" }>): JsonGeneralName[] {
+  if (subject.kind === "server") return subject.hosts.map(hostName);
+  return subject.uri === undefined ? [] : [{ type: "url", value: subject.uri }];
+}
+
+function hostName(host: string): JsonGeneralName {
   // @peculiar/x509 misreads an IPv6 address with a dotted IPv4 suffix. `URL` converts that suffix to hex.
   const value =
     isIP(host) === 6 ? new URL(`http://[${host.replace(/%.*/, "")}]`).hostname.slice(1, -1) : host;

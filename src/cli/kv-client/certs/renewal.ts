@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { holderOf, hostsOf } from "../../../kv/platform/certs/certificate.ts";
+import { holderOf, hostsOf, urisOf } from "../../../kv/platform/certs/certificate.ts";
 import { CertificateError } from "../../../kv/platform/certs/errors.ts";
 import { certificatesIn } from "../../../kv/platform/certs/pem.ts";
 import { hasExpired } from "../../../kv/platform/certs/validity.ts";
@@ -56,6 +56,7 @@ function namesIn(certificate: X509Certificate): string[] {
   const groups = holderOf(certificate)?.groups ?? [];
   return [
     ...groups.map((group) => `--group=${group}`),
+    ...urisOf(certificate).map((uri) => `--uri=${uri}`),
     ...hostsOf(certificate).map((host) => `the host ${host}`),
   ];
 }

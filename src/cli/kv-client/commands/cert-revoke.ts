@@ -11,6 +11,7 @@ import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { BROWSER_FILE, REPLACED_FILE } from "../certs/renewal.ts";
 import type { CommandContext } from "../command-context.ts";
+import { escapeControls } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
 
 export interface CertRevokeOptions {
@@ -96,7 +97,7 @@ async function browserCertificateIn(directory: string, context: CommandContext):
 
 /** Describes a certificate's owner. The serial number keeps its leading zeros, as in OpenSSL and the audit log. */
 function describe(certificate: X509Certificate): string {
-  const owner = `serial number ${certificate.serialNumber} belongs to ${nameOf(certificate)}`;
+  const owner = `serial number ${certificate.serialNumber} belongs to ${escapeControls(nameOf(certificate))}`;
   return certificate.ca
     ? `${owner}, a CA: the change applies to every certificate below it, but servers of release 0.3.0 do not fully enforce this, so upgrade them`
     : owner;

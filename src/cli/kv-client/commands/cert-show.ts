@@ -12,6 +12,7 @@ import { refusalInTrial } from "../../../kv/platform/certs/trial.ts";
 import { daysLeft, endMs, endsSoon, hasExpired, lastDay } from "../../../kv/platform/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { escapeControls } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
 
 interface CertificateRow {
@@ -41,9 +42,9 @@ export async function certShow({ io, options }: CommandContext): Promise<void> {
     json: () => shown,
     table: () => ({
       titles: ["FILE", "KIND", "FOR", "GROUPS", "UNTIL", "NOTE"],
-      rows: shown.map(({ file, kind, names, groups, until, notes }) => [
-        ...[file, kind, names.join(", "), groups.join(", "), until, notes.join("; ")],
-      ]),
+      rows: shown.map(({ file, kind, names, groups, until, notes }) =>
+        [file, kind, names.join(", "), groups.join(", "), until, notes.join("; ")].map(escapeControls),
+      ),
     }),
   });
   await io.stdout.write(text);

@@ -15,11 +15,13 @@ import {
 } from "../../../kv/platform/certs/directory.ts";
 import { certificatesIn, privateKeyIn } from "../../../kv/platform/certs/pem.ts";
 import { endMs, hasExpired, lastDay } from "../../../kv/platform/certs/validity.ts";
+import { isUriName, problemOfUri } from "../../../kv/platform/uri-name.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
 import { BROWSER_FILE, prepareRenewal } from "../certs/renewal.ts";
 import type { CommandContext } from "../command-context.ts";
+import { escapeControls } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
 
 export interface CertOptions {
@@ -28,6 +30,7 @@ export interface CertOptions {
 
 export interface CertClientOptions extends CertOptions {
   readonly group?: readonly string[];
+  readonly uri?: string;
   readonly p12?: boolean;
 }
 
@@ -79,17 +82,24 @@ export async function certServer(
 export async function certClient(
   context: CommandContext,
   name: string,
-  { days, group: groups = [], p12 = false }: CertClientOptions,
+  { days, group: groups = [], uri, p12 = false }: CertClientOptions,
 ): Promise<void> {
+  if (isUriName(name))
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `"${name}" is not a valid name: give a URI with --uri, as in kv_client cert client NAME --uri=${name}`,
+    );
+  const problem = uri === undefined ? undefined : problemOfUri(uri);
+  if (problem !== undefined) throw new CommandFailure(ExitCode.USAGE, `--uri: "${uri}" ${problem}`);
   const user = nameOf(name);
-  const subject: Subject = { kind: "client", user, groups: groups.map(nameOf) };
+  const subject: Subject = { kind: "client", user, groups: groups.map(nameOf), uri };
   await certify(
     context,
     user,
     "client",
     subject,
     { days, p12 },
-    (directory) => `give ${directory} to ${user}, to be used with kv_client --certs=${directory}`,
+    (directory) => `give ${directory} to ${uri ?? user}, to be used with kv_client --certs=${directory}`,
   );
 }
 
@@ -133,7 +143,7 @@ async function certify(
     warnings.push(
       `${keyPath} keeps the previous key's mode, which lets all users read it; restrict it with chmod 600`,
     );
-  for (const warning of warnings) await context.note(`warning: ${warning}`);
+  for (const warning of warnings) await context.note(`warning: ${escapeControls(warning)}`);
   const files = [AUTHORITY_FILE, certificateFile(role), keyFile(role)];
   if (!p12) return printCreated(context, directory, files, made, adviceFor(directory));
   const { pkcs12 } = await import("../certs/pkcs12.ts");

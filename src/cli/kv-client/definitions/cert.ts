@@ -37,6 +37,7 @@ export function addCert(program: Command, run: Runner): void {
       "Create a directory with a user's certificate, its key and ca.crt. Servers take the user's name and groups from this certificate. Run the command again to renew it.",
     )
     .option("--group <name>", "add the user to this group; may be repeated", collectValues)
+    .option("--uri <uri>", "add this URI, such as a SPIFFE ID, which is the user after access uri-users on")
     .option("--p12", "also create client.p12 for a browser, and print its password")
     .action(run(code, "certClient"));
   cert

@@ -1,6 +1,7 @@
 import type { KvRight } from "../../../kv/gen/kv.ts";
 import { isOfCluster, namesOfRights } from "../../../kv/protocol/right-text.ts";
 import { spanText } from "../../../kv/protocol/span-text.ts";
+import { isUriUsers } from "../../../kv/protocol/uri-users.ts";
 import { formatData, jsonData } from "../data-text.ts";
 import type { Table } from "./table.ts";
 
@@ -11,6 +12,7 @@ export function rightsJson(rights: readonly KvRight[], isHex: boolean): object[]
     may: namesOfRights(may),
     ...jsonData("start", Buffer.from(start), isHex),
     ...jsonData("end", Buffer.from(end), isHex),
+    ...(isUriUsers({ who }) && { setting: true }),
   }));
 }
 

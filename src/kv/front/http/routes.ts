@@ -1,4 +1,6 @@
 import { jsonData } from "../../../base/json-data.ts";
+import { askIdentity } from "../../client/admin/identity.ts";
+import { isShortenedWho } from "../../protocol/long-uris.ts";
 import { namesOfRights } from "../../protocol/right-text.ts";
 import { openApi } from "./assets.ts";
 import { KEY_ROUTES } from "./keys.ts";
@@ -75,5 +77,6 @@ async function whoami({ kv }: ApiRequest): Promise<Reply> {
     ...jsonData("start", Buffer.from(start)),
     ...jsonData("end", Buffer.from(end)),
   }));
-  return { json: { names, unrestricted, rights: json } };
+  const user = names.some(isShortenedWho) ? (await askIdentity(kv))?.user : undefined;
+  return { json: { names, user, unrestricted, rights: json } };
 }
