@@ -1143,7 +1143,7 @@ struct kv_round_trips_res {
 const KV_RESOURCES_MAX = 256;
 
 struct kv_resources_args {
-    bool with_holders;              /* name the largest holders; ignored without the admin permission */
+    bool with_holders;              /* name the largest holders; only for administrators and other members */
 };
 
 struct kv_resource_holder {

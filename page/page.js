@@ -135,7 +135,8 @@ function memoryText({ ownMemoryBytes, values }) {
 }
 
 /** @param {ServerData} server */
-function healthRows({ role, health }) {
+function healthRows({ role, health, isRefusing }) {
+  if (isRefusing && health?.state === "fit") return [row("Health", "refusing requests at a limit")];
   if (role === "gateway" || health === undefined) return [];
   const { state, cause } = health;
   return [row("Health", cause === "none" ? state : `${state} (${cause.replaceAll("_", " ")})`)];

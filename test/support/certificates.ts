@@ -144,7 +144,7 @@ export class Authority implements Certified {
 /** Puts certificates where `--certs` looks for them. Returns the directory. Default: a new one. */
 export function certificateFolder(
   role: "server" | "client",
-  { cert, key }: Certified,
+  { cert, key }: Pick<Certified, "cert" | "key">,
   ca: string,
   path: string = scratchDirectory(),
 ): string {

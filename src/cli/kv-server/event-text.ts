@@ -363,7 +363,7 @@ function describeLoad(event: Extract<PortEvent, { kind: "heavyClient" } | { reso
     case "heavyClient":
       return `throttling ${event.client} to protect other clients: ${THROTTLE_TEXTS[event.reason]}`;
     case "limitReached":
-      return `refusing requests at ${limitText(event.resource)}; ${adviceFor(event.resource)}`;
+      return `refusing requests at ${limitText(event.resource)}; ${adviceFor(event.resource, event.limitSource)}`;
     case "largestHolder":
       return `largest holder at ${limitText(event.resource)}`;
     case "limitCleared":

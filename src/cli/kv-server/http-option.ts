@@ -149,12 +149,13 @@ export async function openSite(
 export async function newApi(wanted: number, onEvent: (event: ServerEvent) => void): Promise<HttpApi> {
   const { HttpApi } = await import("../../kv/front/http/api.ts");
   const openFiles = openFilesLimit();
-  const connections = Math.max(
-    SITE_CONNECTIONS_LIMIT,
-    Math.min(wanted, Math.floor(openFiles * HTTP_FILES_SHARE)),
-  );
+  const fitting = Math.floor(openFiles * HTTP_FILES_SHARE);
+  const connections = Math.max(SITE_CONNECTIONS_LIMIT, Math.min(wanted, fitting));
   if (connections < wanted) onEvent({ kind: "fewerConnections", connections, openFiles, isHttp: true });
-  return new HttpApi(connections);
+  return new HttpApi({
+    limit: connections,
+    limitSource: fitting > connections ? "max_connections" : "open_files",
+  });
 }
 
 function errorsTo(onEvent: (event: ServerEvent) => void): (error: unknown, peer: string) => void {

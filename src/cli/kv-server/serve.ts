@@ -90,7 +90,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   };
   onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
-  const reservedFiles = api?.connectionsLimit ?? 0;
+  const reservedFiles = api?.connectionsLimit.limit ?? 0;
   const heapGrowth = await tuneCollector(memory);
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
   audit?.attach(server.port);

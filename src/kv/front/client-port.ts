@@ -18,7 +18,6 @@ import {
   KV_WATCH_NO_VALUES,
   type KvEvent,
   type KvHeader,
-  type KvResource,
   KvStatus,
 } from "../gen/kv.ts";
 import { urisOf } from "../platform/certs/certificate.ts";
@@ -42,7 +41,7 @@ import { Journal } from "./monitor/journal.ts";
 import { warnOfMemory } from "./monitor/memory-warnings.ts";
 import { Meters } from "./monitor/meters.ts";
 import { Monitor, type MonitoredEngine } from "./monitor/monitor.ts";
-import { ResourceWatch } from "./monitor/resource-watch.ts";
+import { type ResourceReading, ResourceWatch } from "./monitor/resource-watch.ts";
 import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
 import { TimeSpent } from "./monitor/time-spent.ts";
 import { type Connections, connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
@@ -166,7 +165,8 @@ export class ClientPort implements Naming {
       dataFiles + (options.reservedFiles ?? 0),
     );
     const connections = limits.connectionsLimit;
-    if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
+    const lacksFiles = connections < options.connectionsLimit;
+    if (lacksFiles) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watcherSlots = WatcherSlots.within(connections, this);
     this.fairness = new Fairness({
       clock: realClock,
@@ -188,7 +188,7 @@ export class ClientPort implements Naming {
       rpc: this.rpc,
       fairness: this.fairness,
       watcherSlots: this.watcherSlots,
-      connectionsLimit: connections,
+      connectionsLimit: { limit: connections, limitSource: lacksFiles ? "open_files" : "max_connections" },
       hasTls: this.certificates !== undefined,
     });
     this.resources.add(this.gauges());
@@ -388,10 +388,13 @@ export class ClientPort implements Naming {
     return {
       connections: () => ({
         ...fairness.connections,
-        limit: this.portMemory.connectionsLimit,
+        ...this.portMemory.connectionsLimit,
         refusals: rpc.connectionsTurnedAway,
       }),
-      watchers: () => this.watcherSlots.use,
+      watchers: () => ({
+        ...this.watcherSlots.use,
+        limitSource: this.portMemory.connectionsLimit.limitSource,
+      }),
       partial_requests: () => bufferUse(rpc.buffers.unfinished),
       unread_responses: () => bufferUse(rpc.buffers.unread),
       clients: () => this.observation.clients.use,
@@ -415,11 +418,12 @@ export class ClientPort implements Naming {
     this.observation.clients.check();
   }
 
-  private reportLimit(resource: KvResource): void {
+  private reportLimit({ limitSource, ...resource }: ResourceReading): void {
     const { onEvent } = this.options;
     onEvent({
       kind: resource.refusing ? "limitReached" : "limitCleared",
       resource: { ...resource, holder: null },
+      limitSource,
     });
     if (resource.refusing && resource.holder !== null) onEvent({ kind: "largestHolder", resource });
   }

@@ -1,4 +1,5 @@
 import type { KvResource } from "../gen/kv.ts";
+import type { LimitSource } from "../protocol/limit-sources.ts";
 import type { MemoryEvent } from "./monitor/memory-warnings.ts";
 import type { ThrottleReason } from "./monitor/meters.ts";
 
@@ -69,7 +70,11 @@ export type PortEvent =
   /** A client is being throttled. It is named by its user, if it has one, and its address. */
   | { readonly kind: "heavyClient"; readonly client: string; readonly reason: ThrottleReason }
   /** The server keeps refusing work at the limit of a resource. */
-  | { readonly kind: "limitReached"; readonly resource: KvResource }
+  | {
+      readonly kind: "limitReached";
+      readonly resource: KvResource;
+      readonly limitSource?: LimitSource | undefined;
+    }
   /** Follows `limitReached`, and names the client that holds most of the resource. */
   | { readonly kind: "largestHolder"; readonly resource: KvResource }
   /** The refusals that `limitReached` has reported have ended. */

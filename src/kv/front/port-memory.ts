@@ -1,6 +1,7 @@
 import { UPLOAD_BYTES } from "../../oncrpc/policy.ts";
 import type { RpcServer } from "../../oncrpc/server/server.ts";
 import type { MemoryAccount, MemoryShare } from "../platform/memory-account.ts";
+import { type SourcedLimit, withinMemory } from "../protocol/limit-sources.ts";
 import type { Fairness } from "./fairness/fairness.ts";
 import {
   CONNECTION_BYTES,
@@ -18,14 +19,14 @@ export interface PortMemoryParts {
   readonly fairness: Fairness;
   readonly watcherSlots: WatcherSlots;
   /** The connection limit while memory is plentiful. */
-  readonly connectionsLimit: number;
+  readonly connectionsLimit: SourcedLimit;
   readonly hasTls: boolean;
 }
 
 /** Charges the RPC port's memory to the server's account, and adapts the port's limits after each check (ADR 59). */
 export class PortMemory {
   /** The number of connections that the server takes now. */
-  connectionsLimit: number;
+  connectionsLimit: SourcedLimit;
   private readonly parts: PortMemoryParts;
   private readonly connections: MemoryShare;
   private readonly polls: MemoryShare;
@@ -72,15 +73,15 @@ export class PortMemory {
     const { uploads } = this;
     const roomBytes = this.connections.limitBytes - this.connectionsBytes;
     const room = Math.floor(roomBytes / (hasTls ? TLS_CONNECTION_BYTES : CONNECTION_BYTES));
-    this.connectionsLimit = Math.min(rpc.connectionCount + room, this.parts.connectionsLimit);
-    watcherSlots.fitInto(this.connectionsLimit);
+    this.connectionsLimit = withinMemory(this.parts.connectionsLimit, rpc.connectionCount + room);
+    watcherSlots.fitInto(this.connectionsLimit.limit);
     const pollBytes = this.polls.limitBytes / (1 + DELAYED_REFUSALS_SHARE);
     fairness.pollingPool.fitInto(pollBytes);
     fairness.refusedPool.fitInto(DELAYED_REFUSALS_SHARE * pollBytes);
     const requestBytes = this.requests.limitBytes;
     fairness.activePool.fitInto(requestBytes);
     rpc.limitMemory({
-      connectionsLimit: this.connectionsLimit,
+      connectionsLimit: this.connectionsLimit.limit,
       guestsLimit: account.isExhausted ? EXHAUSTED_GUESTS : Number.POSITIVE_INFINITY,
       unfinishedLimitBytes: Math.max(uploads.limitBytes - this.readAheadBytes, uploads.guaranteedBytes),
       allUnsentLimitBytes: this.responses.limitBytes,

@@ -212,7 +212,7 @@ function conditional(handler: AnyHandler, known: () => KnownRights | null): Hand
 
 /** Adapts a handler whose result depends on the caller, because engines do not know the caller's identity. */
 function forCaller(
-  { accessControl, withoutAdmin }: AnyProcedure,
+  { accessControl, withoutAdmin, isOpenToMembers }: AnyProcedure,
   handler: Handler,
   known: () => KnownRights | null,
 ): Handler {
@@ -231,10 +231,14 @@ function forCaller(
     };
   if (withoutAdmin === undefined) return handler;
   return (args, context) => {
-    const access = known()?.access;
-    if (access?.isOpen === true || access?.mayAdminister(namesOf(context, access)) === true)
-      return handler(args, context);
-    return handler(withoutAdmin(args), context);
+    const member = known();
+    if (member === null) return handler(withoutAdmin(args), context);
+    const { access } = member;
+    const seesAll =
+      access.isOpen ||
+      access.mayAdminister(namesOf(context, access)) ||
+      (isOpenToMembers && isOfPeer(context.tls?.peerCertificate, member));
+    return handler(seesAll ? args : withoutAdmin(args), context);
   };
 }
 

@@ -3453,7 +3453,7 @@ export const KV_RESOURCES_MAX = 256;
 
 /** struct kv_resources_args */
 export interface KvResourcesArgs {
-  /** name the largest holders; ignored without the admin permission */
+  /** name the largest holders; only for administrators and other members */
   readonly withHolders: boolean;
 }
 export const kvResourcesArgsCodec: Codec<KvResourcesArgs> = {

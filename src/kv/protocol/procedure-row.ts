@@ -68,7 +68,7 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
    * denied.
    */
   readonly narrowedTo?: (args: Args, readable: readonly KeySpan[]) => Args;
-  /** Another member of the cluster may make the call without any permission. */
+  /** Another member of the cluster may make the call like an administrator, without any permission. */
   readonly isOpenToMembers?: true;
   /** Set if the call changes the cluster's permissions, or reports the caller's permissions or user. */
   readonly accessControl?: "changes" | "reportsCaller" | "reportsIdentity";

@@ -455,6 +455,7 @@ export const PROCEDURES: {
     again: "nothing",
     cost: costs.none,
     withoutAdmin: () => ({ withHolders: false }),
+    isOpenToMembers: true,
     isRefusable: false,
   },
   clients: {

@@ -1,6 +1,7 @@
 /** The phrases about a resource that the log, `kv_client status` and the status page share. */
 import { sizeText } from "../../base/size-text.ts";
 import type { KvResource } from "../gen/kv.ts";
+import { type LimitSource, SOURCE_ADVICE } from "./limit-sources.ts";
 import { resourceNamed } from "./resources.ts";
 
 /** For example `the limit on watching connections (56 of 56; user "ann" holds 55)`. */
@@ -13,6 +14,8 @@ export function limitText(resource: KvResource): string {
   return `the limit on ${title} (${amount(used)}${ofLimit}${held})`;
 }
 
-export function adviceFor({ name }: KvResource): string {
-  return resourceNamed(name).advice ?? 'see "Resources" in docs/reference/limits.md';
+/** @param source  what sets the limit; servers of release 1.1.0 do not report it */
+export function adviceFor({ name }: KvResource, source?: LimitSource): string {
+  const advice = resourceNamed(name).advice ?? 'see "Resources" in docs/reference/limits.md';
+  return source === undefined ? advice : `${advice}, ${SOURCE_ADVICE[source]}`;
 }

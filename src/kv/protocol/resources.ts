@@ -9,6 +9,7 @@ import {
   KV_ALARM_SESSIONS_FULL,
   type KvResource,
 } from "../gen/kv.ts";
+import type { LimitSource } from "./limit-sources.ts";
 
 export type ResourceName =
   | "connections"
@@ -57,7 +58,7 @@ export interface Resource {
   /** Completes the phrase "the limit on". */
   readonly title: string;
   readonly unit: "count" | "bytes";
-  /** What an operator should do near the limit. */
+  /** What an operator should do near the limit. If the gauge reports a `limitSource`, that adds how to raise the limit. */
   readonly advice?: string;
   /** Ordinary work reaches the limit, because the server then discards old items or makes callers wait. */
   readonly isNormallyFull?: true;
@@ -74,9 +75,11 @@ export interface ResourceUse {
   readonly used: number;
   /** Undefined or infinite if the resource has no limit of its own. */
   readonly limit?: number | undefined;
+  /** What sets the limit now, if it has several bounds. */
+  readonly limitSource?: LimitSource | undefined;
   /** How often work was refused at the limit since the server started. Undefined if that is not counted. */
   readonly refusals?: number;
-  /** Returns how much each client holds. A name can occur several times. */
+  /** Divides `used` between the users, or the addresses of clients without a user. A name can occur several times. */
   readonly holders?: () => Iterable<readonly [name: string, used: number]>;
 }
 
@@ -87,8 +90,7 @@ export type Gauges = { readonly [Name in ResourceName]?: Gauge };
 /** Operators are warned above this share of a limit. `ops/prometheus-rules.yaml` has the same number. */
 export const WARNING_SHARE = 0.8;
 
-const CLOSE_CLIENTS =
-  "close unused clients (kv_client clients lists them), or raise --max-connections, or the server's memory if that sets the limit";
+const CLOSE_CLIENTS = "close unused clients (kv_client clients lists them)";
 const SEND_LESS = "make the busiest clients send fewer requests at a time (kv_client clients lists them)";
 const MORE_PAGE_CACHE = "give the server more memory for its page cache, or a faster disk";
 const FEWER_LEASES = "use shorter TTLs, or let keys share a lease";
@@ -160,7 +162,7 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   key_memory: {
     title: "memory for keys",
     unit: "bytes",
-    advice: "delete keys (kv_client du counts them by prefix), or raise --key-memory-mib",
+    advice: "delete keys (kv_client du counts them by prefix)",
     isShared: true,
     alarm: KV_ALARM_MEMORY_FULL,
   },
@@ -252,4 +254,9 @@ export function usageRatio({
 
 export function isNearLimit(resource: Pick<KvResource, "name" | "used" | "limit">): boolean {
   return (usageRatio(resource) ?? 0) > WARNING_SHARE;
+}
+
+/** Whether `kv_client status` and the page warn of a resource, and so need its holder and the source of its limit. */
+export function needsAttention(resource: KvResource): boolean {
+  return resource.refusing || isNearLimit(resource);
 }

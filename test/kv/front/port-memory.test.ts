@@ -114,7 +114,11 @@ benchTest("an empty server has its released limits, and a full one has its guara
   const limits = () =>
     (["connections", "watchers", "partial_requests"] as const).map((name) => bench.resource(name).limit);
   assert.equal(limits(), [4_096, 3_584, 256 * MIB]);
+  const sources = () =>
+    (["connections", "watchers"] as const).map((name) => bench.resource(name).limitSource);
+  assert.equal(sources(), ["max_connections", "max_connections"]);
   bench.fill();
+  assert.equal(sources(), ["memory", "memory"]);
   const connections = PLAN.guaranteedBytes.connections / CONNECTION_BYTES;
   assert.equal(limits(), [connections, (7 / 8) * connections, PLAN.guaranteedBytes.uploads]);
 });

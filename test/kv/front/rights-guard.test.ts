@@ -369,7 +369,7 @@ test("the engine learns that the caller of a conditional change has gone", async
   assert.ok(hasGone);
 });
 
-test("another member's certificate may list the clients, and gains nothing else", async () => {
+test("another member's certificate may list the clients and holders, and gains nothing else", async () => {
   const serverAt = async (host: string): Promise<CallContext> => {
     const made = await makeCertificate({ kind: "server", hosts: [host] }, 1);
     return callContext({ tls: { ...ANN.tls!, peerCertificate: new X509Certificate(made.certificate) } });
@@ -383,6 +383,10 @@ test("another member's certificate may list the clients, and gains nothing else"
       name,
     );
   assert.is(await bench.call("clients", await serverAt("db9")), undefined);
+  for (const caller of [member, await serverAt("db9"), ANN, NOBODY]) {
+    await bench.call("resources", caller);
+    assert.equal(bench.args, { withHolders: caller === member });
+  }
 });
 
 test.run();

@@ -95,6 +95,11 @@ async function leakedWatchersAreReported(site: OperatedSite): Promise<void> {
   assert.not.match(await check("bob", 1), '"ann"');
   const page = await matching(/keeps refusing/, async () => (await site.fetch("bob", "/cluster.json")).body);
   assert.not.match(page, /\bann\b/);
+  const { sentence, servers } = JSON.parse((await site.fetch("root", "/cluster.json")).body);
+  for (const text of [sentence, await check("root", 1)])
+    assert.match(text, /user "ann" holds 56\); close unused clients .*, or raise --max-connections/);
+  assert.match(site.servers.log(), /refusing requests at .*, or raise --max-connections/);
+  assert.ok(servers[0].isRefusing);
 
   site.closeStubs();
   await matching(/no longer refusing/, site.servers.log);

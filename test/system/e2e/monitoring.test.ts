@@ -30,6 +30,8 @@ async function get(url: string): Promise<{ readonly status: number; readonly tex
 /** As a server could say it if somebody wanted it to. */
 const SCRIPT = "<script>document.title = 'caught'</script><img src=x onerror=\"document.title='caught'\">";
 
+const LONG_URI = "spiffe://cluster.local/ns/payments/sa/".padEnd(200, "x");
+
 /** Puts a script wherever there is text. */
 function poisoned(data: PageData): PageData {
   const { servers, events, problems } = data;
@@ -109,10 +111,12 @@ testThatNeeds(
           const [current, , older] = data.servers;
           if (current.ownMemoryBytes > 0) current.ownMemoryBytes = 7 << 20;
           delete older.ownMemoryBytes;
+          Object.assign(current, { isRefusing: true, health: { state: "fit", cause: "none" } });
           await route.fulfill({ response, json: data });
         });
         const cardOf = (id: number) => page.locator("#servers li", { hasText: `Server ${id}` });
         await cardOf(1).getByText("7 MiB", { exact: true }).waitFor();
+        await cardOf(1).getByText("refusing requests at a limit").waitFor();
         await cardOf(3)
           .getByText(/MiB with mapped files$/)
           .waitFor();
@@ -121,7 +125,13 @@ testThatNeeds(
           const list = await response.json();
           await route.fulfill({
             response,
-            json: { ...list, clients: [{ ...list.clients[0], user: SCRIPT }] },
+            json: {
+              ...list,
+              clients: [
+                { ...list.clients[0], user: SCRIPT },
+                { ...list.clients[0], user: LONG_URI },
+              ],
+            },
           });
         });
         await page.route("**/cluster.json*", async (route) => {
@@ -134,6 +144,11 @@ testThatNeeds(
         await page.locator("#servers").getByText("expired 1970-01-02").first().waitFor();
         assert.is(await page.title(), "✕ Sundial");
         assert.is(await page.locator("main script, main img").count(), 0);
+        await page.setViewportSize({ width: 1_280, height: 600 });
+        assert.is(
+          await page.locator("#clients").evaluate((table) => table.scrollWidth - table.clientWidth),
+          0,
+        );
       });
     });
   },

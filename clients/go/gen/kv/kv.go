@@ -3342,7 +3342,7 @@ func WriteKvRoundTripsRes(w *xdr.Writer, v KvRoundTripsRes) {
 const KV_RESOURCES_MAX = 256
 
 type KvResourcesArgs struct {
-	// name the largest holders; ignored without the admin permission
+	// name the largest holders; only for administrators and other members
 	WithHolders bool
 }
 

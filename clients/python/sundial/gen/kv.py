@@ -2960,7 +2960,7 @@ KV_RESOURCES_MAX: Final = 256
 
 @dataclass(slots=True)
 class KvResourcesArgs:
-    # name the largest holders; ignored without the admin permission
+    # name the largest holders; only for administrators and other members
     with_holders: bool
 
 

@@ -7,6 +7,7 @@ import {
   KV_STATUS,
   KV_STORAGE,
   KvConsistency,
+  type KvMetric,
   type KvResource,
   type KvRoundTrip,
   KvStatus,
@@ -15,6 +16,8 @@ import {
 import { Deadline } from "../../platform/deadline.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { StoreSizes } from "../../protocol/disk-advice.ts";
+import { type LimitSources, limitSourcesIn } from "../../protocol/limit-sources.ts";
+import { needsAttention } from "../../protocol/resources.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTimeout, signalOf } from "../arguments/read-arguments.ts";
 import { areCallsObserved, CallReport } from "../calls/call-report.ts";
@@ -41,6 +44,8 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
   readonly lockPauseMs?: number | undefined;
   /** Undefined if the use of resources is not known, as with servers of release 1.0.0 and earlier. */
   readonly resources?: readonly KvResource[] | undefined;
+  /** What sets the limits of `resources`. It may be undefined unless one of them needs attention. */
+  readonly limitSources?: LimitSources | undefined;
 };
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
@@ -186,7 +191,13 @@ async function reportWithStorage(
     (isGateway(report) ? withLockPause : withStorage)(report, endpoint, timeoutMs),
     endpoint.rpc.call(KV_RESOURCES, { withHolders: true }, { timeoutMs }).catch(() => undefined),
   ]);
-  return { ...detailed, resources: use?.resources };
+  const resources = use?.resources;
+  if (!resources?.some(needsAttention)) return { ...detailed, resources };
+  return {
+    ...detailed,
+    resources,
+    limitSources: limitSourcesIn(await metricsOf(report, endpoint, timeoutMs)),
+  };
 }
 
 async function withStorage(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {
@@ -206,9 +217,19 @@ async function withStorage(report: UpReport, endpoint: Endpoint, timeoutMs: numb
 }
 
 async function withLockPause(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {
-  // Without a leader of etcd, the gateway cannot know about a restore, and its metrics can be slow to arrive.
-  if (report.status.leader === 0) return report;
-  const response = await endpoint.rpc.call(KV_METRICS, undefined, { timeoutMs }).catch(() => undefined);
-  const pause = response?.metrics.find(({ name }) => name === "sundial_lock_pause_seconds");
+  const metrics = await metricsOf(report, endpoint, timeoutMs);
+  const pause = metrics.find(({ name }) => name === "sundial_lock_pause_seconds");
   return { ...report, lockPauseMs: pause && pause.value * 1_000 };
+}
+
+/** Returns a server's metrics, or none if they are not available. */
+async function metricsOf(
+  report: UpReport,
+  endpoint: Endpoint,
+  timeoutMs: number,
+): Promise<readonly KvMetric[]> {
+  // Without a leader of etcd, a gateway cannot know about a restore, and its metrics can be slow to arrive.
+  if (isGateway(report) && report.status.leader === 0) return [];
+  const response = await endpoint.rpc.call(KV_METRICS, undefined, { timeoutMs }).catch(() => undefined);
+  return response?.metrics ?? [];
 }

@@ -20,7 +20,9 @@ export function resourceProblems(report: UpReport): Problem[] {
       : [];
   return resources
     .filter(({ refusing }) => refusing)
-    .map((resource) => serious(header.server, `${refuses} ${limitText(resource)}`, adviceFor(resource)));
+    .map((resource) =>
+      serious(header.server, `${refuses} ${limitText(resource)}`, adviceAt(report, resource)),
+    );
 }
 
 /**
@@ -40,9 +42,13 @@ export function resourceWarnings(views: readonly MemberView[]): string[] {
     if (reported.has(subjectOf(entry))) continue;
     reported.add(subjectOf(entry));
     const { report, resource } = entry;
-    warnings.push(`${nameOf(report)} is near ${limitText(resource)}; ${adviceFor(resource)}`);
+    warnings.push(`${nameOf(report)} is near ${limitText(resource)}; ${adviceAt(report, resource)}`);
   }
   return [...warnings, ...all.filter(waitsForDisk).map(diskWarning)];
+}
+
+function adviceAt({ limitSources }: UpReport, resource: KvResource): string {
+  return adviceFor(resource, limitSources?.get(resource.name));
 }
 
 function waitsForDisk({ resource }: ServerResource): boolean {

@@ -45,7 +45,7 @@ export interface SharedBudgets {
   readonly uploads: UploadQueue;
   readonly naming: Naming;
   report(client: string, reason: ThrottleReason): void;
-  /** Called when a connection has closed. */
+  /** Called when a connection has closed, and again after each call that outlasts it. */
   forget(client: ClientBudget): void;
 }
 
@@ -53,10 +53,13 @@ export interface SharedBudgets {
 export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly activity: ClientActivity = new ClientActivity();
   engineBytes = 0;
+  /** The part of `engineBytes` that stands for expected results, which the engine's total does not include. */
+  engineResultBytes = 0;
   /** Whether the connection's last call, apart from pings, renewed a lease or a lock. */
   isPrecious = false;
   /** Whether the connection has begun to send a large request. */
   hasUploaded = false;
+  isClosed = false;
   /** The number of lease renewals in flight that skipped the `WorkWindow`'s queue. */
   overtakingCalls = 0;
   /** The cost of the calls in flight, apart from long polls. */
@@ -84,6 +87,10 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
 
   get isThrottled(): boolean {
     return this.share.isThrottled;
+  }
+
+  get hasCallsInFlight(): boolean {
+    return this.active.bytes + this.polling.bytes > 0;
   }
 
   /** The size to reserve for the next result: the largest value, until the connection has had a result. */
@@ -140,6 +147,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 
   closed(): void {
+    this.isClosed = true;
     this.shared.forget(this);
   }
 }

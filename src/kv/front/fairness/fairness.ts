@@ -82,6 +82,8 @@ export class Fairness {
   private readonly options: FairnessOptions;
   private readonly log: ThrottleLog;
   private readonly open = new Set<ClientBudget>();
+  /** The closed connections whose calls still hold memory. */
+  private readonly draining = new Set<ClientBudget>();
   private queueRefusals = 0;
 
   constructor(options: FairnessOptions) {
@@ -111,12 +113,15 @@ export class Fairness {
 
   forget(client: ClientBudget): void {
     this.open.delete(client);
+    if (client.hasCallsInFlight) this.draining.add(client);
+    else this.draining.delete(client);
     this.options.clients.remove(client.connection);
   }
 
   /** The number of open connections, without those of other servers. */
   get connections(): ResourceUse {
-    return { used: this.clients.length, holders: () => this.holders(() => 1) };
+    const clients = [...this.open].filter(({ connection }) => !connection.isKept);
+    return { used: clients.length, holders: () => this.holders(() => 1, clients) };
   }
 
   /** Counts the open connections that have made calls without TLS, and those that have uploaded with TLS. */
@@ -144,17 +149,16 @@ export class Fairness {
         used: this.window.usedBytes,
         limit: WINDOW_BYTES,
         refusals: this.queueRefusals,
-        holders: () => this.holders(({ engineBytes }) => engineBytes),
+        holders: () => this.holders(({ engineBytes, engineResultBytes }) => engineBytes - engineResultBytes),
       }),
     };
   }
 
-  private get clients(): ClientBudget[] {
-    return [...this.open].filter(({ connection }) => !connection.isKept);
-  }
-
-  private holders(heldBy: (client: ClientBudget) => number): [string, number][] {
-    return this.clients.map((client) => [userOrHost(client.connection, this.naming), heldBy(client)]);
+  private holders(
+    heldBy: (client: ClientBudget) => number,
+    clients: readonly ClientBudget[] = [...this.open, ...this.draining],
+  ): [string, number][] {
+    return clients.map((client) => [userOrHost(client.connection, this.naming), heldBy(client)]);
   }
 
   /** Sends all delayed refusals now, and later ones at once, so that they do not delay a shutdown. */

@@ -25,7 +25,8 @@ export class MemoryPool {
   }
 
   get use(): ResourceUse {
-    return { used: this.usedBytes, limit: this.limitBytes, refusals: this.refusals };
+    const limitSource = this.limitBytes < this.ceilingBytes ? "memory" : undefined;
+    return { used: this.usedBytes, limit: this.limitBytes, limitSource, refusals: this.refusals };
   }
 
   /** Whether a connection that holds `heldBytes` may take `bytes` more. If not, this counts a refusal. */

@@ -59,6 +59,7 @@ export class Reservation implements CallReservation {
     this.window.resultBytes += this.sharedResultBytes;
     this.expectedResultBytes = client.expectedResultBytes;
     client.engineBytes += this.expectedResultBytes;
+    client.engineResultBytes += this.expectedResultBytes;
   }
 
   /** Lets the call skip the queue of a full `WorkWindow`, unless too many calls of its connection have done so. */
@@ -87,9 +88,11 @@ export class Reservation implements CallReservation {
     claim.account.bytes -= claim.bytes;
     claim.pool.usedBytes -= claim.bytes;
     claim.onEnd?.();
+    if (client.isClosed) client.closed();
     client.activity.bytes += replyBytes ?? 0;
     if (this.expectedResultBytes === 0) return;
     client.engineBytes -= this.expectedResultBytes;
+    client.engineResultBytes -= this.expectedResultBytes;
     this.window.resultBytes -= this.sharedResultBytes;
     if (replyBytes !== undefined) client.noteResult(replyBytes);
     this.window.scheduleStart();

@@ -1,6 +1,7 @@
+import { type SourcedLimit, withinMemory } from "../../protocol/limit-sources.ts";
 import type { ClientPort } from "../client-port.ts";
 import { SharedSlots } from "../fairness/shared-slots.ts";
-import { userOrHost } from "../monitor/client-name.ts";
+import { byUser, userOrHost } from "../monitor/client-name.ts";
 import {
   API_REQUESTS_MAX,
   HTTP_FREE_BYTES,
@@ -34,7 +35,9 @@ const FREE_DATA_BYTES = 4 * HTTP_FREE_BYTES;
 
 /** The store over HTTP, as `idl/openapi.yaml` describes it. It is a client of the server that it runs in. */
 export class HttpApi implements HttpService, ApiLoad {
-  readonly connectionsLimit: number;
+  readonly connectionsLimit: SourcedLimit;
+  /** The connection limit from which the limit on waits is derived. */
+  private waitConnections: SourcedLimit;
   private readonly budget = new MemoryBudget(realClock);
   private readonly sender = new ReplySender(this.budget, (connection) =>
     this.callers?.reportRefusal(connection),
@@ -46,9 +49,10 @@ export class HttpApi implements HttpService, ApiLoad {
   private readonly waiting = new SharedSlots(0, 0);
   private onIdle: (() => void) | undefined;
 
-  constructor(connectionsLimit: number) {
+  constructor(connectionsLimit: SourcedLimit) {
     this.connectionsLimit = connectionsLimit;
-    this.fitWaitsInto(connectionsLimit);
+    this.waitConnections = connectionsLimit;
+    this.fitWaitsInto(connectionsLimit.limit);
   }
 
   get waitCount(): number {
@@ -64,7 +68,8 @@ export class HttpApi implements HttpService, ApiLoad {
   }
 
   fitWaitsInto(connections: number): void {
-    const limit = Math.min(connections, this.connectionsLimit);
+    this.waitConnections = withinMemory(this.connectionsLimit, connections);
+    const { limit } = this.waitConnections;
     this.waiting.resize(limit * LONG_POLL_SHARE, limit * RESERVED_SHARE, limit * USERS_RESERVED_SHARE);
   }
 
@@ -72,9 +77,9 @@ export class HttpApi implements HttpService, ApiLoad {
     const callers = new Callers(port);
     this.budget.chargeTo(port.memory);
     port.resources.add({
-      http_requests: () => this.answering.use,
-      http_waits: () => this.waiting.use,
-      http_memory: () => this.budget.use,
+      http_requests: () => byUser(this.answering.use),
+      http_waits: () => ({ ...this.waiting.use, limitSource: this.waitConnections.limitSource }),
+      http_memory: () => byUser(this.budget.use),
       http_callers: () => ({ used: callers.size }),
     });
     this.callers = callers;

@@ -1,6 +1,8 @@
 import type { EventEmitter } from "node:events";
+import { type SourcedLimit, withinMemory } from "../../protocol/limit-sources.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
 import { SharedSlots } from "../fairness/shared-slots.ts";
+import { clientHost } from "../monitor/client-name.ts";
 import { ACTIVE_CONNECTIONS_SHARE, RESERVED_SHARE } from "../policy.ts";
 import { peerOf, type Socket } from "./connection.ts";
 import { Problem } from "./problem.ts";
@@ -20,14 +22,15 @@ const SPARED_CONNECTIONS = 4;
  * instead, idle clients could make a liveness probe fail and get the server restarted.
  */
 export class NewestConnections {
-  private readonly open = new Set<Socket>();
+  /** The open connections and their callers. Until its first request, a connection is known only by its address. */
+  private readonly open = new Map<Socket, string>();
   private readonly byPeer = new Map<string, Socket>();
   /** The connections that may be evicted, least recently used first. */
   private readonly idle = new Set<Socket>();
   /** The number of active `keep` calls, for each connection that has ever had one. */
   private readonly keeps = new WeakMap<Socket, number>();
   /** The connection limit while memory is plentiful. */
-  private readonly ceiling: number;
+  private readonly ceiling: SourcedLimit;
   private limit: number;
   private readonly sendsRefusal: boolean;
   private readonly slots: SharedSlots;
@@ -35,15 +38,16 @@ export class NewestConnections {
   private readonly freeSlot = new Map<Socket, () => void>();
 
   /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */
-  constructor(server: EventEmitter, limit: number, sendsRefusal: boolean) {
-    this.ceiling = limit;
+  constructor(server: EventEmitter, ceiling: SourcedLimit, sendsRefusal: boolean) {
+    const { limit } = ceiling;
+    this.ceiling = ceiling;
     this.limit = limit;
     this.sendsRefusal = sendsRefusal;
     this.slots = new SharedSlots(limit * ACTIVE_CONNECTIONS_SHARE, limit * RESERVED_SHARE);
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);
       this.byPeer.set(peer, socket);
-      this.open.add(socket);
+      this.open.set(socket, clientHost({ peer }));
       this.idle.add(socket);
       socket.once("close", () => {
         this.forget(socket);
@@ -57,14 +61,19 @@ export class NewestConnections {
     return this.open.size;
   }
 
-  /** The open connections. Only those with a request in progress count towards a holder, because they cause refusals. */
+  /** The open connections. Only those with a request in progress cause refusals. */
   get use(): ResourceUse {
-    return { ...this.slots.use, used: this.open.size, limit: this.limit };
+    return {
+      used: this.open.size,
+      ...withinMemory(this.ceiling, this.limit),
+      refusals: this.slots.use.refusals ?? 0,
+      holders: () => Array.from(this.open.values(), (caller) => [caller, 1]),
+    };
   }
 
   /** Lowers the limit, or raises it again. If it is clearly exceeded, the least recently used idle connections close. */
   setLimit(limit: number): void {
-    this.limit = Math.min(limit, this.ceiling);
+    this.limit = Math.min(limit, this.ceiling.limit);
     this.slots.resize(this.limit * ACTIVE_CONNECTIONS_SHARE, this.limit * RESERVED_SHARE);
     if (this.open.size <= this.limit * (1 + SLACK_SHARE)) return;
     while (this.open.size > this.limit && this.idle.size > SPARED_CONNECTIONS) this.evictOldest();
@@ -76,6 +85,12 @@ export class NewestConnections {
       if (this.freeSlot.size <= keptCount) return;
       this.forget(socket.destroy());
     }
+  }
+
+  /** Records the caller of a connection, at its first request. */
+  identify(peer: string, caller: string): void {
+    const socket = this.byPeer.get(peer);
+    if (socket !== undefined && this.open.has(socket)) this.open.set(socket, caller);
   }
 
   used(peer: string): void {

@@ -11,7 +11,9 @@ import type { OnConnectionError } from "../../../oncrpc/contain.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
+import type { SourcedLimit } from "../../protocol/limit-sources.ts";
 import type { Gauges } from "../../protocol/resources.ts";
+import { byUser } from "../monitor/client-name.ts";
 import type { ClientTable } from "../monitor/client-table.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { PIPELINE_MAX, SITE_CONNECTIONS_LIMIT } from "../policy.ts";
@@ -51,7 +53,7 @@ export interface HttpDenial {
 
 export interface HttpOptions {
   /** The data API. Without it, the HTTP server neither shows nor changes keys. */
-  readonly api?: (HttpService & ApiLoad & { readonly connectionsLimit: number }) | undefined;
+  readonly api?: (HttpService & ApiLoad & { readonly connectionsLimit: SourcedLimit }) | undefined;
   readonly address: HostPort;
   /** The server's certificates for HTTPS. Default: plain HTTP. */
   readonly certificates?: IdentitySource | undefined;
@@ -112,7 +114,7 @@ export class HttpServer {
     this.server = createListener(hasApi, certificates, (error, socket) => onError(error, peerOf(socket)));
     this.newest = new NewestConnections(
       this.server,
-      api?.connectionsLimit ?? SITE_CONNECTIONS_LIMIT,
+      api?.connectionsLimit ?? { limit: SITE_CONNECTIONS_LIMIT, limitSource: "no_http_data" },
       hasApi && !hasTls,
     );
     this.writer = new PartWriter(options.onSending);
@@ -138,7 +140,7 @@ export class HttpServer {
   }
 
   get gauges(): Gauges {
-    return { http_connections: () => this.newest.use };
+    return { http_connections: () => byUser(this.newest.use) };
   }
 
   /** Stops listening, and resolves when the requests in progress have finished. */
@@ -204,6 +206,7 @@ export class HttpServer {
       connection.reconnectAtMs =
         shown && reconnectAtMs(this.site.endingFirstOf(shown) ?? shown, realClock.timeOfDayMs());
       this.connections.set(socket, connection);
+      this.newest.identify(connection.peer, connection.name);
       this.list(connection);
       this.memory?.noteConnection(connection);
     }

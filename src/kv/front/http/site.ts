@@ -127,8 +127,8 @@ export class Site implements HttpSite {
     if (this.watch === undefined) return plain(503, this.obstacle ?? "");
     const { watch } = this;
     const [{ self }] = await Promise.all([this.monitor!.seats(), watch.firstLook]);
-    const data = pageData(watch, self, this.clock.timeOfDayMs(), sinceMs);
-    return json({ ...data, mayListClients: this.monitor!.mayAdminister(tls) });
+    const viewer = { sinceMs, isAdmin: this.monitor!.mayAdminister(tls) };
+    return json(pageData(watch, self, this.clock.timeOfDayMs(), viewer));
   }
 
   private async clients({ tls }: HttpConnection): Promise<Reply> {

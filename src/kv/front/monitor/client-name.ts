@@ -4,6 +4,7 @@ import { KV_USER_MAX } from "../../gen/kv.ts";
 import { serialName } from "../../platform/certs/certificate.ts";
 import { BY_COMMON_NAME, identityOf, type Naming } from "../../platform/certs/identity.ts";
 import { fitUri } from "../../protocol/long-uris.ts";
+import type { ResourceUse } from "../../protocol/resources.ts";
 
 /** The remote end of a connection. */
 export interface ClientIdentity {
@@ -49,6 +50,18 @@ export function userOrHost(client: ClientIdentity, naming: Naming): string {
 export function clientName(client: ClientIdentity, naming: Naming = BY_COMMON_NAME): string {
   const user = clientUser(client, naming);
   return user === "" ? clientHost(client) : `user ${quoted(user)} at ${clientHost(client)}`;
+}
+
+/**
+ * Converts the holders of a resource from `clientName` to `userOrHost`. A user who leaks from many machines could
+ * otherwise appear smaller than a user with one machine.
+ */
+export function byUser(use: ResourceUse): ResourceUse {
+  const withoutHost = (name: string): string => name.replace(/ at \S+$/, "");
+  return {
+    ...use,
+    holders: () => Array.from(use.holders?.() ?? [], ([name, held]) => [withoutHost(name), held]),
+  };
 }
 
 function quoted(user: string): string {

@@ -1,9 +1,19 @@
 import { logFor } from "../../../base/debug-log.ts";
 import { failureOfError } from "../../client/calls/try-failure.ts";
 import { KvUnavailableError } from "../../client/errors.ts";
-import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../../gen/kv.ts";
+import {
+  type KvLine,
+  type KvMetric,
+  type KvResource,
+  type KvResourcesArgs,
+  type KvResourcesRes,
+  type KvSeat,
+  KvV1Client,
+} from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Clock, Link } from "../../platform/ports.ts";
+import { limitSourcesIn } from "../../protocol/limit-sources.ts";
+import { needsAttention } from "../../protocol/resources.ts";
 import { type ClientList, listClients } from "../diagnosis/client-list.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
 import { CLUSTER_POLL_MS, CLUSTER_POLL_TIMEOUT_MS, CLUSTER_POLLS_KEPT } from "../policy.ts";
@@ -12,7 +22,7 @@ import type { Monitor } from "./monitor.ts";
 
 const debug = logFor("kv:monitor");
 
-/** A member as of the last poll. */
+/** A member as of the last poll. Its report can name the holders of resources, which only administrators may see. */
 export interface ObservedMember extends MemberView {
   /** The member's metrics. The list is empty if the member does not respond, or runs release 0.1.0. */
   readonly metrics: readonly KvMetric[];
@@ -109,14 +119,16 @@ export class ClusterWatch {
 
   private async pollSelf(seat: KvSeat): Promise<ObservedMember> {
     const { monitor } = this.parts;
+    const metrics = await monitor.metrics();
     const report = {
       up: true,
       address: seat.address,
       ...(await monitor.status()),
       storage: monitor.storage,
-      resources: monitor.resources(false),
+      resources: await resourcesFrom((args) => monitor.askForResources(args)),
+      limitSources: limitSourcesIn(metrics),
     } as const;
-    return { seat, report, metrics: await monitor.metrics(), lines: monitor.lines };
+    return { seat, report, metrics, lines: monitor.lines };
   }
 
   private async pollPeer(seat: KvSeat): Promise<ObservedMember> {
@@ -128,7 +140,7 @@ export class ClusterWatch {
       const status = await client.status(limits());
       // Tolerate failures of the next four calls, because servers of earlier releases lack some of these procedures.
       const storage = client.storage(limits()).catch(() => undefined);
-      const resources = client.resources({ withHolders: false }, limits()).catch(() => undefined);
+      const resources = resourcesFrom((args) => client.resources(args, limits())).catch(() => undefined);
       const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);
       const lines = client.journal(limits()).then((res) => res.lines, noneOf<KvLine>);
       const report = {
@@ -136,7 +148,8 @@ export class ClusterWatch {
         address,
         ...status,
         storage: (await storage)?.storage,
-        resources: (await resources)?.resources,
+        resources: await resources,
+        limitSources: limitSourcesIn(await metrics),
       } as const;
       return { seat, report, metrics: await metrics, lines: await lines };
     } catch (cause) {
@@ -164,6 +177,14 @@ export class ClusterWatch {
       this.links.delete(address);
     }
   }
+}
+
+/** Asks a server for its resources. Finding the holders visits every connection, so that is done only for a warning. */
+async function resourcesFrom(
+  ask: (args: KvResourcesArgs) => Promise<KvResourcesRes>,
+): Promise<readonly KvResource[]> {
+  const { resources } = await ask({ withHolders: false });
+  return resources.some(needsAttention) ? (await ask({ withHolders: true })).resources : resources;
 }
 
 function noneOf<T>(): readonly T[] {

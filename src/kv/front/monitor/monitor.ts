@@ -14,6 +14,8 @@ import {
   type KvLine,
   type KvMetric,
   type KvResource,
+  type KvResourcesArgs,
+  type KvResourcesRes,
   type KvSeat,
   type KvSettingsRes,
   KvStanding,
@@ -150,6 +152,11 @@ export class Monitor {
   /** Returns the use of each resource, for KV_RESOURCES. */
   resources(withHolders: boolean): readonly KvResource[] {
     return this.parts.resources.read(withHolders);
+  }
+
+  /** Calls KV_RESOURCES within the process. The engine withholds the holders while it does not know the permissions. */
+  askForResources(args: KvResourcesArgs): Promise<KvResourcesRes> {
+    return callHandler(this.parts.engine().kv, "resources", args);
   }
 
   /** Returns this server's clients, for the engine's handler of KV_CLIENTS. */

@@ -1,5 +1,7 @@
 import { isGateway } from "../../client/admin/server-report.ts";
 import {
+  KV_ALARM_AT_LIMIT,
+  KV_ALARM_DISK_RESERVE,
   KV_ALARM_HISTORY_SHORT,
   type KvMetric,
   type KvResource,
@@ -8,7 +10,7 @@ import {
   KvStanding,
 } from "../../gen/kv.ts";
 import { type Health, healthOf } from "../../protocol/health.ts";
-import { type Resource, resourceNamed, usageRatio } from "../../protocol/resources.ts";
+import { RESOURCES, type Resource, resourceNamed, usageRatio } from "../../protocol/resources.ts";
 import { ownMemoryOf } from "../diagnosis/cluster-view.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
@@ -48,6 +50,8 @@ export interface ServerData {
   readonly downSinceMs?: number | undefined;
   readonly version?: string;
   readonly health?: Health;
+  /** Whether the server refuses requests at a limit. */
+  readonly isRefusing?: boolean;
   readonly revision?: number;
   /** The number of committed log entries that the server has not applied yet. */
   readonly behind?: number;
@@ -104,9 +108,25 @@ const SHOWN: ReadonlySet<string> = new Set([
   "certificate_expiry_seconds",
 ]);
 
-/** @param sinceMs  the page has the charts up to this time already */
-export function pageData(watch: ClusterWatch, self: number, nowMs: number, sinceMs: number): PageData {
-  const { members } = watch;
+/** The alarms of a server that refuses some requests, even if its health state is `fit`. */
+const REFUSING_ALARMS = Object.values(RESOURCES).reduce(
+  (alarms, { alarm = 0 }) => alarms | alarm,
+  KV_ALARM_AT_LIMIT | KV_ALARM_DISK_RESERVE,
+);
+
+export interface Viewer {
+  /** The page has the charts up to this time already. */
+  readonly sinceMs: number;
+  readonly isAdmin: boolean;
+}
+
+export function pageData(
+  watch: ClusterWatch,
+  self: number,
+  nowMs: number,
+  { sinceMs, isAdmin }: Viewer,
+): PageData {
+  const members = isAdmin ? watch.members : watch.members.map(withoutHolders);
   const moments = watch.moments.filter(({ timeMs }) => timeMs > sinceMs);
   const last = Math.max(0, ...members.map(({ report }) => (report.up ? report.status.commitIndex : 0)));
   const ids = [...new Set(watch.moments.flatMap(({ figures }) => [...figures.keys()]))];
@@ -117,6 +137,7 @@ export function pageData(watch: ClusterWatch, self: number, nowMs: number, since
   return {
     self,
     timeMs: nowMs,
+    mayListClients: isAdmin,
     ...diagnose(members),
     warnings: resourceWarnings(members),
     resources: resourceData(members),
@@ -134,6 +155,13 @@ export function pageData(watch: ClusterWatch, self: number, nowMs: number, since
   };
 }
 
+function withoutHolders(member: ObservedMember): ObservedMember {
+  const { report } = member;
+  if (!report.up) return member;
+  const resources = report.resources?.map((resource) => ({ ...resource, holder: null }));
+  return { ...member, report: { ...report, resources } };
+}
+
 function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last: number): ServerData {
   const { server, address, standing } = seat!;
   if (!report.up) return { server, address, role: "down", reason: report.reason, downSinceMs, values: {} };
@@ -147,6 +175,7 @@ function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last
     address,
     version: status.software.replace(/^sundial /, ""),
     health: healthOf(status.alarms),
+    isRefusing: (status.alarms & REFUSING_ALARMS) !== 0,
     revision: header.revision,
     role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),
     behind: Math.max(0, last - status.appliedIndex),

@@ -1,3 +1,4 @@
+import { LIMIT_SOURCE_METRIC } from "../../protocol/limit-sources.ts";
 import { usageRatio } from "../../protocol/resources.ts";
 import { counter, gauge, type Labels, type MetricFamily } from "./metric-family.ts";
 import type { ResourceReading } from "./resource-watch.ts";
@@ -20,6 +21,13 @@ export function resourceFamilies(readings: readonly ResourceReading[]): MetricFa
       "resource_limit",
       "Limit on the resource; absent if it has none.",
       series(({ limit }) => limit ?? undefined),
+    ),
+    gauge(
+      LIMIT_SOURCE_METRIC,
+      "1 for the bound that sets the limit now, if the limit has several.",
+      readings.flatMap(({ name, limitSource }) =>
+        limitSource === undefined ? [] : [[{ resource: name, source: limitSource }, 1] as const],
+      ),
     ),
     gauge(
       "resource_usage_ratio",

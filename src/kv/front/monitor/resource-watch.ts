@@ -11,7 +11,8 @@ import {
 } from "../../protocol/resources.ts";
 import { REFUSING_AFTER_MS, REFUSING_ENDS_MS, REFUSING_ENDS_NEAR_LIMIT_MS } from "../policy.ts";
 
-export type ResourceReading = KvResource & { readonly refusals: number | undefined };
+export type ResourceReading = KvResource &
+  Pick<ResourceUse, "limitSource"> & { readonly refusals: number | undefined };
 
 /** A series of refusals at one limit, with the times of the first and the last check that saw any. */
 interface Episode {
@@ -24,13 +25,13 @@ const CHECKED = RESOURCE_NAMES.filter((name) => !RESOURCES[name].isSlowToRead);
 /** Reads a server's gauges, and decides at which limits the server keeps refusing work. */
 export class ResourceWatch {
   private readonly clock: Pick<Clock, "nowMs">;
-  private readonly onChange: (resource: KvResource) => void;
+  private readonly onChange: (resource: ResourceReading) => void;
   private readonly gauges: Gauges = {};
   private readonly seenRefusals = new Map<ResourceName, number>();
   private readonly episodes = new Map<ResourceName, Episode>();
 
   /** @param onChange  called when a resource's `refusing` changes */
-  constructor(clock: Pick<Clock, "nowMs">, onChange: (resource: KvResource) => void) {
+  constructor(clock: Pick<Clock, "nowMs">, onChange: (resource: ResourceReading) => void) {
     this.clock = clock;
     this.onChange = onChange;
   }
@@ -77,13 +78,14 @@ export class ResourceWatch {
   }
 
   private readingOf(name: ResourceName, use: ResourceUse, withHolder: boolean): ResourceReading {
-    const { used, limit = Number.POSITIVE_INFINITY, refusals } = use;
+    const { used, limit = Number.POSITIVE_INFINITY, limitSource, refusals } = use;
     return {
       name,
       used: unsigned(used),
       limit: limit < Number.MAX_SAFE_INTEGER ? unsigned(limit) : null,
       refusing: isLasting(this.episodes.get(name)),
       holder: withHolder ? largestHolder(use) : null,
+      limitSource,
       refusals,
     };
   }

@@ -1,5 +1,6 @@
 import { KV_HISTORY_BYTES, KV_QUOTA_BYTES } from "../../gen/kv.ts";
 import { type HeldKeys, memberNames } from "../../protocol/held-keys.ts";
+import { withinMemory } from "../../protocol/limit-sources.ts";
 import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import type { LateReads } from "../handlers/late-reads.ts";
 import type { Log } from "../log/log.ts";
@@ -18,7 +19,10 @@ export interface MemberGaugeParts {
   readonly late: LateReads;
   readonly diskWaits: DiskWaits;
   readonly leaseCapacity: LeaseCapacity;
+  /** The value of `--key-memory-mib`. */
   readonly keyMemoryBytes: () => number;
+  /** The limit in force, which is lower if leases and sessions need the memory. */
+  readonly keyLimitBytes: () => number;
   readonly heldKeys: () => HeldKeys | undefined;
   readonly backlogLimitBytes: () => number;
 }
@@ -28,7 +32,13 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
   const { machine, log, writes, snapshots, leaseCapacity } = parts;
   return {
     data: () => ({ used: machine.store.liveBytes, limit: limitOf(machine, KV_QUOTA_BYTES) }),
-    key_memory: () => ({ used: machine.store.indexBytes, limit: parts.keyMemoryBytes() }),
+    key_memory: () => ({
+      used: machine.store.indexBytes,
+      ...withinMemory(
+        { limit: parts.keyMemoryBytes(), limitSource: "key_memory_mib" },
+        parts.keyLimitBytes(),
+      ),
+    }),
     held_key_memory: () => useOfHeldKeys(parts.heldKeys()),
     history: () => ({ used: machine.store.historyBytes, limit: limitOf(machine, KV_HISTORY_BYTES) }),
     stamps: () => ({ used: machine.stamps.table.closedBytes }),

@@ -253,10 +253,10 @@ export class Member implements KnownRights {
 
   get gauges(): Gauges {
     const { writes, snapshots, leaseCapacity, heldKeys, late, diskWaits } = this;
-    const keyMemoryBytes = (): number => this.memory.limitBytes;
+    const keyLimitBytes = (): number => this.memory.limitBytes;
     return memberGauges({
       ...this.options,
-      keyMemoryBytes,
+      keyLimitBytes,
       writes,
       snapshots,
       leaseCapacity,

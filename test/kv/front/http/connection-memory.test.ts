@@ -78,7 +78,7 @@ async function withBench(use: (bench: Bench) => Promise<void>): Promise<void> {
   });
   const rights = { access: new Access(), header, catchUp: async () => true };
   port.serve({ kv: handlersFrom((name) => ENGINE[name] as never), rights: rights as never });
-  const api = new HttpApi(4_096);
+  const api = new HttpApi({ limit: 4_096, limitSource: "max_connections" });
   api.open(port);
   const { server, address } = await listen({ api, memory }, async () => plain(200, "ok"));
   const sockets: Socket[] = [];

@@ -22,7 +22,7 @@ class FakeSocket extends EventEmitter {
 
 test("at the limit, requests in progress keep their connections and an unused connection gets a 503", () => {
   const server = new EventEmitter();
-  const connections = new NewestConnections(server, 16, true);
+  const connections = new NewestConnections(server, { limit: 16, limitSource: "max_connections" }, true);
   const sockets: FakeSocket[] = [];
   const accept = (count: number): void => {
     for (let number = 0; number < count; number++) {

@@ -102,7 +102,7 @@ test("whoever opens the page right after the start is told how the servers are, 
       },
       status: async () => asked.then(() => callHandler({ status }, "status", undefined)),
       metrics: async () => [],
-      resources: () => [],
+      askForResources: async () => ({ resources: [] }),
       mayAdminister: () => false,
       lines: [],
     } as unknown as Monitor);
