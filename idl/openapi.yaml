@@ -539,7 +539,7 @@ paths:
                 required: [names, unrestricted, rights]
                 properties:
                   names: { type: array, items: { type: string } }
-                  user: { type: string, description: "The full URI of the user, if `names` has only its short form." }
+                  user: { type: string, description: "The full URI, if `names` has its short form." }
                   unrestricted:
                     { type: boolean, description: True if no permissions have been configured yet. }
                   rights: { type: array, items: { type: object } }
