@@ -33,7 +33,12 @@ import { KvAccess } from "./admin/kv-access.ts";
 import { KvCluster } from "./admin/kv-cluster.ts";
 import type { KvSnapshot } from "./admin/kv-snapshot.ts";
 import { countReplicas } from "./admin/replicas.ts";
-import { reportsOf, reportsWithStorage, type ServerReport } from "./admin/server-report.ts";
+import {
+  type NeedsMetrics,
+  reportsOf,
+  reportsWithStorage,
+  type ServerReport,
+} from "./admin/server-report.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./admin/settings.ts";
 import { copyKey } from "./arguments/argument-copies.ts";
 import type {
@@ -553,8 +558,8 @@ export class KvClient {
   }
 
   /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
-  statusWithStorage(): Promise<ServerReport[]> {
-    return reportsWithStorage(this.core);
+  statusWithStorage(needsMetrics?: NeedsMetrics): Promise<ServerReport[]> {
+    return reportsWithStorage(this.core, needsMetrics);
   }
 
   /**

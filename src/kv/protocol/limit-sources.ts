@@ -13,7 +13,7 @@ export interface SourcedLimit {
 }
 
 /** The sources of a server's limits, by the name of the resource. */
-export type LimitSources = ReadonlyMap<string, LimitSource>;
+type LimitSources = ReadonlyMap<string, LimitSource>;
 
 /** For each source, the clause that ends the advice on a resource. */
 export const SOURCE_ADVICE: Readonly<Record<LimitSource, string>> = {

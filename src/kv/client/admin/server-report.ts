@@ -16,8 +16,6 @@ import {
 import { Deadline } from "../../platform/deadline.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { StoreSizes } from "../../protocol/disk-advice.ts";
-import { type LimitSources, limitSourcesIn } from "../../protocol/limit-sources.ts";
-import { needsAttention } from "../../protocol/resources.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTimeout, signalOf } from "../arguments/read-arguments.ts";
 import { areCallsObserved, CallReport } from "../calls/call-report.ts";
@@ -44,9 +42,12 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
   readonly lockPauseMs?: number | undefined;
   /** Undefined if the use of resources is not known, as with servers of release 1.0.0 and earlier. */
   readonly resources?: readonly KvResource[] | undefined;
-  /** What sets the limits of `resources`. It may be undefined unless one of them needs attention. */
-  readonly limitSources?: LimitSources | undefined;
+  /** The metrics, which show what sets the limits of `resources`. Undefined if they were not requested. */
+  readonly metrics?: readonly KvMetric[] | undefined;
 };
+
+/** Decides whether the state of a resource justifies fetching its server's metrics. */
+export type NeedsMetrics = (resource: KvResource) => boolean;
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
 
@@ -83,13 +84,18 @@ export async function reportsOf(core: ClientCore, options: KvCallOptions): Promi
 }
 
 /** Implements `KvClient.statusWithStorage`. */
-export function reportsWithStorage(core: ClientCore): Promise<ServerReport[]> {
+export function reportsWithStorage(
+  core: ClientCore,
+  needsMetrics: NeedsMetrics = () => false,
+): Promise<ServerReport[]> {
   const { tryTimeoutMs, timeoutMs } = core;
   const servers = core.connections.data;
   // A fixed timeout does not grow with the server's distance, so the one attempt gets all of it.
   const limitMs = servers.policy.deadline === undefined ? timeoutMs : Math.min(tryTimeoutMs, timeoutMs);
   return Promise.all(
-    servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, timeoutMs)),
+    servers.endpoints.map((endpoint) =>
+      reportWithStorage(servers, endpoint, limitMs, timeoutMs, needsMetrics),
+    ),
   );
 }
 
@@ -183,7 +189,8 @@ async function reportWithStorage(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
   timeoutMs: number,
-  totalMs: number = timeoutMs,
+  totalMs: number,
+  needsMetrics: NeedsMetrics,
 ): Promise<ServerReport> {
   const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
   if (!report.up) return report;
@@ -192,12 +199,8 @@ async function reportWithStorage(
     endpoint.rpc.call(KV_RESOURCES, { withHolders: true }, { timeoutMs }).catch(() => undefined),
   ]);
   const resources = use?.resources;
-  if (!resources?.some(needsAttention)) return { ...detailed, resources };
-  return {
-    ...detailed,
-    resources,
-    limitSources: limitSourcesIn(await metricsOf(report, endpoint, timeoutMs)),
-  };
+  if (!resources?.some(needsMetrics)) return { ...detailed, resources };
+  return { ...detailed, resources, metrics: await metricsOf(report, endpoint, timeoutMs) };
 }
 
 async function withStorage(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {

@@ -1,5 +1,6 @@
 import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
 import { KV_ALARM_AT_LIMIT, type KvResource } from "../../gen/kv.ts";
+import { limitSourcesIn } from "../../protocol/limit-sources.ts";
 import { adviceFor, limitText } from "../../protocol/resource-text.ts";
 import { isNearLimit, resourceNamed, usageRatio } from "../../protocol/resources.ts";
 import type { MemberView } from "./cluster-view.ts";
@@ -47,8 +48,8 @@ export function resourceWarnings(views: readonly MemberView[]): string[] {
   return [...warnings, ...all.filter(waitsForDisk).map(diskWarning)];
 }
 
-function adviceAt({ limitSources }: UpReport, resource: KvResource): string {
-  return adviceFor(resource, limitSources?.get(resource.name));
+function adviceAt({ metrics = [] }: UpReport, resource: KvResource): string {
+  return adviceFor(resource, limitSourcesIn(metrics).get(resource.name));
 }
 
 function waitsForDisk({ resource }: ServerResource): boolean {

@@ -12,7 +12,6 @@ import {
 } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Clock, Link } from "../../platform/ports.ts";
-import { limitSourcesIn } from "../../protocol/limit-sources.ts";
 import { needsAttention } from "../../protocol/resources.ts";
 import { type ClientList, listClients } from "../diagnosis/client-list.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
@@ -126,7 +125,7 @@ export class ClusterWatch {
       ...(await monitor.status()),
       storage: monitor.storage,
       resources: await resourcesFrom((args) => monitor.askForResources(args)),
-      limitSources: limitSourcesIn(metrics),
+      metrics,
     } as const;
     return { seat, report, metrics, lines: monitor.lines };
   }
@@ -149,7 +148,7 @@ export class ClusterWatch {
         ...status,
         storage: (await storage)?.storage,
         resources: await resources,
-        limitSources: limitSourcesIn(await metrics),
+        metrics: await metrics,
       } as const;
       return { seat, report, metrics: await metrics, lines: await lines };
     } catch (cause) {
