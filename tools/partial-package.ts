@@ -3,20 +3,12 @@
  * import. Its files use the package's own name where the code in this repository says `sundial-kv`.
  */
 import { execFileSync } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, normalize } from "node:path";
 import { ROOT } from "./manifest.ts";
+import { copyFiles, listedFilesAt } from "./package/listed-files.ts";
+import { editFile } from "./package-manual.ts";
 
 const FULL_NAME = "sundial-kv";
 /** The folder in `dist` that a program gets by importing the package itself. */
@@ -111,18 +103,6 @@ function manifestOf(part: PartialPackage, packages: ReadonlySet<string>): object
   };
 }
 
-/** Copies a text file, or a folder of them, with the new name of the package in it. */
-function copyRenamed(path: string, directory: string, packageName: string): void {
-  const to = join(directory, path);
-  mkdirSync(dirname(to), { recursive: true });
-  cpSync(join(ROOT, path), to, { recursive: true });
-  const files = statSync(to).isDirectory()
-    ? readdirSync(to, { recursive: true, encoding: "utf8" }).map((name) => join(to, name))
-    : [to];
-  for (const file of files.filter((name) => statSync(name).isFile()))
-    writeFileSync(file, readFileSync(file, "utf8").replaceAll(FULL_NAME, packageName));
-}
-
 /** Makes the package in the directory `destination`, and returns the path of its `.tgz` file. */
 export function pack(part: PartialPackage, destination: string): string {
   const entries = [
@@ -137,8 +117,10 @@ export function pack(part: PartialPackage, destination: string): string {
   if (launchers.length > 0) launchers.push("bin/launch.js", "bin/package.json", "bin/require-build.mjs");
   const directory = mkdtempSync(join(tmpdir(), `${part.name}-`));
   try {
-    for (const path of [...files, ...commonJs, ...launchers, ...part.copied])
-      copyRenamed(path, directory, part.name);
+    const contents = listedFilesAt([...files, ...commonJs, ...launchers, ...part.copied]);
+    copyFiles(contents, directory);
+    for (const file of contents)
+      editFile(join(directory, file), (text) => text.replaceAll(FULL_NAME, part.name));
     part.writeDocuments(directory);
     writeFileSync(
       join(directory, "package.json"),

@@ -1,7 +1,8 @@
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { MANIFEST, ROOT } from "../manifest.ts";
+import { MANIFEST } from "../manifest.ts";
+import { copyFiles, listedFiles } from "./listed-files.ts";
 
 /**
  * Runs `npm pack` on the current build. It packs a copy without scripts, because some versions of npm rebuild the
@@ -11,9 +12,7 @@ import { MANIFEST, ROOT } from "../manifest.ts";
 export function packCurrentBuild(destination: string): string {
   const copy = mkdtempSync(join(destination, "packing-"));
   try {
-    const included = MANIFEST.files.filter((pattern) => !pattern.startsWith("!"));
-    for (const path of [...included, "README.md", "LICENSE"])
-      cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+    copyFiles(listedFiles(), copy);
     writeFileSync(join(copy, "package.json"), JSON.stringify({ ...MANIFEST, scripts: {} }, null, 2));
     const args = ["pack", "--loglevel=error", "--pack-destination", destination];
     return join(destination, execFileSync("npm", args, { cwd: copy, encoding: "utf8" }).trim());

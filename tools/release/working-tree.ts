@@ -39,7 +39,7 @@ function differsOnlyInMetadata(root: string, path: string): boolean {
 }
 
 /**
- * @param packed  the `files` of package.json. Even files that git ignores would be packed from these folders.
+ * @param packed  the `files` of package.json. Even files that git ignores would be packed if they match.
  * @throws Error if anything but the changelog, the version and the repository's URL differs from the last commit
  */
 export function requireCommitted(root: string, packed: readonly string[]): void {
@@ -47,8 +47,8 @@ export function requireCommitted(root: string, packed: readonly string[]): void 
     (path) => path !== CHANGELOG && !differsOnlyInMetadata(root, path),
   );
   const pathspecs = packed
-    .filter((pattern) => !BUILT_FOLDERS.includes(pattern))
-    .map((pattern) => (pattern.startsWith("!") ? `:(exclude,glob)${pattern.slice(1)}/**` : pattern));
+    .filter((pattern) => !BUILT_FOLDERS.includes(pattern.split("/")[0]!))
+    .map((pattern) => `:(glob)${pattern}`);
   const stray = new Set([
     ...pathsFrom(root, "ls-files", "--others", "--exclude-standard"),
     ...pathsFrom(root, "ls-files", "--others", "--", ...pathspecs),

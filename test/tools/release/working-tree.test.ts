@@ -43,7 +43,13 @@ testThatNeeds(
     setVersion(root, "10.20.30");
     setRepository(root, "https://code.example/owner/sundial");
     appendFileSync(join(root, "CHANGELOG.md"), "More.\n");
-    for (const path of ["dist/a.js", "man/a.1", "debug.log", "clients/python/sundial/__pycache__/a.pyc"])
+    for (const path of [
+      "dist/a.js",
+      "man/man1/a.1",
+      "debug.log",
+      "bin/kv_data/server-1/x",
+      "clients/python/sundial/__pycache__/a.pyc",
+    ])
       writeFile(join(root, path), "");
     check();
     assert.is(committedVersion(root), MANIFEST.version);
@@ -55,7 +61,7 @@ testThatNeeds(LACK_OF_GIT, "other changes and stray files are listed, even if gi
   appendFileSync(join(root, "ops/kubernetes.yaml"), "# More.\n");
   setRepository(root, "https://code.example/owner/sundial");
   appendFileSync(join(root, "clients/python/pyproject.toml"), "# More.\n");
-  const stray = ["notes.txt", "examples/debug.log", "examples/kv_data/server-1/x"];
+  const stray = ["notes.txt", "examples/dist/a.ts"];
   for (const path of stray) writeFile(join(root, path), "");
   assert.throws(check, ({ message }: Error) => {
     assert.equal(message.split("\n").slice(1), [
