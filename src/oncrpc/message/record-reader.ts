@@ -23,6 +23,8 @@ export interface RecordReaderOptions {
 
 const HEADER_BYTES = 4;
 const LENGTH_MASK = 0x7fff_ffff;
+/** The text "HTTP", with which a web server's response starts, read as a fragment header. */
+const HTTP_RESPONSE = 0x4854_5450;
 /**
  * Only fragments below this size count towards `fragmentsLimit`. Larger fragments cost little per byte, so
  * `recordLimitBytes` is enough to bound their number.
@@ -192,7 +194,9 @@ export class RecordReader {
     if (bytes > this.recordLimitBytes) {
       this.fail(
         "RECORD_TOO_LARGE",
-        `a record has ${bytes} bytes or more, the limit is ${this.recordLimitBytes} (recordLimitBytes)`,
+        header === HTTP_RESPONSE
+          ? "the peer answered in HTTP; use its RPC port instead"
+          : `a record has ${bytes} bytes or more, the limit is ${this.recordLimitBytes} (recordLimitBytes)`,
       );
     } else if (this.smallFragments > this.fragmentsLimit) {
       const problem = `a record has more than ${this.fragmentsLimit} small fragments (fragmentsLimit)`;

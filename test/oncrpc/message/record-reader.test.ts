@@ -205,4 +205,12 @@ test("a record within recordLimitBytes may consist of libtirpc's 4,000-byte frag
   assert.is(reader.push(Uint8Array.of(0x80, 0, 0, 0))[0]!.length, 1_040 * 3_996);
 });
 
+test("a web server's response is reported as HTTP", () => {
+  assert.throws(
+    () => new RecordReader().push(Buffer.from("HTTP/1.1 400 Bad Request\r\n")),
+    ({ code, message }: RpcProtocolError) =>
+      code === "RECORD_TOO_LARGE" && message.includes("answered in HTTP"),
+  );
+});
+
 test.run();

@@ -59,7 +59,7 @@ export function reversalAdvice(
   // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
   const option = isAtomic ? `--undo ${revision} --batches` : `--to ${startRevision}`;
   const limit = replacedExpiring ? ", which does not restore values that had a lease" : "";
-  return `to reverse the writes of this run, roll the same keys back with ${option}${limit}`;
+  return `to reverse the writes of this run, use kv_client rollback: roll the same keys back with ${option}${limit}`;
 }
 
 /** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */

@@ -153,7 +153,7 @@ class Export {
     // `import` cannot always detect that mistake.
     if (!this.isPlain && !isToTerminal && this.keys > 0)
       await context.note(
-        "grep can match the marks on the first and last lines, and drop or keep those keys by mistake; to filter by text, use --plain",
+        "the first and last lines also record what was exported, so that import can detect an incomplete file; if you will filter the lines, as with grep, use --plain",
       );
   }
 
