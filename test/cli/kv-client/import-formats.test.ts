@@ -83,4 +83,23 @@ test("without --format, the error for another kind of file shows what import rea
     assert.match((await importing('{"key":"a","value":"b"}')).stderr, "normal if it was written by hand");
   }));
 
+test("--document chooses a YAML document, and --strict accepts its warnings", () =>
+  withLocalServer(async (server) => {
+    const file = fileWith("a: [007]\n---\nb: [no]\n---\n");
+    const importing = (...args: string[]) =>
+      runKvClient(server, ["--timeout=60s", "import", file, "--strict", ...args]);
+    for (const [args, exitCode, message] of [
+      [["--format=yaml"], 2, /choose one with --document/],
+      [["--format=yaml", "--document=3"], 1, /the input is empty/],
+      [["--format=yaml", "--document=4"], 2, /at most 3/],
+      [["--format=json", "--document=1"], 2, /needs --format=yaml/],
+      [["--format=yaml", "--document=2"], 0, /warning: .*input:3: .*"b" \(line 3\).*kv_client rollback/s],
+    ] as const) {
+      const result = await importing(...args);
+      assert.match(result.stderr, message);
+      assert.is(result.exitCode, exitCode, result.stderr);
+    }
+    assert.equal(await contents(server.kv), ['b=["no"]']);
+  }));
+
 test.run();

@@ -46,6 +46,15 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
       "None.",
     ],
   },
+  "yaml-booleans-stay-booleans": {
+    wrongResult: "`False` in a YAML list was imported as a string, which applications take for true.",
+    concerns: /import-formats|config-file/,
+    row: [
+      "imports a YAML list that contains `True`, `TRUE`, `False`, `FALSE` or a quoted boolean with the tag `!!bool`",
+      "stores a JSON boolean instead of a string. Outside lists, the text stays as it is.",
+      "To keep the string, write it in quotes, without a tag.",
+    ],
+  },
   "status-shows-own-memory": {
     wrongResult:
       "The table of `status` counted mapped files, which the system can drop, as a server's memory.",

@@ -28,6 +28,7 @@ import {
 } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { ConfigFormat } from "../config-files/config-file.ts";
+import { ConfigWarnings } from "../config-files/config-warnings.ts";
 import { parseData, quoteData } from "../data-text.ts";
 import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { ImportInput, type Selection } from "../import-export/import-input.ts";
@@ -37,6 +38,7 @@ import { Progress } from "../output/progress.ts";
 
 export interface ImportOptions extends ExcludeOptions, DryRunOptions, StrictOptions {
   readonly format?: ConfigFormat;
+  readonly document?: number;
   readonly prefix?: string;
   readonly stripPrefix?: string;
   readonly addPrefix?: string;
@@ -73,6 +75,8 @@ export async function importPairs(
   options: ImportOptions,
 ): Promise<void> {
   checkDryRunOptions(options);
+  if (options.document !== undefined && options.format !== "yaml")
+    throw usage("--document needs --format=yaml");
   const path = file === "-" ? undefined : file;
   const name = path ?? "standard input";
   const selection = selectionOf(options, context.options.hex);
@@ -81,12 +85,15 @@ export async function importPairs(
   const revision = reader.revisionWithoutKey();
   revision.catch(() => {});
   const doubts = new Doubts(context, options);
+  const configWarnings = new ConfigWarnings();
   let source: ImportSource | undefined;
   try {
     source = await openSource(context.io, path, {
       ...selection,
       allowsEmptyValues: options.emptyValues === true,
       format: options.format,
+      document: options.document,
+      warnings: configWarnings,
     });
     if (options.deleteOthers && source.isPiped)
       throw usage(
@@ -98,7 +105,7 @@ export async function importPairs(
     if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(doubts, options);
     await importInput(
       context,
-      { reader, revision, selection, doubts },
+      { reader, revision, selection, doubts, name, configWarnings },
       new ImportInput(source, selection),
       options,
     );
@@ -204,6 +211,9 @@ async function checkPathPatterns(
 }
 
 interface ImportRun {
+  /** The name of the input, for messages. */
+  readonly name: string;
+  readonly configWarnings: ConfigWarnings;
   readonly selection: Selection;
   readonly doubts: Doubts;
   readonly reader: StoreReader;
@@ -213,7 +223,7 @@ interface ImportRun {
 
 async function importInput(
   context: CommandContext,
-  { reader, revision, selection, doubts }: ImportRun,
+  { reader, revision, selection, doubts, name, configWarnings }: ImportRun,
   input: ImportInput,
   options: ImportOptions,
 ): Promise<void> {
@@ -226,6 +236,7 @@ async function importInput(
       startRevision.catch(() => {});
     }),
   );
+  for (const message of configWarnings.messages(name)) await context.note(`warning: ${message}`);
   if (input.total === 0 && (deleteOthers || input.skipped.count > 0)) {
     await input.skipped.print(context);
     throw new CommandFailure(ExitCode.NO, "nothing written or deleted: the input has no key to import");

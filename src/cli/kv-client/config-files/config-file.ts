@@ -5,13 +5,25 @@
 import { LineError } from "../../json-splitter.ts";
 import { decodeChunks, NOT_UTF8 } from "../text-file.ts";
 import type { ConfigNode } from "./config-tree.ts";
+import { ConfigWarnings } from "./config-warnings.ts";
 import { type ConfigPair, flatten } from "./flatten.ts";
 import { FILE_BYTES_MAX } from "./limits.ts";
 
 export type ConfigFormat = "env" | "json" | "yaml";
 
+export interface ConfigOptions {
+  /** The position of the YAML document to read, from 1. Without it, only one document may have content. */
+  readonly document?: number | undefined;
+  /** Receives the file's warnings. */
+  readonly warnings?: ConfigWarnings;
+}
+
 /** Parses text whose lines end with a line feed. Returns undefined if it has only blank lines and comments. */
-type Parser = (text: string) => ConfigNode | undefined;
+type Parser = (
+  text: string,
+  warnings: ConfigWarnings,
+  document: number | undefined,
+) => ConfigNode | undefined;
 
 /** Each parser is loaded on demand, so that no other import pays for its library. */
 const PARSERS: Readonly<Record<ConfigFormat, () => Promise<Parser>>> = {
@@ -27,11 +39,12 @@ const PARSERS: Readonly<Record<ConfigFormat, () => Promise<Parser>>> = {
 export async function pairsOfConfig(
   chunks: AsyncIterable<Uint8Array>,
   format: ConfigFormat,
+  { document, warnings = new ConfigWarnings() }: ConfigOptions = {},
 ): Promise<ConfigPair[] | undefined> {
   const text = await textOf(chunks);
   const parse = await PARSERS[format]();
-  const root = parse(text);
-  return root && flatten(root);
+  const root = parse(text, warnings, document);
+  return root && flatten(root, warnings);
 }
 
 async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {

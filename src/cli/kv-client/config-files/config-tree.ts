@@ -5,11 +5,13 @@ import { quoteData } from "../data-text.ts";
 export type ConfigNode = ConfigScalar | ConfigList | ConfigMap;
 
 export interface ConfigScalar {
-  /** A literal is a number or boolean whose text is valid JSON, so it needs no quotes in a list. */
-  readonly kind: "string" | "literal" | "null";
+  /** A number's text is valid JSON, and so is a boolean's text in lower case. They need no quotes in a list. */
+  readonly kind: "string" | "number" | "boolean" | "null";
   readonly line: number;
   /** The text as it was written, after quotes and escapes were removed. It is empty for a null. */
   readonly text: string;
+  /** The warning for a string that has another type in the file. It applies in a list, because only JSON stores types. */
+  readonly typeWarning?: string | undefined;
 }
 
 export interface ConfigList {

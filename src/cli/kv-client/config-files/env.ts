@@ -4,6 +4,7 @@
  */
 import { LineError } from "../../json-splitter.ts";
 import { addEntry, type ConfigMap, emptyMap, quoteName } from "./config-tree.ts";
+import type { ConfigWarnings } from "./config-warnings.ts";
 import { SizeBudget } from "./limits.ts";
 
 /** Matches the rest of a line if it has only spaces and a comment. */
@@ -24,8 +25,13 @@ const UNQUOTED = /([^\n]*)\n?/y;
 /** The escapes in double quotes. Any other backslash is ordinary text. */
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\", $: "$" };
 
+/** Matches a reference to a variable. Without braces, the name must be in capitals, because many passwords contain a `$`. */
+const REFERENCE = /\$(?:\{[\p{L}_]|[A-Z_][A-Z\d_]*\b)/u;
+const NOT_EXPANDED =
+  "references to variables are stored unexpanded (write out their values, or use single quotes if the $ is text)";
+
 /** @throws LineError, whose message contains no value, because the file often holds passwords */
-export function parseEnv(text: string): ConfigMap | undefined {
+export function parseEnv(text: string, warnings: ConfigWarnings): ConfigMap | undefined {
   const scanner = new Scanner(text);
   const budget = new SizeBudget();
   const map = emptyMap(1);
@@ -39,21 +45,21 @@ export function parseEnv(text: string): ConfigMap | undefined {
         "expected NAME=VALUE, or a comment that starts with #; correct or remove the line",
       );
     budget.addValue(line);
-    addEntry(map, { name, line, value: { kind: "string", line, text: takeValue(scanner, name) } });
+    addEntry(map, { name, line, value: { kind: "string", line, text: takeValue(scanner, name, warnings) } });
   }
   return map.entries.size === 0 ? undefined : map;
 }
 
 /** Consumes a value and the rest of its last line. */
-function takeValue(scanner: Scanner, name: string): string {
+function takeValue(scanner: Scanner, name: string, warnings: ConfigWarnings): string {
   const { line } = scanner;
   const quote = scanner.take(OPENING_QUOTE);
-  // As in a shell, `#` starts a comment only after a space.
-  if (quote === undefined)
-    return scanner
-      .take(UNQUOTED)!
-      .split(/[ \t]#/, 1)[0]!
-      .trim();
+  if (quote === undefined) {
+    // As in a shell, `#` starts a comment only after a space.
+    const unquoted = scanner.take(UNQUOTED)!.split(/[ \t]#/, 1)[0]!;
+    if (hasReference(unquoted)) warnings.add(NOT_EXPANDED, line, name);
+    return unquoted.trim();
+  }
   const quoted = scanner.take(QUOTED[quote]!);
   if (quoted === undefined)
     throw new LineError(line, `the value of ${quoteName(name)} has no closing ${quote}`);
@@ -63,7 +69,13 @@ function takeValue(scanner: Scanner, name: string): string {
       `the value of ${quoteName(name)} continues after the ${quote} on line ${scanner.line}; enclose the whole value in one pair of quotes`,
     );
   if (quote !== '"') return quoted;
+  if (hasReference(quoted)) warnings.add(NOT_EXPANDED, line, name);
   return quoted.replace(/\\(.)/gs, (sequence, character: string) => ESCAPES[character] ?? sequence);
+}
+
+/** Whether a value, as it is written, has a reference that no backslash escapes. */
+function hasReference(written: string): boolean {
+  return REFERENCE.test(written.replace(/\\./gs, " "));
 }
 
 class Scanner {

@@ -1,5 +1,6 @@
 import { LineError } from "../../json-splitter.ts";
 import type { ConfigMap, ConfigNode } from "./config-tree.ts";
+import type { ConfigWarnings } from "./config-warnings.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 
 export interface ConfigPair {
@@ -12,18 +13,23 @@ export interface ConfigPair {
  * Returns a pair for each scalar, list and empty map. Its key is the path of names that leads to it, joined by slashes.
  * @throws LineError
  */
-export function flatten(root: ConfigNode): ConfigPair[] {
+export function flatten(root: ConfigNode, warnings: ConfigWarnings): ConfigPair[] {
   if (root.kind !== "map")
     throw new LineError(
       root.line,
       `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}; check --format, or store the whole file with put KEY - < FILE`,
     );
-  return [...new Flattener().pairsIn(root, "", 1)];
+  return [...new Flattener(warnings).pairsIn(root, "", 1)];
 }
 
 /** Checks the limits as it goes, because a tree with shared nodes can be far larger than its file. */
 class Flattener {
   private readonly budget = new SizeBudget();
+  private readonly warnings: ConfigWarnings;
+
+  constructor(warnings: ConfigWarnings) {
+    this.warnings = warnings;
+  }
 
   *pairsIn(map: ConfigMap, prefix: string, depth: number): Generator<ConfigPair, void> {
     for (const { name, line, value } of map.entries.values()) {
@@ -33,22 +39,25 @@ class Flattener {
         yield* this.pairsIn(value, `${key}/`, depth + 1);
         continue;
       }
-      const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
+      const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, key, line);
       yield { key: utf8Of(this.counted(key, line), line), value: utf8Of(text, line), line };
     }
   }
 
-  /** @param line  the line of the entry whose value contains the node */
-  private jsonOf(node: ConfigNode, depth: number, line: number): string {
+  /** Returns the JSON for a node. The key and the line are those of the entry whose value contains it. */
+  private jsonOf(node: ConfigNode, depth: number, key: string, line: number): string {
     const inner = (child: ConfigNode): string => {
       this.countValue(depth + 1, line);
-      return this.jsonOf(child, depth + 1, line);
+      return this.jsonOf(child, depth + 1, key, line);
     };
     const quoted = (text: string): string => this.counted(JSON.stringify(text), line);
     switch (node.kind) {
       case "string":
+        if (node.typeWarning !== undefined) this.warnings.add(node.typeWarning, node.line, key);
         return quoted(node.text);
-      case "literal":
+      case "boolean":
+        return this.counted(node.text.toLowerCase(), line);
+      case "number":
         return this.counted(node.text, line);
       case "null":
         return "null";

@@ -1,21 +1,24 @@
-/** Parses JSON files. `JSON.parse` would round long numbers, turn 1.10 into 1.1, and hide repeated names. */
+/**
+ * Parses JSON files, which may have comments and trailing commas. `JSON.parse` would also round long numbers, turn 1.10 into
+ * 1.1, and hide repeated names.
+ */
 import { printParseErrorCode, visit } from "jsonc-parser";
 import { addEntry, type ConfigList, type ConfigMap, type ConfigNode, emptyMap } from "./config-tree.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
 
 const PROBLEMS: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>> = {
-  InvalidSymbol: "unexpected text; write names and strings in double quotes",
+  InvalidSymbol: "unexpected text; write names and strings in double quotes, and start a comment with //",
   InvalidNumberFormat: "a number is invalid",
-  PropertyNameExpected: "expected a name in double quotes; remove any comma after the last entry",
-  ValueExpected: "expected a value; remove any comma after the last item",
+  PropertyNameExpected: "expected a name in double quotes",
+  ValueExpected: "expected a value",
   ColonExpected: "a : is missing",
   CommaExpected: "a comma is missing, or a value needs quotes",
   CloseBraceExpected: "a } is missing, or the input is cut off",
   CloseBracketExpected: "a ] is missing, or the input is cut off",
   EndOfFileExpected: "more text follows the document; to import an export, leave out --format",
-  InvalidCommentToken: "it has a comment",
-  UnexpectedEndOfComment: "it has a comment",
+  InvalidCommentToken: "a comment is invalid",
+  UnexpectedEndOfComment: "a comment has no closing */",
   UnexpectedEndOfString: 'a " is missing',
   UnexpectedEndOfNumber: "a number is incomplete",
   InvalidUnicode: "\\u needs four hex digits",
@@ -39,13 +42,15 @@ export function parseJson(text: string): ConfigNode | undefined {
       onLiteralValue(value: unknown, offset, length, line) {
         if (value === null) tree.add({ kind: "null", line: line + 1, text: "" });
         else if (typeof value === "string") tree.add({ kind: "string", line: line + 1, text: value });
-        else tree.add({ kind: "literal", line: line + 1, text: text.slice(offset, offset + length) });
+        else if (typeof value === "boolean")
+          tree.add({ kind: "boolean", line: line + 1, text: String(value) });
+        else tree.add({ kind: "number", line: line + 1, text: text.slice(offset, offset + length) });
       },
       onError(code, _offset, _length, line) {
         throw syntaxError(text, line + 1, `this is not JSON: ${PROBLEMS[printParseErrorCode(code)]}`);
       },
     },
-    { disallowComments: true, allowEmptyContent: true },
+    { allowTrailingComma: true, allowEmptyContent: true },
   );
   return tree.root;
 }

@@ -10,7 +10,6 @@ import {
   LineCounter,
   type ParsedNode,
   Parser,
-  type Scalar,
   type YAMLMap,
 } from "yaml";
 import { LineError } from "../../json-splitter.ts";
@@ -19,12 +18,13 @@ import {
   type ConfigEntry,
   type ConfigMap,
   type ConfigNode,
-  type ConfigScalar,
   emptyMap,
   quoteName,
 } from "./config-tree.ts";
+import type { ConfigWarnings } from "./config-warnings.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
+import { STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
 
 /** The number of tokens that the parser may hold. An entry with its indentation and line end has eight. */
 const TOKENS_MAX = 10 * VALUES_MAX;
@@ -32,44 +32,88 @@ const TOKENS_MAX = 10 * VALUES_MAX;
 const STACK_MAX = DEPTH_MAX + 2;
 
 const STANDARD_TAG_PREFIX = "tag:yaml.org,2002:";
-const STRING_TAGS = ["!", "!!str"];
 /** The tags that only name a type. Any other tag, such as `!include` or `!!binary`, means that the text is not the value. */
 const TYPE_TAGS = [...STRING_TAGS, "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map"];
-const NULL = /^(?:~|null|Null|NULL|)$/;
-const JSON_LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const MERGE_KEY = "<<";
 
-/** @throws LineError */
-export function parseYaml(text: string): ConfigNode | undefined {
+const STARTS_LIKE_JSON = /^\s*(?:\{|\/[/*])/;
+/** Matches a comment in unquoted text. JSON has its paths and patterns in quotes, but YAML need not. */
+const COMMENT_IN_JSON = /(?<!:)\/\/|\/\*/;
+const COMMENT_IN_YAML = /^\/[/*]\s/;
+const NOT_A_COMMENT =
+  "// and /* start no comment in YAML, so the text becomes part of a key or value (use --format=json, or start comments with #)";
+
+/**
+ * @param position  the document to read, from 1. By default, it is the only one that has content.
+ * @throws LineError
+ */
+export function parseYaml(
+  text: string,
+  warnings: ConfigWarnings,
+  position: number | undefined,
+): ConfigNode | undefined {
   const lines = new LineCounter();
-  const [document, second] = firstDocuments(text, lines);
-  const [error] = document.errors;
-  if (error !== undefined) throw notYaml(text, lines.linePos(error.pos[0]).line, error.message);
-  if (second !== undefined)
-    throw new LineError(
-      lines.linePos(second.range[0]).line,
-      "a second YAML document starts here; import each document from its own file",
-    );
-  const root = new Converter(lines).convert(document.contents, 1);
+  const document = chosenDocument(text, lines, position);
+  if (document === undefined) return undefined;
+  const comment = STARTS_LIKE_JSON.test(text) ? COMMENT_IN_JSON : COMMENT_IN_YAML;
+  const root = new Converter(lines, warnings, comment).convert(document.contents, 1);
   return root.kind === "null" ? undefined : root;
 }
 
-function firstDocuments(text: string, lines: LineCounter): [Document.Parsed, Document.Parsed | undefined] {
+/** Checks the syntax of every document, and returns the document to read. */
+function chosenDocument(
+  text: string,
+  lines: LineCounter,
+  position: number | undefined,
+): Document.Parsed | undefined {
+  let chosen: Document.Parsed | undefined;
+  let count = 0;
+  for (const document of documentsOf(text, lines)) {
+    count += 1;
+    const [error] = document.errors;
+    if (error !== undefined) throw notYaml(text, lines.linePos(error.pos[0]).line, error.message);
+    const isWanted = position === undefined ? hasContent(document) : count === position;
+    if (!isWanted) continue;
+    if (chosen !== undefined)
+      throw new LineError(
+        lines.linePos(document.range[0]).line,
+        `a second YAML document starts here; choose one with --document, such as --document ${count} for this one`,
+      );
+    chosen = document;
+  }
+  if (position !== undefined && position > count)
+    throw new LineError(
+      1,
+      `--document must be at most ${count}, the number of documents in the file; got ${position}`,
+    );
+  return chosen;
+}
+
+function hasContent({ contents }: Document.Parsed): boolean {
+  if (!isScalar(contents)) return contents !== null;
+  return contents.type !== "PLAIN" || contents.source !== "" || contents.tag !== undefined;
+}
+
+function* documentsOf(text: string, lines: LineCounter): Generator<Document.Parsed, void> {
   // `addEntry` finds repeated names. The library's own check takes quadratic time.
   const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, uniqueKeys: false });
   // The library collects every error. For a large file of another format, their stack traces would take gigabytes.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
-    const [first, second] = composer.compose(tokensOf(text, lines), true, text.length);
-    return [first!, second];
+    yield* composer.compose(tokensOf(text, lines), true, text.length);
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
 }
 
 function notYaml(text: string, line: number, problem: string): LineError {
-  return syntaxError(text, line, `this is not YAML: ${problem.slice(0, 200).replace(/\p{Cc}/gu, "?")}`);
+  const advice = STARTS_LIKE_JSON.test(text) ? "; if the file is JSON, use --format=json" : "";
+  return syntaxError(
+    text,
+    line,
+    `this is not YAML: ${problem.slice(0, 200).replace(/\p{Cc}/gu, "?")}${advice}`,
+  );
 }
 
 /** Runs the parser token by token, to stop before an extreme file exhausts the memory or the stack. */
@@ -94,11 +138,16 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void>
 /** Converts the library's nodes in the order of the file, in which an anchor precedes its aliases. */
 class Converter {
   private readonly lines: LineCounter;
+  private readonly warnings: ConfigWarnings;
+  /** Matches unquoted text that was probably meant as a comment. */
+  private readonly comment: RegExp;
   private readonly budget = new SizeBudget();
   private readonly anchors = new Map<string, ConfigNode>();
 
-  constructor(lines: LineCounter) {
+  constructor(lines: LineCounter, warnings: ConfigWarnings, comment: RegExp) {
     this.lines = lines;
+    this.warnings = warnings;
+    this.comment = comment;
   }
 
   /** @param parentLine  the line for a value that is left out */
@@ -112,6 +161,8 @@ class Converter {
         line,
         `the tag ${quoteName(tag)} is not supported; write the value itself, in quotes`,
       );
+    if (isScalar(node) && node.type === "PLAIN" && this.comment.test(node.source))
+      this.warnings.add(NOT_A_COMMENT, line);
     // An alias inside this node must not find an earlier anchor of the same name.
     if (node.anchor !== undefined) this.anchors.delete(node.anchor);
     let converted: ConfigNode;
@@ -150,7 +201,7 @@ class Converter {
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
     if (isScalar(key)) return key.source;
-    if (converted.kind === "string" || converted.kind === "literal") return converted.text;
+    if ("text" in converted && converted.kind !== "null") return converted.text;
     throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");
   }
 
@@ -166,15 +217,4 @@ class Converter {
       }
     }
   }
-}
-
-function scalarOf(
-  { source: text, type }: Scalar.Parsed,
-  tag: string | undefined,
-  line: number,
-): ConfigScalar {
-  const isString = type !== "PLAIN" || (tag !== undefined && STRING_TAGS.includes(tag));
-  if (isString) return { kind: "string", line, text };
-  if (NULL.test(text)) return { kind: "null", line, text: "" };
-  return { kind: JSON_LITERAL.test(text) ? "literal" : "string", line, text };
 }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandIo } from "../command-io.ts";
-import { type ConfigFormat, pairsOfConfig } from "../config-files/config-file.ts";
+import { type ConfigFormat, type ConfigOptions, pairsOfConfig } from "../config-files/config-file.ts";
 import type { Exclusions } from "./exclusions.ts";
 import { type InputPair, pairsOfFile } from "./pair-file.ts";
 import { TreeReader } from "./tree-reader.ts";
@@ -19,7 +19,7 @@ export interface ImportSource {
   close(): Promise<void>;
 }
 
-interface SourceOptions {
+interface SourceOptions extends ConfigOptions {
   /** The prefix of the keys of a directory. */
   readonly prefix: Buffer;
   readonly exclusions: Exclusions;
@@ -49,11 +49,8 @@ export async function openSource(
   return { isPiped: false, tree, read: () => tree.read(), close: async () => {} };
 }
 
-function fileSource(
-  file: FileHandle,
-  isPiped: boolean,
-  { allowsEmptyValues, format }: SourceOptions,
-): ImportSource {
+function fileSource(file: FileHandle, isPiped: boolean, options: SourceOptions): ImportSource {
+  const { allowsEmptyValues, format } = options;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     for (let at = 0; ; ) {
@@ -66,16 +63,25 @@ function fileSource(
   return {
     isPiped,
     read:
-      format === undefined ? () => pairsOfFile(chunks(), allowsEmptyValues) : configReader(chunks, format),
+      format === undefined
+        ? () => pairsOfFile(chunks(), allowsEmptyValues)
+        : configReader(chunks, format, options),
     close: () => file.close(),
   };
 }
 
 /** Returns the `read` of a configuration file, which is parsed only once. */
-function configReader(chunks: () => AsyncIterable<Uint8Array>, format: ConfigFormat): ImportSource["read"] {
+function configReader(
+  chunks: () => AsyncIterable<Uint8Array>,
+  format: ConfigFormat,
+  options: ConfigOptions,
+): ImportSource["read"] {
   let pairs: InputPair[] | undefined;
   return async function* () {
-    pairs ??= (await pairsOfConfig(chunks(), format))?.map((pair) => ({ ...pair, expiry: "permanent" }));
+    pairs ??= (await pairsOfConfig(chunks(), format, options))?.map((pair) => ({
+      ...pair,
+      expiry: "permanent",
+    }));
     if (pairs !== undefined) yield pairs;
   };
 }

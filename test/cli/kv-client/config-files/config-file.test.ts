@@ -2,6 +2,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { LineError } from "../../../../src/cli/json-splitter.ts";
 import { type ConfigFormat, pairsOfConfig } from "../../../../src/cli/kv-client/config-files/config-file.ts";
+import { ConfigWarnings } from "../../../../src/cli/kv-client/config-files/config-warnings.ts";
 import { DEPTH_MAX, FILE_BYTES_MAX } from "../../../../src/cli/kv-client/config-files/limits.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import fc from "../../../support/fast-check.ts";
@@ -16,6 +17,12 @@ async function rejects(format: ConfigFormat, input: string | Buffer, line: numbe
   const error = await failureOfClass(LineError, read(format, input));
   assert.match(error.message, problem);
   assert.is(error.line, line, error.message);
+}
+
+async function warningsOf(format: ConfigFormat, text: string): Promise<string[]> {
+  const warnings = new ConfigWarnings();
+  await pairsOfConfig(fileOf(Buffer.from(text), 1 << 16).read(), format, { warnings });
+  return warnings.messages("file");
 }
 
 const SAMPLES: Record<ConfigFormat, [text: string, pairs: Record<string, string>]> = {
@@ -151,9 +158,11 @@ test("a mistake is named with its line", async () => {
     ["env", 'A="open\nB="2"', 1, /continues after the " on line 2/],
     ["json", '{"a":{"b":1},\n"a":{"c":2}}', 2, /"a" occurs twice/],
     ["json", '{"a":[{"b":1,\n"b":2}]}', 2, /"b" occurs twice/],
-    ["json", '{"a":1,\n}', 2, /comma after the last/],
+    ["json", '{"a":1,\n,}', 2, /expected a/],
     ["json", '{\n"a":007}', 2, /needs quotes/],
-    ["json", '{\n// note\n"a":1}', 2, /comment/],
+    ["json", '{\n/* note "a":1}', 2, /no closing/],
+    ["json", '{/*\n*/"a":1,\n"a":2}', 3, /here and on line 2/],
+    ["yaml", '// note\n{\n"a": 1}', 1, /use --format=json/],
     ["json", '{"a":{\n"b":1}', 2, /cut off/],
     ["json", '{"a":1}\n{"b":2}', 2, /leave out --format/],
     ["json", '{\n"a":"\\ud800"}', 2, /not Unicode/],
@@ -208,6 +217,62 @@ test("backticks in a .env file are quotes without escapes", async () => {
   });
   await rejects("env", "A=1\nB=`open", 2, /no closing `/);
   await rejects("env", "A=`pwd`/bin", 1, /continues after the `/);
+});
+
+test("JSON may have comments and trailing commas", async () => {
+  const text = '// first\n{"url": "http://a/*b*/", /* c */ "list": [1, // one\n true,],} // last';
+  assert.equal(await read("json", text), { url: "http://a/*b*/", list: "[1,true]" });
+});
+
+test("a JSON comment that YAML takes for text gets a warning, but a path does not", async () => {
+  for (const text of [
+    '{\n// the port\n"port": 80}',
+    '{\n/*port*/"port": 80}',
+    '{\n"port": 80//http\n}',
+    '{"ports": [\n// http\n80]}',
+    "port: 80\n// host: a",
+  ])
+    assert.match((await warningsOf("yaml", text)).join(), /^file:2: .*--format=json/, text);
+  for (const text of ["a: [/*, src/*, //cdn]\n/*: b", '{"//": "/* a */", url: http://a}'])
+    assert.equal(await warningsOf("yaml", text), []);
+});
+
+test("YAML 1.2's booleans stay booleans in a list, and keep their text elsewhere", async () => {
+  const text =
+    'a: &a False\nb: [True, TRUE, FALSE, *a, !!bool "true", {True: False}, "True", !!str True, tRUE]';
+  assert.equal(await read("yaml", text), {
+    a: "False",
+    b: '[true,true,false,false,true,{"True":false},"True","True","tRUE"]',
+  });
+  assert.equal(await warningsOf("yaml", text), []);
+});
+
+test("a scalar that becomes a string gets a warning only in a stored list", async () => {
+  const numbers = ["+1", "007", "0x10", "0o7", ".5", "1.", "1_000", "22:22", "-.inf", ".NaN"];
+  for (const item of [...numbers, "no", "ON", "2026-01-02", '!!int "5"', '!!null ""']) {
+    const warnings = await warningsOf("yaml", `a:\n  b:\n  - c: ${item}`);
+    assert.match(warnings.join(), /^file:3: .*: "a\/b" \(line 3\)$/, item);
+    assert.equal(await warningsOf("yaml", `a: ${item}\n<<: [{b: ${item}}]`), []);
+  }
+  assert.equal(await warningsOf("yaml", "a: [1.10, ~, ., 1.2.3, 80:80, 5m, 'no', !!str 007, on: 1]"), []);
+});
+
+test("references in a .env file get one warning, which names the first keys and no value", async () => {
+  const reference = `\${secret}`;
+  const references = [reference, `"a\n${reference}"`, `"\\\\${reference}"`, "$SECRET/a"];
+  const literals = [`'${reference}'`, `"\\${reference}"`, `a # ${reference}`, "pa$$word", "5$"];
+  const envOf = (values: string[]) => values.map((value, at) => `K${at}=${value}`).join("\n");
+  const [warning, ...others] = await warningsOf("env", envOf([...references, ...literals]));
+  assert.equal(others, []);
+  assert.is(warning!.split(": ").at(-1), '"K0" (line 1), "K1" (line 2), "K2" (line 4), "K3" (line 5)');
+  assert.not.match(warning!, /secret/i);
+  assert.match((await warningsOf("env", envOf(Array(30).fill(reference)))).join(), /\(line 20\) and more$/);
+});
+
+test("empty YAML documents need no choice", async () => {
+  for (const text of ["a: 1\n---", "a: 1\n---\n# end\n---\n", "---\n# licence\n---\na: 1"])
+    assert.equal(await read("yaml", text), { a: "1" });
+  await rejects("yaml", "a: 1\n---\n---\nb: 2", 3, /--document 3/);
 });
 
 test.run();
