@@ -17,14 +17,9 @@ import { outputOf } from "../../support/installed-package.ts";
 import { brokenLinks, pagesUnder } from "../../support/markdown-links.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
-const PACKAGES = [
-  ["sundial-kv", "package/packed-file.ts", "packCurrentBuild"],
-  ["sundial-client", "client-package.ts", "packClient"],
-  ["sundial-rpc", "toolkit-package.ts", "packToolkit"],
-] as const;
-
 const listed = new Set(listedFiles());
-const clone = scratchDirectory();
+/** Packing the whole build takes long, so `sundial-kv` gets a sample of it here. packed-file.test.ts packs all of it. */
+const sample = [...listed].filter((file) => !/^dist\/(?!xdr\/).*\.[jt]s$/.test(file));
 
 /** Returns a directory with a server's data, private keys, exports and a backup. */
 async function usedDirectory(): Promise<string> {
@@ -36,29 +31,39 @@ async function usedDirectory(): Promise<string> {
     await outputOf([...client, ...line.split(" ")], { cwd });
   server.process.kill();
   await server.ended;
+  // Only the names decide what is packed, and a server's files are large.
+  for (const file of filesUnder(cwd)) writeFileSync(file, "secret");
   return cwd;
 }
 
-test.before(async () => {
-  copyFiles([...listed, ".gitignore"], clone);
+/** Returns a clone with these files, whose folders also have the contents of `used`. */
+function usedClone(files: readonly string[], used: string): string {
+  const clone = scratchDirectory();
+  copyFiles([...files, ".gitignore"], clone);
   cpSync(join(ROOT, "tools"), join(clone, "tools"), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(clone, "node_modules"));
   // The copy has no sources, so npm must not build it.
   writeFileSync(join(clone, "package.json"), JSON.stringify({ ...MANIFEST, scripts: {} }));
-  const used = await usedDirectory();
-  const folders = new Set([...listed].map((file) => (file.startsWith("dist/") ? "dist" : dirname(file))));
-  // Only the names decide what is packed, and a server's files are large.
-  for (const file of filesUnder(used)) writeFileSync(file, "secret");
+  const folders = new Set(files.map((file) => (file.startsWith("dist/") ? "dist" : dirname(file))));
   for (const folder of folders) cpSync(used, join(clone, folder), { recursive: true });
-});
+  return clone;
+}
+
+const used = await usedDirectory();
+const wholeClone = usedClone([...listed], used);
+const sampleClone = usedClone(sample, used);
 
 test("npm pack takes the listed files, and nothing that the programs wrote", async () => {
-  const output = await outputOf(["npm", "pack", "--dry-run", "--json"], { cwd: clone });
+  const output = await outputOf(["npm", "pack", "--dry-run", "--json"], { cwd: sampleClone });
   const [packed] = Object.values<{ files: { path: string }[] }>(JSON.parse(output));
-  assert.equal(packed!.files.map(({ path }) => path).sort(), [...listed].sort());
+  assert.equal(packed!.files.map(({ path }) => path).sort(), [...sample].sort());
 });
 
-for (const [name, tool, pack] of PACKAGES)
+for (const [name, tool, pack, clone] of [
+  ["sundial-kv", "package/packed-file.ts", "packCurrentBuild", sampleClone],
+  ["sundial-client", "client-package.ts", "packClient", wholeClone],
+  ["sundial-rpc", "toolkit-package.ts", "packToolkit", wholeClone],
+] as const)
   test(`${name} has nothing that the programs wrote, and each link leads to one of its files and headings`, async () => {
     const cwd = scratchDirectory();
     const script = `import("./tools/${tool}").then((tool) => console.log(tool.${pack}(process.argv[1])))`;
