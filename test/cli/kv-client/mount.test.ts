@@ -300,6 +300,16 @@ testThatNeeds(
   },
 );
 
+test("an outdated file keeps its link, without which Linux fails fstat", async () => {
+  await put([["linked/key", "old"]]);
+  const nfs = await mount("--prefix=linked/");
+  const file = await nfs.at("key");
+  await put([["linked/key", "new"]]);
+  assert.is((await nfs.stat(file)).nlink, 1);
+  await kv.delete("linked/key");
+  assert.is((await nfs.stat(file)).nlink, 1);
+});
+
 test("an open file is readable for as long as any retained revision has its value", async () => {
   const long = "x".repeat(60);
   await put(["short", long, "lost"].map((name) => [`kept/${name}`, "old"]));

@@ -130,6 +130,12 @@ case_store() {
   fails "-alpha" diff -r ".at/$REVISION/db" db
   host delete app/db/new; fails "No such" cat db/new; eventually eval '[ "$(ls db | xargs)" = "host port" ]'
 
+  # An open file keeps its value. /dev/fd walks a path to it, as fstat does in some versions of glibc.
+  nfs_mount /mnt/cached "$(sed -n 's|.* /tmp/kv .*,port=\([0-9]*\).*|\1|p' /proc/mounts)" ,actimeo=1
+  exec 4<db/host 5</mnt/cached/db/host; host put app/db/host gamma; is "$(cat db/host)" gamma
+  eventually grep -q gamma /mnt/cached/db/host
+  is "$(cat /dev/fd/4 /dev/fd/5) $(cat <&4) $(cat <&5)" "betabeta beta beta"; exec 4<&- 5<&-; umount /mnt/cached
+
   exec 4<large; first=$(dd bs=4k count=1 <&4 2>/dev/null); host replace-large; echo 3 >/proc/sys/vm/drop_caches
   is "$(head -c 1 large)" b
   host kill-leader; is "$(cat db/port)" 5432

@@ -8,7 +8,7 @@
 # The server listens on 127.0.0.1 of that namespace; the guest reaches that address as $SERVER.
 # The script runs as root, by its #! line, with the export on /mnt/a and /mnt/b. The two mounts share no cached data,
 # attributes or names, as with two machines (but one connection).
-# `nfs_mount DIR PORT` makes further ones.
+# `nfs_mount DIR PORT [,OPTION]` makes further ones.
 # Prints what the script prints. Exit code: the script's; 124 if time ran out; 125 if it could not be started.
 #
 #   KC_PROGRAMS  programs of the host, copied with their libraries and put on the PATH, such as "bash cp sed git flock".
@@ -94,7 +94,7 @@ printf 'export %s=%q\n' SERVER 10.0.2.2 PORT "$1" PATH /usr/bin:/bin HOME /tmp >
 cat >"$root/bin/nfs_mount" <<'END'
 #!/bin/sh
 mkdir -p "$1" &&
-  mount -t nfs -o "nosharecache,vers=3,tcp,addr=$SERVER,port=$2,mountport=$2,nolock,lookupcache=positive" "$SERVER:/" "$1"
+  mount -t nfs -o "nosharecache,vers=3,tcp,addr=$SERVER,port=$2,mountport=$2,nolock,lookupcache=positive$3" "$SERVER:/" "$1"
 END
 
 # Serial ports: 0 has the kernel's messages, 1 the script's output, 2 its exit code.

@@ -96,9 +96,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     if (target.kind !== Kind.VALUE) return this.directoryAt(target);
     const page = await this.keys.pageOfKey(target.path, revision).catch(ifTooLarge);
     const isCurrent = page?.entries[0]?.modRevision === target.modRevision;
-    // An outdated value has a link count of 0, like a replaced file. Processes that have it open can keep reading, and
-    // Linux looks up the name again.
-    const file = await this.fileOf(target, target.modRevision, Number(isCurrent));
+    const file = await this.fileOf(target, target.modRevision);
     if (isCurrent) this.seenAt.set(file.id, page.revision);
     return file;
   }
@@ -303,7 +301,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     return this.fileOf(target, isLevel ? revision : modRevision);
   }
 
-  private async fileOf(target: HandleTarget, revision: number, links: number = 1): Promise<StoreFile> {
+  private async fileOf(target: HandleTarget, revision: number): Promise<StoreFile> {
     const handle = handleOf(target, this.tag, this.keys.hashOf);
     const { uid, gid, mode } = this.view;
     const isValue = target.kind === Kind.VALUE;
@@ -313,7 +311,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
       id: BigInt(`0x${hash("sha256", handle).slice(0, 16)}`),
       type: isValue ? "file" : "directory",
       mode: isValue ? mode : mode | (mode >> 2),
-      links,
+      // An outdated value keeps its link, because Linux fails `fstat` with ESTALE on an open file that has none.
+      links: 1,
       uid,
       gid,
       size: target.size,
