@@ -71,9 +71,10 @@ export async function mountNfs(
 ): Promise<NfsMount> {
   const { cacheLookups = true, ...serverOptions } = withInherited(options, ["squash", "anonymous"]);
   requireBooleans({ cacheLookups });
-  const directory = await mountPointOf(path);
-  requireVisibleExport(files, directory);
+  const directory = await resolveMountPoint(path);
   const oldPort = portMountedAt(directory);
+  if (oldPort === undefined) await (await opendir(directory)).close();
+  requireVisibleExport(files, directory);
   const server = await serveOnUsualPort(directory, oldPort ?? options.port, (port) =>
     serveForMount(files, { ...serverOptions, port }),
   );
@@ -153,7 +154,7 @@ function onExit(): void {
 }
 
 /** Resolves a path like `realpath`, but never accesses an existing mount there, which would hang without a server. */
-async function mountPointOf(given: string): Promise<string> {
+export async function resolveMountPoint(given: string): Promise<string> {
   let path = resolve(given);
   for (let links = 0; links < LINKS_MAX; links++) {
     path = join(await realpath(dirname(path)), basename(path));
@@ -162,7 +163,6 @@ async function mountPointOf(given: string): Promise<string> {
     if (target === undefined) break;
     path = resolve(dirname(path), target);
   }
-  await (await opendir(path)).close();
   return path;
 }
 

@@ -23,7 +23,7 @@ export interface NfsServerOptions extends UserMappingOptions {
   /** The TCP port for both NFS and MOUNT. Default: any free port. */
   readonly port?: number | undefined;
   /**
-   * Decides whether to accept a connection. Local connections from root and from this process's user are
+   * Decides whether to accept a connection. Loopback connections from root and from this process's user are
    * always accepted. An accepted client can claim to be any user, including root.
    */
   readonly admit?: ((client: HostPort) => boolean) | undefined;

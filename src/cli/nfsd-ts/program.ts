@@ -15,6 +15,7 @@ import { integerParser, parseCommandLine } from "../command-line.ts";
 import { sayLine } from "../operator-output.ts";
 import { onStop } from "../signals.ts";
 import { usageText } from "../usage-text.ts";
+import { suggestMountPoint, USUAL_MOUNT_POINT } from "./mount-point.ts";
 
 const NAME = "nfsd-ts";
 const FIRST_UNPRIVILEGED_PORT = 1024;
@@ -34,7 +35,7 @@ interface Flags {
 }
 
 const HELP = `
-Local connections from root, which includes the kernel's NFS client, and from the user that runs the server are always
+Loopback connections from root, which includes the kernel's NFS client, and from the user that runs the server are always
 accepted. Traffic is not encrypted, and an accepted client can claim to be any user.
 
 Examples:
@@ -135,8 +136,10 @@ async function serve(directory: string, flags: Flags): Promise<void> {
   // The port must not depend on the target of a symbolic link, which a deployment changes.
   const name = resolve(directory);
   let server: NfsServer;
+  let mountPoint: string;
   try {
     const path = await realpath(directory);
+    mountPoint = await suggestMountPoint([name, path]);
     server = await serveOnUsualPort(name, flags.port, (port) => serveDirectory(path, { ...options, port }));
     say(
       `serving ${path} (${readOnly ? "read-only" : "writable"}) on ${formatAddress(server.host, server.port)}`,
@@ -155,12 +158,14 @@ async function serve(directory: string, flags: Flags): Promise<void> {
     await server.close();
     exitWith(Exit.STOPPED, `stopped on ${signal}`);
   });
-  say("to mount it on /mnt, run this command as root:");
+  if (mountPoint !== USUAL_MOUNT_POINT)
+    say(`a mount on ${USUAL_MOUNT_POINT} would hide the export, so create the directory ${mountPoint}`);
+  say(`to mount it on ${mountPoint}, run this command as root:`);
   const address = {
     host: ["0.0.0.0", "::"].includes(server.host) ? hostname() : server.host,
     port: server.port,
   };
-  console.log(shellLine(mountCommand(address, "/mnt", { cacheLookups: true, readOnly })));
+  console.log(shellLine(mountCommand(address, mountPoint, { cacheLookups: true, readOnly })));
 }
 
 function admits(networks: BlockList, isInsecure: boolean, { host, port }: HostPort): boolean {

@@ -5,6 +5,7 @@
 import { type FileSystem, fileError, type Space } from "../file-system.ts";
 import { refuseOptions, requireBooleans } from "../server.ts";
 import { Acls } from "./acls.ts";
+import { ExportVolume, type VolumeRecord } from "./export-volume.ts";
 import { Identities } from "./identities.ts";
 import type { PathFile } from "./inode.ts";
 import { InodeTable } from "./inode-table.ts";
@@ -69,6 +70,7 @@ export interface AdapterSettings {
   readonly aclGrants: boolean;
   /** Whether the process runs as root, and will not change its user. */
   readonly staysRoot: boolean;
+  readonly volumeRecord?: VolumeRecord | undefined;
   /** Checks whether a file is kept in memory by the kernel, so that a sync would do nothing. */
   isVolatile(path: string): boolean;
 }
@@ -90,7 +92,8 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
   const repeatedMounts = isLocal ? new RepeatedMounts(top) : undefined;
   const locks = new PathLocks();
   const table = new InodeTable(identities, { path: top, stats }, volume, repeatedMounts);
-  const inodes = new Inodes(posixFs, identities, locks, table);
+  const exportVolume = isLocal ? new ExportVolume(top, settings.volumeRecord) : undefined;
+  const inodes = new Inodes(posixFs, identities, locks, table, exportVolume);
   const paths = new Paths(inodes, locks);
   const acls = isLocal ? new Acls(paths, ownerAccess) : undefined;
   const listings = new Listings(posixFs, paths);

@@ -10,6 +10,7 @@ import { fileError } from "../file-system.ts";
 import { mountsStartingWith } from "../kernel-state.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
+import type { ExportVolume } from "./export-volume.ts";
 import { type Identities, stampOf } from "./identities.ts";
 import { hasHardLinks, type Inode, modeOf, type PathFile, parentOf, pathIn } from "./inode.ts";
 import { decodeHandle, INODES_KEPT, type InodeTable } from "./inode-table.ts";
@@ -57,6 +58,8 @@ export class Inodes {
   private readonly identities: Identities;
   private readonly locks: PathLocks;
   private readonly table: InodeTable;
+  /** Undefined unless the export is a directory of this machine. */
+  private readonly volume: ExportVolume | undefined;
   /** The keys of files that a search of the whole export did not find. It is reset when the export's mounts change. */
   private missing = new LruCache<bigint, true>(MISSING_KEPT);
   private mounts = "";
@@ -65,23 +68,36 @@ export class Inodes {
   /** The number of the last full search that reached the end of the export. */
   private lastCompleteSearch = 0;
 
-  constructor(fs: PromisesFs, identities: Identities, locks: PathLocks, table: InodeTable) {
+  constructor(
+    fs: PromisesFs,
+    identities: Identities,
+    locks: PathLocks,
+    table: InodeTable,
+    volume: ExportVolume | undefined,
+  ) {
     this.fs = fs;
     this.identities = identities;
     this.locks = locks;
     this.table = table;
+    this.volume = volume;
   }
 
   /**
    * Returns the directory that is at the export's path now. A build or a deployment may have replaced it.
    * @throws `ENOENT` if there is no directory, or if the path now leads through a symbolic link
+   * @throws Error if the directory's volume has been unmounted
    */
   async root(): Promise<PathFile> {
-    const known = await this.atKnownPlace(this.table.top);
-    if (known !== undefined) return known;
+    const root = (await this.atKnownPlace(this.table.top)) ?? (await this.replacedRoot());
+    this.volume?.endOutage();
+    return root;
+  }
+
+  private async replacedRoot(): Promise<PathFile> {
     const { version } = this.locks;
     const place = this.table.top.places[0]!;
     const stats = await this.fs.lstat(nativeOf(place.name), BIGINT).catch(ifGone);
+    this.volume?.requireMounted();
     if (stats === undefined || typeOf(stats) !== "directory") throw fileError("ENOENT");
     if (textOf(await this.fs.realpath(place.name)) !== place.name) throw fileError("ENOENT");
     if (this.identities.idOf(stats) !== this.table.top.id) {
@@ -110,7 +126,7 @@ export class Inodes {
   /** A former root's handle stands for the current root, so that existing mounts keep working. */
   private async findRoot(key: bigint, handle: Uint8Array): Promise<PathFile> {
     if (!this.table.wasEverRoot(key)) throw fileError("ESTALE");
-    const root = (await this.atKnownPlace(this.table.top)) ?? (await this.root().catch(ifGone));
+    const root = await this.root().catch(ifGone);
     if (root === undefined) throw fileError("ESTALE");
     // Report the former inode number, because Linux treats a file whose number changes as stale.
     return root.id === key ? root : { ...root, id: key, handle };

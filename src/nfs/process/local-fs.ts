@@ -7,6 +7,7 @@ import { performance } from "node:perf_hooks";
 import { promisify } from "node:util";
 import { adapt } from "../adapter/adapter.ts";
 import { blockingFs } from "../adapter/blocking-fs.ts";
+import type { VolumeRecord } from "../adapter/export-volume.ts";
 import type { LocalDirectory } from "../adapter/local-exports.ts";
 import { contains } from "../adapter/path-locks.ts";
 import { type Path, type PromisesFs, textOf } from "../adapter/promises-fs.ts";
@@ -78,12 +79,16 @@ interface Mount {
 }
 
 /** Creates the file system for a directory. Only a process that does nothing else may use it. */
-export function localFileSystem({ path, ...options }: LocalDirectory): Promise<FileSystem> {
+export function localFileSystem(
+  { path, ...options }: LocalDirectory,
+  volumeRecord?: VolumeRecord,
+): Promise<FileSystem> {
   const mounts = new LocalMounts(path);
   const staysRoot = process.geteuid?.() === 0;
   return adapt(localFs(mounts), path, {
     ...options,
     staysRoot,
+    volumeRecord,
     isVolatile: (file) => mounts.isVolatile(file),
   });
 }

@@ -7,6 +7,8 @@ import type { UserMappingOptions } from "../users.ts";
 export interface StartMessage extends HostPort {
   readonly type: "start";
   readonly directory: LocalDirectory;
+  /** The mount point in the last "volume" message of an earlier process. */
+  readonly mountPoint: string | undefined;
   readonly users: UserMappingOptions;
   /** Whether the program has an `admit` function, and so answers "admit" messages. */
   readonly hasAdmit: boolean;
@@ -20,6 +22,8 @@ export type ProgramMessage =
 
 export type ServerMessage =
   | { readonly type: "listening"; readonly address: HostPort }
+  /** The directory is on the volume at this mount point. */
+  | { readonly type: "volume"; readonly mountPoint: string }
   /** The server could not start. */
   | { readonly type: "failed"; readonly error: SentError }
   /** An error for the program's `onError` function. */

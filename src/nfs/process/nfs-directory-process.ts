@@ -22,9 +22,13 @@ function onError(error: unknown): void {
   send({ type: "error", error: sentErrorOf(error) });
 }
 
-async function start({ directory, host, port, users, hasAdmit }: StartMessage): Promise<void> {
+function saveMountPoint(mountPoint: string): void {
+  send({ type: "volume", mountPoint });
+}
+
+async function start({ directory, mountPoint, host, port, users, hasAdmit }: StartMessage): Promise<void> {
   try {
-    const files = await localFileSystem(directory);
+    const files = await localFileSystem(directory, { mountPoint, save: saveMountPoint });
     server = await startServer(files, { host, port, users, admit: hasAdmit ? admit : undefined, onError });
     send({ type: "listening", address: { host: server.host, port: server.port } });
   } catch (error) {

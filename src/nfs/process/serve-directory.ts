@@ -68,6 +68,8 @@ class ServerProcess {
   private readonly directory: LocalDirectory;
   private readonly settings: ServerSettings;
   private child: ChildProcess | undefined;
+  /** Where the directory's volume is mounted. A restarted process must not serve what lies underneath. */
+  private mountPoint: string | undefined;
   private ended: Promise<void> = Promise.resolve();
   private isClosing = false;
   private retryTimer: NodeJS.Timeout | undefined;
@@ -93,6 +95,7 @@ class ServerProcess {
       child.on("message", (message: ServerMessage) => {
         if (message.type === "listening") resolve(message.address);
         else if (message.type === "admit") this.decide(child, message.client);
+        else if (message.type === "volume") this.mountPoint = message.mountPoint;
         else if (message.type === "error") onError(errorOf(message.error));
         else if (message.type === "failed") {
           child.kill("SIGKILL");
@@ -105,6 +108,7 @@ class ServerProcess {
       send(child, {
         type: "start",
         directory: this.directory,
+        mountPoint: this.mountPoint,
         host,
         port,
         users: { ...users, anonymous },
