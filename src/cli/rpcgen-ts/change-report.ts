@@ -12,14 +12,16 @@ const PARTIES: Readonly<Record<Party, string>> = {
 const PATHS_SHOWN_MAX = 3;
 
 export function reportChanges(comparison: Comparison, format: "text" | "json"): string {
-  if (format === "json") return `${JSON.stringify(comparison, undefined, 2)}\n`;
-  return `${[...comparison.changes.flatMap(linesOf), summaryOf(comparison)].join("\n")}\n`;
+  const { compatible, changes } = comparison;
+  if (format === "json") return `${JSON.stringify({ compatible, changes }, undefined, 2)}\n`;
+  return `${[...changes.flatMap(linesOf), summaryOf(comparison)].join("\n")}\n`;
 }
 
-function linesOf({ file, line, kind, message, paths, affects }: Change): string[] {
+function linesOf(change: Change): string[] {
+  const { file, line, kind, message, paths, affects } = change;
   const more = paths.length > PATHS_SHOWN_MAX ? ` and ${paths.length - PATHS_SHOWN_MAX} more` : "";
   const lines = [
-    `${file}:${line}: ${kind}: ${message}`,
+    `${file}:${line}: ${labelOf(change)}: ${message}`,
     `  at ${paths.slice(0, PATHS_SHOWN_MAX).join(", ")}${more}`,
   ];
   const parties = affects.map((party) => PARTIES[party]).join(", and ");
@@ -28,9 +30,13 @@ function linesOf({ file, line, kind, message, paths, affects }: Change): string[
   return lines;
 }
 
+function labelOf({ kind, ignored }: Change): string {
+  return ignored ? `ignored ${kind}` : kind;
+}
+
 function summaryOf({ compatible, changes }: Comparison): string {
   const counts = new Map<string, number>();
-  for (const { kind } of changes) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  for (const kind of changes.map(labelOf)) counts.set(kind, (counts.get(kind) ?? 0) + 1);
   const parts = [...counts].map(([kind, count]) => `${count} ${kind}${count === 1 ? "" : "s"}`);
   return `${compatible ? "compatible" : "not compatible"}: ${parts.join(", ") || "no changes"}`;
 }

@@ -1,5 +1,5 @@
 import { existsSync, realpathSync } from "node:fs";
-import { isAbsolute, relative, sep } from "node:path";
+import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { type Command, CommanderError } from "commander";
 import { compareInterfaces } from "../../rpcgen/compatibility/compare-files.ts";
 import { Interface } from "../../rpcgen/compatibility/interface.ts";
@@ -7,8 +7,8 @@ import { RpcgenError } from "../../rpcgen/index.ts";
 import { reportChanges } from "./change-report.ts";
 import { Failures } from "./failures.ts";
 import { compileOptions, type RpcgenFlags } from "./flags.ts";
-import { EXIT_FAILED, FAILED, type RpcgenStreams, stop } from "./outcome.ts";
-import { fileAt, SourceFiles, STANDARD_INPUT } from "./source-files.ts";
+import { EXIT_FAILED, FAILED, type RpcgenStreams, stop, warn } from "./outcome.ts";
+import { fileAt, interfaceFilesIn, SourceFiles, STANDARD_INPUT } from "./source-files.ts";
 
 /** One of the two compared versions. */
 interface Version {
@@ -29,21 +29,18 @@ export async function compare(
   command: Command,
   streams: RpcgenStreams,
 ): Promise<void> {
-  const oldFile = flags.compatibleWith!;
-  const newFile = files[0]!;
-  if (files.length > 1)
-    command.error("error: --compatible-with compares one file; name the files that it uses with --import");
-  if (oldFile === STANDARD_INPUT && newFile === STANDARD_INPUT)
-    command.error("error: only one of the two files can be standard input");
-  const cannotCompare = `cannot compare ${newFile} with ${oldFile}`;
-  if (fileAt(oldFile) !== undefined && fileAt(oldFile) === fileAt(newFile))
+  const oldPath = flags.compatibleWith!;
+  const oldFiles = oldFilesFor(files, oldPath, command);
+  const cannotCompare = `cannot compare ${files.length === 1 ? files[0] : `${files.length} files`} with ${oldPath}`;
+  if (oldFiles.length === 0) stop(streams, `${cannotCompare}: the directory has no .x files`);
+  if (fileAt(oldPath) !== undefined && fileAt(oldPath) === fileAt(files[0]!))
     stop(streams, `${cannotCompare}: they are the same file`);
 
   const { include = [], oldInclude = [], sharedInclude = [] } = flags;
-  const current = await readVersion(newFile, [...include, ...sharedInclude], ".", flags, streams);
+  const current = await readVersion(files, [...include, ...sharedInclude], ".", flags, streams);
   if (current.definitions === undefined) stop(streams, cannotCompare);
   const old = await readVersion(
-    oldFile,
+    oldFiles,
     [...oldInclude, ...sharedInclude],
     oldInclude[0] ?? ".",
     flags,
@@ -67,29 +64,47 @@ export async function compare(
         `keep the old file in a directory of its own, and ${INCLUDE_ADVICE}`,
     );
 
-  const comparison = compareInterfaces({ old: old.definitions, new: current.definitions });
+  const comparison = compareInterfaces({ old: old.definitions, new: current.definitions }, flags.ignore);
+  for (const name of comparison.unmatched) warn(streams, `warning: --ignore ${name} matches no change`);
   streams.writeOutput(reportChanges(comparison, flags.json === true ? "json" : "text"));
   if (!comparison.compatible) throw new CommanderError(EXIT_FAILED, FAILED, "incompatible changes");
 }
 
-/** @param inputDirectory  the directory in which `file` is taken to be if it is standard input */
+/** Returns the files of the old version, after checking that they can correspond to the new files. */
+function oldFilesFor(newFiles: readonly string[], oldPath: string, command: Command): string[] {
+  const inDirectory = interfaceFilesIn(oldPath);
+  if (inDirectory === undefined && newFiles.length > 1)
+    command.error(
+      "error: --compatible-with FILE compares one file; for several, name the directory of the old files",
+    );
+  if (oldPath === STANDARD_INPUT && newFiles.includes(STANDARD_INPUT))
+    command.error("error: only one of the two files can be standard input");
+  // The old versions of files in other directories would not be read, so their changes would be missed.
+  if (new Set(newFiles.map((file) => dirname(resolve(file)))).size > 1)
+    command.error(
+      "error: the new files are in several directories; run --compatible-with for each directory",
+    );
+  return inDirectory ?? [oldPath];
+}
+
+/** @param inputDirectory  the directory in which a file is taken to be if it is standard input */
 async function readVersion(
-  file: string,
+  paths: readonly string[],
   includeDirectories: readonly string[],
   inputDirectory: string,
   flags: RpcgenFlags,
   streams: RpcgenStreams,
 ): Promise<Version> {
   const files = new SourceFiles(streams.readInput);
-  const source = await files.source(file, inputDirectory);
+  const sources = await Promise.all(paths.toSorted().map((path) => files.source(path, inputDirectory)));
   const options = {
     ...compileOptions(flags),
     includeDirectories,
     readFile: (path: string) => files.include(path),
   };
   try {
-    const definitions = new Interface(source, options);
-    return { definitions, paths: [file, ...files.included] };
+    const definitions = new Interface(sources, options);
+    return { definitions, paths: [...paths, ...files.included] };
   } catch (error) {
     if (!(error instanceof RpcgenError)) throw error;
     const failures = new Failures();

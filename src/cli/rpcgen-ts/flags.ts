@@ -20,6 +20,7 @@ export interface RpcgenFlags {
   readonly compatibleWith?: string;
   readonly oldInclude?: readonly string[];
   readonly sharedInclude?: readonly string[];
+  readonly ignore?: readonly string[];
   readonly json?: true;
   readonly importXdr?: string;
   readonly importOncrpc?: string;

@@ -45,6 +45,7 @@ export async function generate(
   streams: RpcgenStreams,
 ): Promise<void> {
   if (flags.json === true) command.error("error: --json needs --compatible-with");
+  if (flags.ignore !== undefined) command.error("error: --ignore needs --compatible-with");
   if (flags.oldInclude !== undefined) command.error("error: --old-include needs --compatible-with");
   if (flags.sharedInclude !== undefined) command.error("error: --shared-include needs --compatible-with");
   const jobs = jobsOf(files, flags, command);

@@ -1,5 +1,5 @@
 /**
- * The command line of `rpcgen-ts`, which either generates code (generate.ts) or compares two files (compare.ts).
+ * The command line of `rpcgen-ts`, which either generates code (generate.ts) or compares two versions (compare.ts).
  * Start reading at `buildProgram`.
  */
 import { readFileSync, writeSync } from "node:fs";
@@ -80,6 +80,7 @@ Examples:
   rpcgen-ts nfs.x -o src/nfs.ts
   rpcgen-ts nfs.x --target python -o nfs.py
   rpcgen-ts nfs.x --compatible-with released/nfs.x
+  rpcgen-ts idl/*.x --compatible-with released/idl --ignore OP_MAX
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number --check
   rpcgen-ts idl/*.x --out-dir src/gen --import '*.x=./*.js'
@@ -105,9 +106,14 @@ const METHOD_PREFIX = new Option(
 ).argParser(toPrefixes);
 
 const COMPATIBLE_WITH = new Option(
-  "--compatible-with <file>",
-  "list the changes from an older version of the file, and fail if they break its peers",
+  "--compatible-with <old>",
+  "list the changes from an older file, or directory of .x files, and fail if they break its peers",
 ).conflicts(["output", "outDir", "check"]);
+
+const IGNORE = new Option(
+  "--ignore <name>",
+  "with --compatible-with, accept the changes of a definition or enum member; can be repeated",
+).argParser(toList);
 
 const OLD_INCLUDE = new Option(
   "--old-include <dir>",
@@ -162,6 +168,7 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .option("--package <path>", "with --share-types, the Python package or Go import path of --out-dir")
     .option("--check", "fail if the generated files are out of date, without writing them")
     .addOption(COMPATIBLE_WITH)
+    .addOption(IGNORE)
     .addOption(OLD_INCLUDE)
     .addOption(SHARED_INCLUDE)
     .option("--json", "with --compatible-with, print the changes as JSON")

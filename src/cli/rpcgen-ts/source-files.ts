@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import { readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, sep } from "node:path";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { Source } from "../../rpcgen/index.ts";
 
 export const STANDARD_INPUT = "-";
@@ -49,6 +49,18 @@ export function fileAt(path: string): string | undefined {
     return found.isFile() ? `${found.dev}:${found.ino}` : undefined;
   } catch {
     return undefined;
+  }
+}
+
+/** Returns the paths that a shell would give for `PATH/*.x`, or undefined if `path` is no directory. */
+export function interfaceFilesIn(path: string): string[] | undefined {
+  if (path === STANDARD_INPUT) return undefined;
+  try {
+    const names = readdirSync(path).filter((name) => name.endsWith(".x") && !name.startsWith("."));
+    return names.map((name) => join(path, name));
+  } catch (error) {
+    if (errnoOf(error) === "ENOTDIR") return undefined;
+    throw new UnreadableFile(`cannot read ${path}: ${describeSystemError(error)}`);
   }
 }
 

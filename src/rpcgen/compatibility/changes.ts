@@ -1,6 +1,14 @@
 /** Turns differences into the changes that a user sees, which depend on who writes and who reads the data. */
 import type { Span } from "../source.ts";
-import { type Both, type Difference, type Effect, pathTo, type Side } from "./difference.ts";
+import {
+  type Both,
+  type Difference,
+  type Effect,
+  isSafe,
+  pathTo,
+  placeKey,
+  type Side,
+} from "./difference.ts";
 
 const PARTIES = ["old-client", "new-client", "old-reader", "new-reader"] as const;
 
@@ -25,6 +33,8 @@ export interface Change extends Place {
   readonly paths: readonly string[];
   /** The parties that break, or that an addition breaks once it is used. */
   readonly affects: readonly Party[];
+  /** Present if `--ignore` has accepted this break or changed meaning. */
+  readonly ignored?: true;
 }
 
 /** Maps the side that writes some data to the party that suffers if the other side cannot read it. */
@@ -47,34 +57,62 @@ const EFFECTS: Readonly<
 
 const KINDS = Object.values(EFFECTS).map(({ kind }) => kind);
 
-/** Collects differences. Each becomes one change, however many paths lead to it. */
-export class Changes {
-  private readonly uses = new Map<
-    Difference,
-    { readonly paths: Set<string>; readonly parties: Set<Party> }
-  >();
+/** A difference, with all paths that lead to it. */
+interface Use {
+  readonly difference: Difference;
+  readonly isIgnored: boolean;
+  readonly paths: Set<string>;
+  readonly parties: Set<Party>;
+}
 
-  add(differences: readonly Difference[], path: string, flow: Flow): void {
+/** Collects differences. Each becomes one change, however many paths lead to it and however many files include it. */
+export class Changes {
+  /** The ignored names that no difference has matched so far. */
+  readonly unmatched: Set<string>;
+  private readonly ignored: ReadonlySet<string>;
+  private readonly uses = new Map<string, Use>();
+
+  constructor(ignored: readonly string[]) {
+    this.ignored = new Set(ignored);
+    this.unmatched = new Set(ignored);
+  }
+
+  /** @param owners  the names of the definitions whose text has the differences */
+  add(differences: readonly Difference[], path: string, flow: Flow, owners: readonly string[]): void {
     for (const difference of differences) {
-      const use = this.uses.get(difference) ?? { paths: new Set(), parties: new Set() };
-      this.uses.set(difference, use);
-      use.paths.add(pathTo(path, difference.step ?? ""));
-      for (const writer of EFFECTS[difference.effect].writers) use.parties.add(flow[writer]);
+      const { effect, message, step = "", items = [], spans } = difference;
+      for (const name of [...owners, ...items]) this.unmatched.delete(name);
+      const isIgnored = this.ignores(difference, owners);
+      const places = [spans.old, spans.new].map((span) => span && placeKey(span));
+      const key = JSON.stringify([effect, message, step, places, isIgnored]);
+      const use = this.uses.get(key) ?? { difference, isIgnored, paths: new Set(), parties: new Set() };
+      this.uses.set(key, use);
+      use.paths.add(pathTo(path, step));
+      for (const writer of EFFECTS[effect].writers) use.parties.add(flow[writer]);
     }
   }
 
-  /** Returns the most serious kind first, and each kind in the order of the lines. */
+  ignores(difference: Difference, owners: readonly string[]): boolean {
+    const { items = [] } = difference;
+    return !isSafe(difference) && [...owners, ...items].some((name) => this.ignored.has(name));
+  }
+
+  /** Returns the most serious kind first, and each kind in the order of the lines. Ignored changes come last. */
   list(): Change[] {
-    const changes = [...this.uses].map(([{ effect, message, spans }, { paths, parties }]) => ({
-      kind: EFFECTS[effect].kind,
-      message,
-      ...placeOf((spans.new ?? spans.old)!),
-      old: spans.old === undefined ? null : placeOf(spans.old),
-      paths: [...paths],
-      affects: PARTIES.filter((party) => parties.has(party)),
-    }));
+    const changes = [...this.uses.values()].map(
+      ({ difference: { effect, message, spans }, isIgnored, paths, parties }): Change => ({
+        kind: EFFECTS[effect].kind,
+        message,
+        ...placeOf((spans.new ?? spans.old)!),
+        old: spans.old === undefined ? null : placeOf(spans.old),
+        paths: [...paths],
+        affects: PARTIES.filter((party) => parties.has(party)),
+        ...(isIgnored && { ignored: true }),
+      }),
+    );
     return changes.sort(
       (one, other) =>
+        Number(one.ignored ?? false) - Number(other.ignored ?? false) ||
         KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind) ||
         one.file.localeCompare(other.file, "en") ||
         one.line - other.line,

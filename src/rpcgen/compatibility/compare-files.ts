@@ -1,6 +1,6 @@
 /**
- * Compares two versions of a `.x` file, for `rpcgen-ts --compatible-with`. Procedures are matched by their numbers, and
- * types by their structure. Start reading at `compareInterfaces` in this file.
+ * Compares two versions of a set of `.x` files, for `rpcgen-ts --compatible-with`. Procedures are matched by their
+ * numbers, and types by their structure. Start reading at `compareInterfaces` in this file.
  */
 import type { ConstantModel, NamedType, ProcedureModel, Type } from "../resolve/model.ts";
 import { type Change, Changes, type Flow, IN_CALLS, IN_DATA, IN_REPLIES } from "./changes.ts";
@@ -15,71 +15,101 @@ import {
   type Slot,
   spansOf,
 } from "./difference.ts";
-import { type Interface, typesWithin } from "./interface.ts";
-import { compareNumbered } from "./numbered.ts";
+import { type Interface, isDeclared } from "./interface.ts";
+import { type Matching, matchByName } from "./namesakes.ts";
+import { compareNumbered, namesOf } from "./numbered.ts";
 import { unnamedArgument } from "./positions.ts";
 import { TypeGraph } from "./type-graph.ts";
 
 export type { Change, Party } from "./changes.ts";
 
 export interface Comparison {
-  /** Whether all changes are additions or renamings. */
+  /** Whether all changes are additions, renamings or ignored. */
   readonly compatible: boolean;
   readonly changes: readonly Change[];
+  /** The ignored names that match no change. */
+  readonly unmatched: readonly string[];
 }
 
-export function compareInterfaces(files: Both<Interface>): Comparison {
-  const changes = new FileComparison(files).run();
-  return { compatible: changes.every(({ kind }) => kind === "addition" || kind === "rename"), changes };
+/** @param ignored  the names of the definitions and enum members whose changes are accepted */
+export function compareInterfaces(files: Both<Interface>, ignored: readonly string[] = []): Comparison {
+  const found = new Changes(ignored);
+  new FileComparison(files, found).run();
+  const changes = found.list();
+  const compatible = changes.every(
+    (change) => change.ignored || change.kind === "addition" || change.kind === "rename",
+  );
+  return { compatible, changes, unmatched: [...found.unmatched] };
 }
 
 class FileComparison {
   private readonly files: Both<Interface>;
   private readonly graph: TypeGraph;
-  private readonly changes = new Changes();
+  private readonly changes: Changes;
   /** The new type that was found in the place of each old type. */
   private readonly successors = new Map<Type, NamedType>();
+  /** The old roots of the searches that have found an ignored difference. */
+  private readonly accepted = new Set<Type>();
 
-  constructor(files: Both<Interface>) {
+  constructor(files: Both<Interface>, changes: Changes) {
     this.files = files;
-    this.graph = new TypeGraph(mapBoth(files, ({ types }) => types));
+    this.graph = new TypeGraph(files);
+    this.changes = changes;
   }
 
-  run(): Change[] {
+  run(): void {
+    this.compareVersions();
+    const types = matchByName(
+      this.files,
+      (file) => file.types.filter(isDeclared),
+      (old, candidates) => this.findEquivalent(old, candidates),
+    );
+    this.compareDefinedTypes(types);
+    this.comparePartsOfAccepted(types.pairs);
+    this.compareConstants();
+  }
+
+  private compareVersions(): void {
+    const namesakes = matchByName(
+      this.files,
+      (file) => file.versions,
+      (old, candidates) => candidates.find(({ number }) => number === old.number),
+    );
     const versions = compareNumbered(
       "version",
       mapBoth(this.files, (file) => file.versions),
+      new Map(namesakes.pairs.map((pair) => [pair.old, pair.new])),
     );
-    this.changes.add(versions.differences, "", IN_CALLS);
+    this.changes.add(versions.differences, "", IN_CALLS, []);
     for (const pair of versions.pairs) {
       const path = pair.new.version.name;
+      const owners = [pair.old, pair.new].flatMap(namesOf);
       const procedures = compareNumbered(
         "procedure",
         mapBoth(pair, ({ version }) => version.procedures),
       );
-      this.changes.add(procedures.differences, path, IN_CALLS);
-      for (const procedure of procedures.pairs)
-        this.compareProcedures(procedure, pathTo(path, procedure.new.name));
+      this.changes.add(procedures.differences, path, IN_CALLS, owners);
+      for (const procedure of procedures.pairs) {
+        const names = [...owners, procedure.old.name, procedure.new.name];
+        this.compareProcedures(procedure, pathTo(path, procedure.new.name), names);
+      }
     }
-    this.compareDefinedTypes();
-    this.compareConstants();
-    return this.changes.list();
   }
 
-  private compareProcedures(procedures: Both<ProcedureModel>, path: string): void {
+  private compareProcedures(procedures: Both<ProcedureModel>, path: string, owners: readonly string[]): void {
     const hasSeveral = procedures.old.args.length > 1 || procedures.new.args.length > 1;
     const args = mapBoth(procedures, (procedure) => ({
       name: pathTo(path, "args"),
       type: argumentsOf(procedure, hasSeveral),
       span: procedure.span,
     }));
-    this.follow([args], IN_CALLS);
+    this.follow([args], IN_CALLS, owners);
     const results = mapBoth(procedures, ({ result, span }) => ({
       name: pathTo(path, "result"),
       type: result,
       span,
     }));
-    this.follow([results], IN_REPLIES);
+    this.follow([results], IN_REPLIES, owners);
 
     if (procedures.old.name !== procedures.new.name) return;
     const names = this.files.new.generatedNames(procedures.new);
@@ -87,30 +117,31 @@ class FileComparison {
       if (names[what] === oldName) continue;
       const advice = what === "method" ? "; --method-prefix keeps method names" : "";
       const message = `the generated ${what} ${oldName} was renamed to ${names[what]}${advice}`;
-      this.changes.add([{ effect: "renamed", message, spans: spansOf(procedures) }], path, IN_CALLS);
+      this.changes.add([{ effect: "renamed", message, spans: spansOf(procedures) }], path, IN_CALLS, owners);
     }
   }
 
   /** Reports the differences in the roots and in all types within them. */
-  private follow(roots: readonly Both<Slot>[], flow: Flow): void {
-    for (const { slots, path, differences } of this.graph.search(roots)) {
-      this.changes.add(differences, path, flow);
-      const { old, new: current } = mapBoth(slots, ({ type }) => type);
+  private follow(roots: readonly Both<Slot>[], flow: Flow, rootOwners?: readonly string[]): void {
+    let hasIgnored = false;
+    for (const { slots, path, owners, differences } of this.graph.search(roots, rootOwners)) {
+      this.changes.add(differences, path, flow, owners);
+      const old = this.files.old.original(slots.old.type);
+      const current = this.files.new.original(slots.new.type);
+      hasIgnored ||= differences.some((difference) => this.changes.ignores(difference, owners));
       if (isNamed(old) && isNamed(current) && !this.successors.has(old)) this.successors.set(old, current);
     }
+    if (hasIgnored) for (const { old } of roots) this.accepted.add(old.type);
   }
 
   /**
    * Compares the types that no procedure uses as data, because they may be stored, or sent within opaque data. Then
    * reports the names of types that are gone.
    */
-  private compareDefinedTypes(): void {
-    const { pairs, removed, added } = matchByName(
-      mapBoth(this.files, ({ types }) => types.filter(isDeclared)),
-    );
+  private compareDefinedTypes({ pairs, removed, added }: Matching<NamedType>): void {
     const covered = this.files.old.typesInCalls();
     const cover = (types: readonly Type[]): void => {
-      for (const type of typesWithin(types, covered)) covered.add(type);
+      for (const type of this.files.old.typesWithin(types, covered)) covered.add(type);
     };
     const kept = pairs.filter(({ old }) => !covered.has(old));
     this.follow(kept.map(definitionsOf), IN_DATA);
@@ -119,7 +150,7 @@ class FileComparison {
     const candidates = new Set(added);
     // Take the outer types first, because they reveal what has become of their parts.
     const isRemoved = new Set<Type>(removed);
-    const outerFirst = [...typesWithin(removed)]
+    const outerFirst = [...this.files.old.typesWithin(removed)]
       .reverse()
       .filter((type): type is NamedType => isRemoved.has(type));
     for (const old of outerFirst) {
@@ -131,8 +162,15 @@ class FileComparison {
       }
       const successor = this.successors.get(old);
       if (isRoot && successor !== undefined) candidates.delete(successor);
-      this.changes.add([this.lossOfName(old, successor, isRoot)], old.name, IN_DATA);
+      this.changes.add([this.lossOfName(old, successor, isRoot)], old.name, IN_DATA, [old.name]);
     }
+  }
+
+  /** A break can end a search before it reaches the types inside. Ignoring that break must not hide their changes. */
+  private comparePartsOfAccepted(pairs: readonly Both<NamedType>[]): void {
+    const parts = this.files.old.typesWithin([...this.accepted]);
+    const missed = pairs.filter((pair) => parts.has(pair.old) && this.successors.get(pair.old) !== pair.new);
+    this.follow(missed.map(definitionsOf), IN_DATA);
   }
 
   /** Returns the candidate that can read the data of `old` and differs least from it, if there is one. */
@@ -160,36 +198,48 @@ class FileComparison {
       return { effect: "renamed", message, spans: spansOf({ old, new: successor }) };
     }
     // Without a program, the types themselves are the interface.
-    const isLost = isRoot && this.files.old.versions.length === 0;
+    const isLost = isRoot && !this.files.old.isBesideProgram(old);
     const message = `${describe(old)} was removed${isLost ? ", and no new type has its encoding" : ""}`;
     return { effect: isLost ? "narrowed" : "renamed", message, spans: { old: old.span } };
   }
 
   /** A constant that is not a bound may be a flag or a code in an integer field, so a new value changes a meaning. */
   private compareConstants(): void {
-    const { pairs, removed } = matchByName(mapBoth(this.files, ({ constants }) => constants));
-    const flow = this.files.old.versions.length > 0 ? IN_CALLS : IN_DATA;
+    const { pairs, removed } = matchByName(
+      this.files,
+      (file) => file.constants,
+      (old, candidates) => candidates.find(({ value }) => value === old.value),
+    );
+    const report = (old: ConstantModel, difference: Difference): void => {
+      const flow = this.files.old.isBesideProgram(old) ? IN_CALLS : IN_DATA;
+      this.changes.add([difference], old.name, flow, [old.name]);
+    };
     const bounds = mapBoth(this.files, (file) => file.bounds());
     for (const pair of pairs) {
-      if (pair.old.value === pair.new.value || isBound(pair, bounds)) continue;
+      if (pair.old.value === pair.new.value || this.isBound(pair, bounds)) continue;
       const message = `constant ${pair.old.name} changed from ${pair.old.text} to ${pair.new.text}`;
-      this.changes.add([{ effect: "reinterpreted", message, spans: spansOf(pair) }], pair.old.name, flow);
+      report(pair.old, { effect: "reinterpreted", message, spans: spansOf(pair) });
     }
-    for (const { name, span } of removed)
-      this.changes.add(
-        [{ effect: "renamed", message: `constant ${name} was removed`, spans: { old: span } }],
-        name,
-        flow,
-      );
+    for (const old of removed)
+      report(old, {
+        effect: "renamed",
+        message: `constant ${old.name} was removed`,
+        spans: { old: old.span },
+      });
   }
-}
 
-/** Whether a constant is a bound, or in both files another name for the same bound. */
-function isBound(constants: Both<ConstantModel>, bounds: Both<ReadonlySet<unknown>>): boolean {
-  const origins = mapBoth(constants, ({ origin }) => origin);
-  const names =
-    origins.old !== undefined && origins.old.name === origins.new?.name ? [constants, origins] : [constants];
-  return names.some((pair) => bounds.old.has(pair.old) || bounds.new.has(pair.new));
+  /** Whether a constant is a bound, or in both files another name for the same bound. */
+  private isBound(constants: Both<ConstantModel>, bounds: Both<ReadonlySet<unknown>>): boolean {
+    const origins = {
+      old: this.files.old.original(constants.old.origin),
+      new: this.files.new.original(constants.new.origin),
+    };
+    const names =
+      origins.old !== undefined && origins.old.name === origins.new?.name
+        ? [constants, origins]
+        : [constants];
+    return names.some((pair) => bounds.old.has(pair.old) || bounds.new.has(pair.new));
+  }
 }
 
 /**
@@ -207,27 +257,6 @@ function argumentsOf({ name, args, argNames, span }: ProcedureModel, hasSeveral:
   return { kind: "struct", name: `${name}_args`, fields, span, doc: [] };
 }
 
-/** Whether the file has named this type. The compiler names the typedefs for arguments such as `string`. */
-function isDeclared(type: NamedType): boolean {
-  return type.kind !== "typedef" || !type.isGiven;
-}
-
 function definitionsOf(types: Both<NamedType>): Both<Slot> {
   return mapBoth(types, (type) => ({ name: type.name, type, span: type.span }));
-}
-
-/** Pairs definitions by name. Definitions with the same name, from different namespaces or files, are paired in order. */
-function matchByName<Item extends { readonly name: string }>(
-  items: Both<readonly Item[]>,
-): { pairs: Both<Item>[]; removed: Item[]; added: Item[] } {
-  const unpaired = new Map<string, Item[]>();
-  for (const item of items.new) unpaired.set(item.name, [...(unpaired.get(item.name) ?? []), item]);
-  const pairs: Both<Item>[] = [];
-  const removed: Item[] = [];
-  for (const old of items.old) {
-    const namesake = unpaired.get(old.name)?.shift();
-    if (namesake === undefined) removed.push(old);
-    else pairs.push({ old, new: namesake });
-  }
-  return { pairs, removed, added: [...unpaired.values()].flat() };
 }

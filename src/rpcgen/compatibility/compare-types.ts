@@ -1,6 +1,6 @@
 /** Compares one level of two types by their encoding. */
 import { UINT_MAX } from "../resolve/constants.ts";
-import type { NamedType, Type, UnionModel } from "../resolve/model.ts";
+import type { NamedType, Type } from "../resolve/model.ts";
 import {
   type Both,
   type Difference,
@@ -11,8 +11,10 @@ import {
   typeChange,
 } from "./difference.ts";
 import { compareScalars, sizeOf } from "./scalars.ts";
-import { compareSequences, partCount, type Widths } from "./sequences.ts";
+import { compareSequences } from "./sequences.ts";
+import { asUnion } from "./union-forms.ts";
 import { compareUnions } from "./unions.ts";
+import { partCount, type Widths } from "./widths.ts";
 
 const EQUAL: Findings = { differences: [], parts: [] };
 
@@ -29,6 +31,15 @@ export function compareTypes(slots: Both<Slot>, widths: Widths): Findings {
     old.bound?.value === current.bound?.value
   )
     return { differences: [], parts: [elementsOf(slots, "[]")] };
+  const isWrapper = (type: Type): boolean => type.kind === "struct" && widths.of(type) === 1n;
+  const unions = { old: asUnion(slots.old, current, widths), new: asUnion(slots.new, old, widths) };
+  if (unions.old !== undefined && unions.new !== undefined && !isWrapper(old) && !isWrapper(current)) {
+    const { differences, parts } = compareUnions({ old: unions.old, new: unions.new });
+    return {
+      differences: old.kind === current.kind ? differences : [typeChange("renamed", slots), ...differences],
+      parts,
+    };
+  }
   if (partCount(old) > 0 || partCount(current) > 0) return compareSequences(slots, widths);
   if (sizeOf(old) !== undefined && sizeOf(old) === sizeOf(current))
     return { differences: compareScalars(slots), parts: [] };
@@ -38,14 +49,6 @@ export function compareTypes(slots: Both<Slot>, widths: Widths): Findings {
       differences: compareLengths(slots),
       parts: [elementsOf(slots, current.kind === "optional" ? "" : "[]")],
     };
-  const unions = { old: asUnion(slots.old, current), new: asUnion(slots.new, old) };
-  if (unions.old !== undefined && unions.new !== undefined) {
-    const { differences, parts } = compareUnions({ old: unions.old, new: unions.new });
-    return {
-      differences: old.kind === current.kind ? differences : [typeChange("renamed", slots), ...differences],
-      parts,
-    };
-  }
   // The encoding of a hand-written type is unknown, so only its name can be compared.
   if (old.kind === "external" && current.kind === "external" && old.name === current.name) return EQUAL;
   // The remaining types of one kind are empty: void, and structs without fields.
@@ -76,24 +79,4 @@ function compareLengths(slots: Both<Slot>): Difference[] {
   return [
     { effect, message: `the maximum length changed from ${text.old} to ${text.new}`, spans: spansOf(slots) },
   ];
-}
-
-/**
- * Returns a union, or the union that has the encoding of optional data (RFC 4506 §4.19). The latter borrows its names
- * from `other`, because it has none.
- */
-function asUnion({ type, span }: Slot, other: Type): UnionModel | undefined {
-  if (type.kind === "union") return type;
-  if (type.kind !== "optional" || other.kind !== "union") return undefined;
-  const present = other.arms.find(({ labels }) => labels.some(({ value }) => value === 1)) ?? other.otherwise;
-  const field = { name: present?.field?.name ?? "", type: type.element, span, doc: [] };
-  return {
-    ...other,
-    discriminant: { name: other.discriminant.name, type: { kind: "bool" }, span, doc: [] },
-    arms: [
-      { labels: [{ value: 0, constant: undefined }], field: undefined, span, doc: [] },
-      { labels: [{ value: 1, constant: undefined }], field, span, doc: [] },
-    ],
-    otherwise: undefined,
-  };
 }

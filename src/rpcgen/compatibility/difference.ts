@@ -49,6 +49,8 @@ export interface Difference {
   readonly message: string;
   /** The last step of the path, if the difference is in one part of the compared things. */
   readonly step?: string;
+  /** The old and new names of the enum member, procedure or version that has changed, if there is one. */
+  readonly items?: readonly string[];
   /** The declarations. One is missing if something was added or removed. */
   readonly spans: Partial<Both<Span>>;
 }
@@ -62,6 +64,11 @@ export interface Findings {
 
 export function spansOf(both: Both<{ readonly span: Span }>): Both<Span> {
   return mapBoth(both, ({ span }) => span);
+}
+
+/** Identifies a place in a file. It is the same in all copies that `#include` makes. */
+export function placeKey({ source, start }: Span): string {
+  return `${source.name}:${start}`;
 }
 
 const SCALAR_NAMES: Partial<Record<Type["kind"], string>> = {

@@ -14,10 +14,14 @@ export interface NumberedFindings<Item> {
   readonly pairs: Both<Item>[];
 }
 
-/** @param noun  the word for an item in messages */
+/**
+ * @param noun  the word for an item in messages
+ * @param namesakes  the new item for each old item, if several items can have one name
+ */
 export function compareNumbered<Item extends Numbered>(
   noun: string,
   items: Both<readonly Item[]>,
+  namesakes?: ReadonlyMap<Item, Item>,
 ): NumberedFindings<Item> {
   const byName = mapBoth(items, (list) => new Map(list.map((item) => [item.name, item])));
   const byNumber = mapBoth(items, (list) => new Map(list.map((item) => [item.number, item])));
@@ -28,28 +32,29 @@ export function compareNumbered<Item extends Numbered>(
 
   for (const old of items.old) {
     const { name, number, span } = old;
-    const successor = byName.new.get(name) ?? unfamiliarByNumber.get(number);
+    const successor = namesakes?.get(old) ?? byName.new.get(name) ?? unfamiliarByNumber.get(number);
     const holder = byNumber.new.get(number);
+    const reuse = holder === undefined ? "" : `; ${number} now means ${holder.name}`;
     if (successor === undefined) {
       const effect = effectOfRemoval(holder, holder && byName.old.get(holder.name));
-      const reuse = holder === undefined ? "" : `; ${number} now means ${holder.name}`;
       differences.push({
         effect,
         message: `${noun} ${name} (${number}) was removed${reuse}`,
         step: name,
+        items: namesOf(old),
         spans: { old: span },
       });
       continue;
     }
     const pair = { old, new: successor };
-    const place = { step: successor.name, spans: spansOf(pair) };
+    const place = { step: successor.name, items: [old, successor].flatMap(namesOf), spans: spansOf(pair) };
     pairs.push(pair);
     if (successor.number !== number) {
       const effect =
         holder === undefined && !byNumber.old.has(successor.number) ? "incompatible" : "reinterpreted";
       differences.push({
         effect,
-        message: `${noun} ${name} was renumbered from ${number} to ${successor.number}`,
+        message: `${noun} ${name} was renumbered from ${number} to ${successor.number}${reuse}`,
         ...place,
       });
     } else if (successor.name !== name) {
@@ -60,16 +65,23 @@ export function compareNumbered<Item extends Numbered>(
       });
     }
   }
-  for (const { name, number, span } of unfamiliar) {
+  for (const item of unfamiliar) {
+    const { name, number, span } = item;
     if (byNumber.old.has(number)) continue;
     differences.push({
       effect: "widened",
       message: `${noun} ${name} (${number}) was added`,
       step: name,
+      items: namesOf(item),
       spans: { new: span },
     });
   }
   return { differences, pairs };
+}
+
+/** Returns the names that the file declares for an item. A version is called `PROGRAM.VERSION`, and has both names. */
+export function namesOf({ name }: Numbered): string[] {
+  return name.split(".");
 }
 
 /**

@@ -2,9 +2,7 @@
  * Compares structs and fixed arrays. Their encoding is only the sequence of their parts (RFC 4506 §4.12, §4.14), so the
  * same fields can be grouped in different ways.
  */
-import { contentsOf } from "../resolve/contents.ts";
-import { depthFirst } from "../resolve/depth-first.ts";
-import { type ArrayType, type NamedType, type Type, withoutTypedefs } from "../resolve/model.ts";
+import { type ArrayType, type FieldModel, type Type, withoutTypedefs } from "../resolve/model.ts";
 import type { Span } from "../source.ts";
 import {
   type Both,
@@ -16,34 +14,11 @@ import {
   typeChange,
 } from "./difference.ts";
 import { comparePositions } from "./positions.ts";
+import { asUnion, groupOf } from "./union-forms.ts";
+import { partCount, type Widths } from "./widths.ts";
 
 /** The most parts into which regrouped types are split. Nested structs can have exponentially many. */
 const SPLIT_PARTS_MAX = 10_000;
-
-/** Counts the parts that remain when all structs and fixed arrays in a type are split. */
-export class Widths {
-  private readonly known = new Map<Type, bigint>();
-
-  constructor(types: readonly NamedType[]) {
-    // Count the contents first, so that a long chain of types causes no deep recursion.
-    for (const type of depthFirst(types, contentsOf)) this.known.set(type, this.of(type));
-  }
-
-  of(type: Type): bigint {
-    const known = this.known.get(type);
-    if (known !== undefined) return known;
-    if (type.kind === "typedef") return this.of(type.target);
-    if (partCount(type) === 0) return 1n;
-    if (type.kind === "struct") return type.fields.reduce((sum, field) => sum + this.of(field.type), 0n);
-    return BigInt(partCount(type)) * this.of((type as ArrayType).element);
-  }
-}
-
-/** Returns the number of fields or elements into which a type can be split, or 0 if it cannot be split. */
-export function partCount(type: Type): number {
-  if (type.kind === "struct") return type.fields.length;
-  return type.kind === "fixed array" ? type.bound!.value : 0;
-}
 
 function partAt(type: Type, index: number, span: Span): Slot {
   if (type.kind === "struct") return type.fields[index]!;
@@ -58,7 +33,10 @@ export function compareSequences(slots: Both<Slot>, widths: Widths): Findings {
   if (aligned !== undefined && isStruct) return comparePositions("field", aligned);
   if (aligned !== undefined) return { differences: [typeChange("renamed", slots)], parts: aligned };
   if (types.old.kind === "struct" && types.new.kind === "struct")
-    return compareFieldLists({ old: types.old.fields, new: types.new.fields });
+    return compareFieldLists({
+      old: groupedForUnion(types.old.fields, types.new.fields, widths),
+      new: groupedForUnion(types.new.fields, types.old.fields, widths),
+    });
   return { differences: [typeChange("incompatible", slots)], parts: [] };
 }
 
@@ -95,7 +73,19 @@ function align(slots: Both<Slot>, widths: Widths): Both<Slot>[] | undefined {
   return pairs;
 }
 
-/** Explains why two structs cannot be aligned. */
+/** If a union among `others` holds the fields that `others` lacks, returns `fields` with one group in that union's place. */
+function groupedForUnion(fields: FieldModel[], others: readonly FieldModel[], widths: Widths): FieldModel[] {
+  const count = fields.length - others.length + 1;
+  if (count < 2) return fields;
+  for (const [index, { name, type }] of others.entries()) {
+    const group = groupOf(name, fields.slice(index, index + count));
+    if (asUnion(group, withoutTypedefs(type), widths) !== undefined)
+      return fields.toSpliced(index, count, group);
+  }
+  return fields;
+}
+
+/** Compares two structs that cannot be aligned by their widths. */
 function compareFieldLists(fields: Both<readonly Slot[]>): Findings {
   if (fields.old.length === fields.new.length) {
     const pairs = fields.old.map((old, index) => ({ old, new: fields.new[index]! }));

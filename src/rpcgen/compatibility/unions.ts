@@ -14,12 +14,12 @@ import { comparePositions } from "./positions.ts";
 import { hasValue, type Integers, integersOf, sizeOf } from "./scalars.ts";
 
 /** The arms of a union, by the value that selects them. */
-class Cases {
+export class Cases {
   /** The default arm of an integer discriminant. The default arm of an enum or a bool is in `listed`. */
   readonly rest: Slot | undefined;
-  readonly listed = new Map<bigint, Slot>();
+  readonly listed: Map<bigint, Slot> = new Map();
   private readonly values: Integers;
-  private readonly names = new Map<bigint, string>();
+  readonly names: Map<bigint, string> = new Map();
 
   constructor({ discriminant, arms, otherwise }: UnionModel) {
     const type = withoutTypedefs(discriminant.type);
@@ -69,13 +69,18 @@ function compareCases(cases: Both<Cases>): Findings {
   const differences: Difference[] = [];
   const pairs: Both<Slot>[] = [];
   const counterparts = new Map<Slot, Set<Slot>>();
-  const compare = (label: string, { old, new: current }: Both<Slot | undefined>): void => {
+  const compare = (
+    label: string,
+    { old, new: current }: Both<Slot | undefined>,
+    items: readonly string[] = [],
+  ): void => {
     if (old === undefined || current === undefined) {
       if (old !== undefined)
         differences.push({
           effect: "narrowed",
           message: `${label} was removed`,
           step: old.name,
+          items,
           spans: { old: old.span },
         });
       if (current !== undefined)
@@ -83,6 +88,7 @@ function compareCases(cases: Both<Cases>): Findings {
           effect: "widened",
           message: `${label} was added`,
           step: current.name,
+          items,
           spans: { new: current.span },
         });
       return;
@@ -90,7 +96,8 @@ function compareCases(cases: Both<Cases>): Findings {
     // Compare two arms only once, even if several values select them.
     const compared = counterparts.get(old) ?? new Set();
     if (compared.has(current)) return;
-    counterparts.set(old, compared.add(current));
+    // A difference of one member can be ignored, so it must not stand for the other values.
+    if (items.length === 0) counterparts.set(old, compared.add(current));
     const pair = { old, new: current };
     if (old.type.kind !== "void" && current.type.kind !== "void") {
       pairs.push(pair);
@@ -100,13 +107,17 @@ function compareCases(cases: Both<Cases>): Findings {
         effect: "incompatible",
         message,
         step: current.name || old.name,
+        items,
         spans: spansOf(pair),
       });
     }
   };
   for (const value of new Set([...cases.old.listed.keys(), ...cases.new.listed.keys()])) {
     const arms = mapBoth(cases, (side) => side.armFor(value));
-    compare((arms.new === undefined ? cases.old : cases.new).label(value), arms);
+    // A case that follows from a change of the enum belongs to the member that had its value.
+    const members = mapBoth(cases, ({ names }) => names.get(value));
+    const items = members.old === members.new ? [] : [members.old ?? members.new!];
+    compare((arms.new === undefined ? cases.old : cases.new).label(value), arms, items);
   }
   compare(
     "the default arm",

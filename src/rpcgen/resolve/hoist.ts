@@ -113,7 +113,9 @@ class Hoister {
   ): Exclude<T, InlineType> | TypeReference {
     if (!isInline(type)) return type as Exclude<T, InlineType>;
     const identifier = this.given(name, type.span);
-    this.definitions.push(this.typeDefinition({ kind: "type", name: identifier, type, doc: type.doc }));
+    this.definitions.push(
+      this.typeDefinition({ kind: "type", name: identifier, type, isInline: true, doc: type.doc }),
+    );
     return referenceTo(identifier);
   }
 

@@ -11,6 +11,12 @@ export interface Placed {
   readonly span: Span;
 }
 
+/** An enum, a struct or a union. */
+interface ComposedType extends Placed {
+  /** Whether the type is written inside another definition, and the compiler has named it. */
+  readonly isInline?: boolean;
+}
+
 /** A length or bound, 0 to 2^32 − 1. */
 export interface Bound {
   readonly value: number;
@@ -77,7 +83,7 @@ export interface EnumMemberModel extends Placed {
   readonly doc: Doc;
 }
 
-export interface EnumModel extends Placed {
+export interface EnumModel extends ComposedType {
   readonly kind: "enum";
   readonly name: string;
   readonly members: EnumMemberModel[];
@@ -91,7 +97,7 @@ export interface FieldModel extends Placed {
   readonly doc: Doc;
 }
 
-export interface StructModel extends Placed {
+export interface StructModel extends ComposedType {
   readonly kind: "struct";
   readonly name: string;
   readonly fields: FieldModel[];
@@ -119,7 +125,7 @@ export interface DefaultArmModel extends Placed {
 /** The type of a union's discriminant after typedefs are resolved. */
 export type DiscriminantType = EnumModel | { readonly kind: "int" | "uint" | "hyper" | "uhyper" | "bool" };
 
-export interface UnionModel extends Placed {
+export interface UnionModel extends ComposedType {
   readonly kind: "union";
   readonly name: string;
   readonly doc: Doc;

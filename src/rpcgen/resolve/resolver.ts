@@ -160,16 +160,16 @@ export class Resolver {
     };
   }
 
-  private declareType({ name, doc, type }: TypeDefinition): Completion {
+  private declareType({ name, doc, type, isInline = false }: TypeDefinition): Completion {
     const { span } = name;
     switch (type.kind) {
       case "enum": {
-        const model: EnumModel = { kind: "enum", name: name.text, members: [], doc, span };
+        const model: EnumModel = { kind: "enum", name: name.text, members: [], doc, span, isInline };
         this.declareNamed(name, model);
         return this.declareMembers(type.members, model);
       }
       case "struct": {
-        const model: StructModel = { kind: "struct", name: name.text, fields: [], doc, span };
+        const model: StructModel = { kind: "struct", name: name.text, fields: [], doc, span, isInline };
         this.declareNamed(name, model);
         return () => {
           const named = type.fields.filter((field) => field.kind !== "void");
@@ -189,6 +189,7 @@ export class Resolver {
           name: name.text,
           doc,
           span,
+          isInline,
           discriminant,
           arms: [],
           otherwise: undefined,

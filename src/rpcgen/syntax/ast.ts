@@ -180,6 +180,8 @@ export interface TypedefDefinition {
 /** `enum`, `struct` or `union` with a name. */
 export interface TypeDefinition {
   readonly kind: "type";
+  /** Whether the type is written inside another definition, and the compiler has named it. */
+  readonly isInline?: boolean;
   readonly name: Identifier;
   readonly type: EnumType | StructType | UnionType;
   readonly doc: Doc;

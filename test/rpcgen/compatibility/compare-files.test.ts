@@ -7,8 +7,8 @@ import { compileFiles } from "../support.ts";
 
 function changesOf(old: string, current: string, options: CompileOptions = {}) {
   return compareInterfaces({
-    old: new Interface(new Source(old, "old/a.x"), options),
-    new: new Interface(new Source(current, "new/a.x"), options),
+    old: new Interface([new Source(old, "old/a.x")], options),
+    new: new Interface([new Source(current, "new/a.x")], options),
   }).changes;
 }
 
@@ -123,6 +123,49 @@ for (const [old, current, kinds] of [
   test(`procedures: from { ${old} } to { ${current} } is ${kinds}`, () => {
     assert.is(kindsOf(HELPERS + program(old), HELPERS + program(current)), kinds);
   });
+
+const EXTENSION = "union ext switch (int v) { case 0: void; };";
+const versioned = (arms: string) => `union s switch (int v) { ${arms} };`;
+
+for (const [fields, current, kinds, reverseKinds = kinds] of [
+  ["ext e; int x;", versioned("case 0: int x;"), "rename"],
+  ["ext e; int x; int y;", versioned("case 0: point p;"), "rename"],
+  ["ext e; point p;", versioned("case 0: point p; case 1: void;"), "addition rename", "break rename"],
+  ["ext e; int y; int x;", versioned("case 0: point p;"), "meaning rename"],
+  ["ext e; int x;", versioned("case 0: hyper x;"), "break rename"],
+  ["ext e; int x;", versioned("case 0: void;"), "break"],
+  ["ext e; int x;", versioned("case 1: int x;"), "break"],
+  ["int v; int x;", versioned("case 0: int zero; default: int x;"), "rename"],
+  ["int v; int x;", versioned("case 0: int x;"), "break rename", "addition rename"],
+  ["int x; int v;", versioned("case 0: int zero; default: int x;"), "break"],
+  ["int *x; int y;", versioned("case 0: int y; case 1: point p;"), "rename"],
+  ["hyper h; ext e; int x;", "struct s { hyper h; union switch (int v) { case 0: int x; } u; };", "rename"],
+  ["ext e; int x;", "struct s { ext e; };", "break"],
+  ["ext e; int x; s *next;", versioned("case 0: struct { int x; s *next; } v0;"), "rename"],
+] as const)
+  test(`from struct s { ${fields} } to ${current} is ${kinds}, and back is ${reverseKinds}`, () => {
+    const struct = `${HELPERS} ${EXTENSION} struct s { ${fields} };`;
+    const union = `${HELPERS} ${EXTENSION} ${current}`;
+    assert.equal([kindsOf(struct, union), kindsOf(union, struct)], [kinds, reverseKinds]);
+  });
+
+test("a field that gets another type is reported first, and the unchanged types are not blamed", () => {
+  const file = (type: string) => `enum all { A, B }; enum few { ONLY };
+    union wide switch (all k) { case A: case B: void; }; union slim switch (few k) { case ONLY: void; };
+    struct s { ${type} field; };`;
+  const changes = changesOf(file("wide"), file("slim"));
+  assert.equal(messagesOf(file("wide"), file("slim")).slice(0, 2), [
+    "break: the type changed from union wide to union slim",
+    "break: as union slim replaces union wide, case B was removed",
+  ]);
+  for (const { file, line } of changes) assert.is(`${file}:${line}`, "new/a.x:3");
+});
+
+test("a renumbered enum value names the value that has displaced it", () => {
+  assert.equal(messagesOf("enum e { A, E_MAX };", "enum e { A, B, E_MAX };"), [
+    "meaning: enum value E_MAX was renumbered from 1 to 2; 1 now means B",
+  ]);
+});
 
 test("a new arm for a new enum value is an addition, although the old union has a default arm", () => {
   const file = (member: string, arm: string) =>

@@ -2,7 +2,11 @@
 import { transformSync } from "esbuild";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compareInterfaces, type Party } from "../../../src/rpcgen/compatibility/compare-files.ts";
+import {
+  type Change,
+  compareInterfaces,
+  type Party,
+} from "../../../src/rpcgen/compatibility/compare-files.ts";
 import { Interface } from "../../../src/rpcgen/compatibility/interface.ts";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
 import { compile, Source } from "../../../src/rpcgen/index.ts";
@@ -15,7 +19,7 @@ import { errorsOf, modelOf } from "../support.ts";
 import { NEW_LABEL, RandomSchemas, type Schema, textOf } from "./random-schemas.ts";
 
 const SCHEMAS = drawn(50);
-const EDITS_PER_SCHEMA = 8;
+const EDITS_PER_SCHEMA = 6;
 const VALUES = 24;
 
 /** A program that was built from one version of the file. */
@@ -41,7 +45,19 @@ class Peer {
   }
 
   get typeNames(): string[] {
-    return [...this.types.keys()];
+    return ["color", "alias", "choice", ...this.schema.structs.map(({ name }) => name)];
+  }
+
+  /** Whether a type is the type `name`, or contains it. */
+  uses(type: string, name: string): boolean {
+    const definitions = this.text.split("\n");
+    const reached = new Set([type]);
+    for (const outer of reached) {
+      const { source, start } = this.types.get(outer)!.span;
+      const words = definitions[source.lineAt(start) - 1]!.split(/\W+/);
+      for (const word of words) if (this.types.has(word)) reached.add(word);
+    }
+    return reached.has(name);
   }
 
   codec(type: string): xdr.Codec<unknown> {
@@ -61,7 +77,8 @@ class Peer {
   /** Gives default arms the tag that an edit may give to a new arm. A random integer would almost never be that tag. */
   private aimAtNewArm(value: unknown): void {
     if (typeof value !== "object" || value === null) return;
-    const isLabel = (tag: unknown) => this.schema.arms.some(({ label }) => label === tag);
+    const arms = [this.schema, ...this.schema.structs].flatMap((type) => type.arms ?? []);
+    const isLabel = (tag: unknown) => arms.some(({ label }) => label === tag);
     if ("tag" in value && this.schema.discriminant !== "color" && !isLabel(value.tag) && !isLabel(NEW_LABEL))
       value.tag = NEW_LABEL;
     for (const part of Object.values(value)) this.aimAtNewArm(part);
@@ -79,10 +96,12 @@ interface Exchange {
 
 function exchangesOf(old: Peer, current: Peer): Exchange[] {
   if (old.schema.procedures.length === 0)
-    return old.typeNames.flatMap((type) => [
-      { party: "new-reader", isFromOld: true, written: type, read: type },
-      { party: "old-reader", isFromOld: false, written: type, read: type },
-    ]);
+    return old.typeNames
+      .filter((type) => current.typeNames.includes(type))
+      .flatMap((type) => [
+        { party: "new-reader", isFromOld: true, written: type, read: type },
+        { party: "old-reader", isFromOld: false, written: type, read: type },
+      ]);
   const calls = (party: Party, client: Peer, server: Peer): Exchange[] =>
     client.schema.procedures.flatMap(({ number, args, result }) => {
       const served = server.schema.procedures.find((procedure) => procedure.number === number);
@@ -131,34 +150,63 @@ function succeeds({ written, read }: Exchange, writer: Peer, reader: Peer, seed:
   });
 }
 
+function interfaceOf(texts: readonly string[]): Interface {
+  return new Interface(
+    texts.map((text, at) => new Source(text, `file${at}.x`)),
+    {},
+  );
+}
+
+function predicts(changes: readonly Change[], { party, isFromOld }: Exchange): boolean {
+  return changes.some(({ kind, affects }) => affects.includes(party) && !(kind === "addition" && isFromOld));
+}
+
+/** Checks the comparison of two peers against their exchanges: as single files, as sets of files, and with an ignored type. */
+function check(old: Peer, current: Peer, schemas: RandomSchemas, seed: number) {
+  const whole = { old: interfaceOf([old.text]), new: interfaceOf([current.text]) };
+  const split = {
+    old: interfaceOf(schemas.files(old.schema)),
+    new: interfaceOf(schemas.files(current.schema)),
+  };
+  const { compatible, changes } = compareInterfaces(whole);
+  const explain = (what: unknown) =>
+    [`seed ${seed}`, JSON.stringify({ what, changes }), old.text, current.text].join("\n\n");
+  const ofSets = compareInterfaces(split);
+  assert.is(ofSets.compatible, compatible, explain(ofSets));
+  assert.equal(
+    compareInterfaces({ old: whole.new, new: split.new }).changes,
+    [],
+    explain("moved definitions"),
+  );
+
+  const ignored = old.typeNames[seed % old.typeNames.length]!;
+  const remaining = compareInterfaces(whole, [ignored]).changes.filter((change) => !change.ignored);
+  const failed = exchangesOf(old, current).filter((exchange) =>
+    exchange.isFromOld ? !succeeds(exchange, old, current, seed) : !succeeds(exchange, current, old, seed),
+  );
+  for (const exchange of failed) {
+    assert.ok(predicts(changes, exchange) && predicts(ofSets.changes, exchange), explain(exchange));
+    const writer = exchange.isFromOld ? old : current;
+    if (!writer.uses(exchange.written, ignored))
+      assert.ok(predicts(remaining, exchange), explain({ exchange, ignored }));
+  }
+  return { compatible, changes, failed };
+}
+
 test("no exchange fails unless a change names its party, and an addition never affects the data of the old side", () => {
-  const counts = { safe: 0, incompatible: 0, confirmed: 0 };
+  const counts = { safe: 0, safeUnions: 0, incompatible: 0, confirmed: 0 };
   for (let seed = firstSeed(SCHEMAS); seed < firstSeed(SCHEMAS) + SCHEMAS; seed++) {
     const schemas = new RandomSchemas(seed);
     const old = new Peer(schemas.schema());
-    for (let edit = 0; edit < EDITS_PER_SCHEMA; edit++) {
-      const edited = schemas.edited(old.schema);
+    const withUnion = schemas.withUnion(old.schema);
+    const unions = [withUnion, schemas.edited(withUnion)];
+    const edits = Array.from({ length: EDITS_PER_SCHEMA }, () => schemas.edited(old.schema));
+    for (const edited of [...unions, ...edits]) {
       if (errorsOf(textOf(edited)) !== "") continue;
       const current = new Peer(edited);
-      const { compatible, changes } = compareInterfaces({
-        old: new Interface(new Source(old.text), {}),
-        new: new Interface(new Source(current.text), {}),
-      });
-      const failed = exchangesOf(old, current).filter((exchange) =>
-        exchange.isFromOld
-          ? !succeeds(exchange, old, current, seed)
-          : !succeeds(exchange, current, old, seed),
-      );
-      for (const exchange of failed) {
-        const isPredicted = changes.some(
-          ({ kind, affects }) =>
-            affects.includes(exchange.party) && !(kind === "addition" && exchange.isFromOld),
-        );
-        assert.ok(
-          isPredicted,
-          [`seed ${seed}`, JSON.stringify({ exchange, changes }), old.text, current.text].join("\n\n"),
-        );
-      }
+      const { compatible, changes, failed } = check(old, current, schemas, seed);
+      if (unions.includes(edited)) check(current, old, schemas, seed);
+      if (compatible && edited === withUnion) counts.safeUnions += 1;
       if (compatible && changes.length > 0) counts.safe += 1;
       if (!compatible) counts.incompatible += 1;
       if (!compatible && failed.length > 0) counts.confirmed += 1;
@@ -166,6 +214,7 @@ test("no exchange fails unless a change names its party, and an addition never a
   }
   // A comparison that rejected every edit would pass the checks above.
   assert.ok(counts.safe > SCHEMAS && counts.confirmed > counts.incompatible / 2, JSON.stringify(counts));
+  assert.ok(counts.safeUnions > SCHEMAS / 3, JSON.stringify(counts));
 });
 
 test.run();

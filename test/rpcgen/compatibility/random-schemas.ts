@@ -13,10 +13,17 @@ interface Arm {
   field: Field | undefined;
 }
 
+interface Struct {
+  name: string;
+  fields: Field[];
+  /** If this is set, the type is written as a union with these arms, each of which ends with `fields`. */
+  arms?: Arm[];
+}
+
 export interface Schema {
   members: { name: string; value: number }[];
   /** Each struct contains only earlier structs by value, but may point to any. */
-  structs: { name: string; fields: Field[] }[];
+  structs: Struct[];
   alias: Field;
   discriminant: "int" | "unsigned int" | "color";
   arms: Arm[];
@@ -44,6 +51,7 @@ export class RandomSchemas {
     }
     if (this.below(2) === 0)
       structs[0]!.fields.push({ ...this.field([this.pick(structs).name]), shape: "optional" });
+    this.pick(structs).fields.unshift({ ...this.field(["choice"]), shape: "plain" });
     const types = ["first", "second", "third", "choice", "alias", "color"];
     return {
       members: [0, 1, 2].map((value) => ({ name: this.name("M"), value })),
@@ -67,8 +75,26 @@ export class RandomSchemas {
     return schema;
   }
 
+  /** Returns a copy in which a union with the arms of `choice` has replaced a struct and its first field. */
+  withUnion(original: Schema): Schema {
+    const schema = structuredClone(original);
+    const suitable = schema.structs.filter(({ fields }) => fields[0]!.type === "choice");
+    const struct = this.pick(this.below(4) === 0 ? schema.structs : suitable);
+    if (struct.fields.length > 1) struct.fields.shift();
+    struct.arms = structuredClone(schema.arms);
+    return schema;
+  }
+
+  /** Deals the definitions out to three files, and returns their texts. */
+  files(schema: Schema): string[] {
+    const files: string[][] = [[], [], []];
+    for (const definition of textOf(schema).split("\n")) this.pick(files).push(definition);
+    return files.map((definitions) => definitions.join("\n"));
+  }
+
   private edits(schema: Schema): (() => unknown)[] {
-    const { members, structs, arms, procedures } = schema;
+    const { members, structs, procedures } = schema;
+    const arms = this.pick([schema, ...structs].flatMap((type) => (type.arms ? [type.arms] : [])));
     const { fields } = this.pick(structs);
     const all = [
       schema.alias,
@@ -139,17 +165,27 @@ function declaration({ name, type, shape, bound }: Field): string {
   return `${type} ${shape === "optional" ? "*" : ""}${name};`;
 }
 
+function unionText(name: string, discriminant: string, arms: readonly Arm[], rest: readonly Field[]): string {
+  const cases = arms.map(({ label, field }) => {
+    const fields = [...(field ? [field] : []), ...rest].map(declaration);
+    const body = rest.length > 0 ? `struct { ${fields.join(" ")} } arm_${label};` : (fields[0] ?? "void;");
+    return `${label === "default" ? label : `case ${label}`}: ${body}`;
+  });
+  return `union ${name} switch (${discriminant} tag) { ${cases.join(" ")} };`;
+}
+
+/** Returns a file with one definition on each line. */
 export function textOf({ members, structs, alias, discriminant, arms, procedures }: Schema): string {
-  const cases = arms.map(
-    ({ label, field }) =>
-      `${label === "default" ? label : `case ${label}`}: ${field ? declaration(field) : "void;"}`,
-  );
   const calls = procedures.map(({ name, number, args, result }) => `${result} ${name}(${args}) = ${number};`);
   return [
     `enum color { ${members.map(({ name, value }) => `${name} = ${value}`).join(", ")} };`,
     `typedef ${declaration({ ...alias, name: "alias" })}`,
-    `union choice switch (${discriminant} tag) { ${cases.join(" ")} };`,
-    ...structs.map(({ name, fields }) => `struct ${name} { ${fields.map(declaration).join(" ")} };`),
+    unionText("choice", discriminant, arms, []),
+    ...structs.map((struct) =>
+      struct.arms
+        ? unionText(struct.name, discriminant, struct.arms, struct.fields)
+        : `struct ${struct.name} { ${struct.fields.map(declaration).join(" ")} };`,
+    ),
     calls.length === 0 ? "" : `program PROG { version VERS { ${calls.join(" ")} } = 1; } = 1;`,
   ].join("\n");
 }
