@@ -65,6 +65,26 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
       "For the earlier figure, read `memoryBytes` from `status -o json`.",
     ],
   },
+  "same-bytes-are-compatible": {
+    wrongResult:
+      "`--compatible-with` reported a break between a struct and a union with the same bytes and meaning.",
+    concerns: /rpcgen/,
+    row: [
+      "runs `rpcgen-ts --compatible-with`",
+      "gets exit code 0 if a struct or an integer has become a union with the same bytes and meaning, or the reverse. A field's change to a type that does not fit is listed before its consequences.",
+      "None.",
+    ],
+  },
+  "nfs-follows-its-mounts": {
+    wrongResult:
+      "`nfsd-ts` wrote to a bare mount point and suggested a mount that hid its export, and `fstat` failed on an outdated file of the store.",
+    concerns: /nfs|mount/,
+    row: [
+      "exports a volume that gets unmounted, runs `nfsd-ts` for a directory in `/mnt`, or mounts the store without `lookupcache=none`",
+      "gets errors until the volume is back, or a command for `/media/nfs`. An outdated file of the store keeps a link count of 1, so a mount that caches lookups can open it until `actimeo` has passed.",
+      "Mount the store with `lookupcache=none`, as `kv_client mount` does.",
+    ],
+  },
   "work-fits-memory": {
     wrongResult: "A server accepted requests and connections until it was killed for lack of memory.",
     concerns: /memory|connections|fairness|overload|limits/,
