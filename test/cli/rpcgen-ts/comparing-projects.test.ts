@@ -125,7 +125,10 @@ test("an ignored break is listed, and does not hide the break of a type inside",
     "--json",
   );
   const { compatible, changes } = JSON.parse(both.output);
-  assert.equal([both.status, compatible, changes[0].kind, changes[0].ignored], [0, true, "break", true]);
+  assert.equal(
+    [both.status, compatible, changes.at(-1).kind, changes.at(-1).ignored],
+    [0, true, "break", true],
+  );
   assert.is(both.error, "rpcgen-ts: warning: --ignore typo matches no change\n");
 });
 
