@@ -131,7 +131,7 @@ case_store() {
   host delete app/db/new; fails "No such" cat db/new; eventually eval '[ "$(ls db | xargs)" = "host port" ]'
 
   # An open file keeps its value. /dev/fd walks a path to it, as fstat does in some versions of glibc.
-  nfs_mount /mnt/cached "$(sed -n 's|.* /tmp/kv .*,port=\([0-9]*\).*|\1|p' /proc/mounts)" ,actimeo=1
+  SERVER=127.0.0.1 nfs_mount /mnt/cached "$(sed -n 's|.* /tmp/kv .*,port=\([0-9]*\).*|\1|p' /proc/mounts)" ,actimeo=1
   exec 4<db/host 5</mnt/cached/db/host; host put app/db/host gamma; is "$(cat db/host)" gamma
   eventually grep -q gamma /mnt/cached/db/host
   is "$(cat /dev/fd/4 /dev/fd/5) $(cat <&4) $(cat <&5)" "betabeta beta beta"; exec 4<&- 5<&-; umount /mnt/cached
