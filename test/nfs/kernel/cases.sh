@@ -117,6 +117,17 @@ mount_store() {
   until grep -q "mounted on /tmp/kv" /tmp/said; do kill -0 $mounter || { cat /tmp/said; return 1; }; sleep 0.5; done
 }
 
+case_outdated_value_stays_open() {
+  mkdir /tmp/kv; mount_store; host put app/open old
+  local port; port=$(sed -n 's|.* /tmp/kv .*,port=\([0-9]*\).*|\1|p' /proc/mounts)
+  SERVER=127.0.0.1 nfs_mount /mnt/cached "$port" ,actimeo=1
+  exec 4</tmp/kv/open 5</mnt/cached/open; host put app/open new
+  is "$(cat /tmp/kv/open)" new; eventually grep -q new /mnt/cached/open
+  # /dev/fd walks a path to the open file, as fstat does in some versions of glibc.
+  is "$(cat /dev/fd/4 /dev/fd/5) $(cat <&4) $(cat <&5)" "oldold old old"; exec 4<&- 5<&-
+  host delete app/open; umount /mnt/cached; kill $mounter; wait $mounter; rmdir /tmp/kv
+}
+
 case_store() {
   mkdir /tmp/kv; mount_store; cd /tmp/kv
   is "$(cat db/host) $(grep -r 5432 db) $(stat -c '%s %A' db/port)" "alpha db/port:5432 4 -r--r--r--"
@@ -129,12 +140,6 @@ case_store() {
   host put app/db/host beta; is "$(cat db/host) $(cat ".at/$REVISION/db/host")" "beta alpha"
   fails "-alpha" diff -r ".at/$REVISION/db" db
   host delete app/db/new; fails "No such" cat db/new; eventually eval '[ "$(ls db | xargs)" = "host port" ]'
-
-  # An open file keeps its value. /dev/fd walks a path to it, as fstat does in some versions of glibc.
-  SERVER=127.0.0.1 nfs_mount /mnt/cached "$(sed -n 's|.* /tmp/kv .*,port=\([0-9]*\).*|\1|p' /proc/mounts)" ,actimeo=1
-  exec 4<db/host 5</mnt/cached/db/host; host put app/db/host gamma; is "$(cat db/host)" gamma
-  eventually grep -q gamma /mnt/cached/db/host
-  is "$(cat /dev/fd/4 /dev/fd/5) $(cat <&4) $(cat <&5)" "betabeta beta beta"; exec 4<&- 5<&-; umount /mnt/cached
 
   exec 4<large; first=$(dd bs=4k count=1 <&4 2>/dev/null); host replace-large; echo 3 >/proc/sys/vm/drop_caches
   is "$(head -c 1 large)" b

@@ -4,12 +4,12 @@
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { blockingFs, fileError, fromPromises, serveNfs } from "../../../src/nfs/index.ts";
-import { ROOT } from "../../support/child-programs.ts";
+import { KV_CLIENT, ROOT } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { lackOfOtherUser } from "../../support/other-user.ts";
@@ -79,8 +79,8 @@ function storeActions(cluster: RealCluster): Actions {
 function guestFiles(settings: Readonly<Record<string, unknown>>): string {
   const files = scratchDirectory();
   const client = ["program.js", "script.js", "nfs.cjs"].map((name) => `dist/cli/kv-client/${name}`);
-  for (const path of ["package.json", "bin", ...client])
-    cpSync(join(ROOT, path), join(files, path), { recursive: true });
+  for (const path of ["package.json", relative(ROOT, KV_CLIENT), ...client])
+    cpSync(join(ROOT, path), join(files, path));
   cpSync(join(KERNEL, "programs.sh"), join(files, "programs.sh"));
   writeFileSync(
     join(files, "settings"),
