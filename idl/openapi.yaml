@@ -485,6 +485,13 @@ paths:
         If another client still holds the lock after waitMs, the status is 409. To keep the lock while
         you delete a prefix that contains its entry, set `withoutLocks` in that operation.
       parameters:
+        - name: entry
+          in: query
+          schema: { type: string, pattern: "^00[0-9a-f]{14}$" }
+          description: >-
+            Continues a wait that began with keepPlace. Pass the last 16 characters of the entry's url, as
+            waitUrl does. The request renews the entry, and waits for up to 20 seconds or half of the TTL.
+            Its body is ignored, and it is safe to repeat. Status 410 means that the entry is lost.
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
         content:
@@ -494,18 +501,26 @@ paths:
               properties:
                 ttlMs: { $ref: "#/components/schemas/Ttl", default: 10000 }
                 waitMs: { type: integer, minimum: 0, maximum: 60000, default: 0 }
+                keepPlace:
+                  type: boolean
+                  description: >-
+                    Use this instead of waitMs for a wait of any length. If the lock is taken, the status is
+                    202, and the caller stays in the queue for as long as it keeps posting to waitUrl.
                 limit:
                   type: integer
                   minimum: 1
                   maximum: 256
                   default: 1
                   description: >-
-                    How many clients can hold the lock at once. The status is 400 while the lock is in use
-                    with another limit.
+                    How many clients can hold the lock at once. The lowest limit among the holders applies.
+                    A request that does not wait gets 400 while the lock is in use with another limit.
                 value: { type: string, description: A description of the holder that other clients can read. }
                 valueHex: { $ref: "#/components/schemas/Hex" }
       responses:
         "201": { $ref: "#/components/responses/Place" }
+        "202":
+          description: The caller is in the queue, and does not hold the lock. Only with keepPlace or entry.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } }
         default: { $ref: "#/components/responses/Problem" }
   /places/{place}:
     parameters:
@@ -682,6 +697,7 @@ components:
             type: string,
             description: "POST to this URL to renew the lock, and DELETE it to release the lock.",
           }
+        waitUrl: { type: string, description: POST to this URL to keep waiting. Present only with status 202. }
     Problem:
       type: object
       required: [title, status, code, detail]
@@ -828,7 +844,7 @@ components:
       properties:
         name: { type: string }
         nameHex: { $ref: "#/components/schemas/Hex" }
-        limit: { type: integer, description: The maximum number of holders. Present only if it is above 1. }
+        limit: { type: integer, description: The lowest limit among the holders. Present only if it is above 1. }
         more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array

@@ -1,5 +1,4 @@
 import {
-  KV_LOCK_HOLDERS,
   KV_TXN,
   KV_WHOAMI,
   KvConsistency,
@@ -7,7 +6,7 @@ import {
   type KvLockOk,
   KvStatus,
 } from "../gen/kv.ts";
-import type { KvReadOptions } from "./arguments/call-options.ts";
+import type { KvCallOptions, KvReadOptions } from "./arguments/call-options.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
 import { type RevisionedRead, readPair } from "./keys/get-many.ts";
 import { KvClient } from "./kv-client.ts";
@@ -18,6 +17,8 @@ import {
   type LockRequest,
   type LockWait,
   leaveQueue,
+  lockHolders,
+  pollForTurn,
   renewPlace,
   type Taken,
   waitForTurn,
@@ -69,6 +70,14 @@ export class FrontEndClient extends KvClient {
     return renewed && { ...entry, ...renewed, held: true };
   }
 
+  async pollForTurn(place: Uint8Array, options: KvCallOptions): Promise<QueueEntry | undefined> {
+    const { core } = this;
+    const since = now(core.world);
+    const ok = await pollForTurn(core, place, options);
+    const entry = ok && { ...ok, since };
+    return entry?.held && !isFresh(core.world, entry) ? this.renewPlace(place) : entry;
+  }
+
   async renewPlace(place: Uint8Array): Promise<QueueEntry | undefined> {
     const { core } = this;
     const since = now(core.world);
@@ -82,14 +91,8 @@ export class FrontEndClient extends KvClient {
     return leaveQueue(this.core, place);
   }
 
-  async lockHolders(name: Uint8Array): Promise<KvLockHoldersOk> {
-    const delivery = this.delivery(KV_LOCK_HOLDERS, {});
-    const { result } = await delivery.carryOut(KV_LOCK_HOLDERS, {
-      name,
-      consistency: KvConsistency.KV_LINEARIZABLE,
-    });
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    return result.ok;
+  lockHolders(name: Uint8Array): Promise<KvLockHoldersOk> {
+    return lockHolders(this.core, name);
   }
 
   remainingMs({ since, validMs }: QueueEntry): number {

@@ -1,16 +1,25 @@
-// test-budget-s: 25
+// test-budget-s: 40
 // test-limit-ms: 300000
 /** The API, event streams and the key browser through `ops/nginx.conf`, while servers are killed. */
 import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
 import { Agent, get } from "node:https";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KvV1Client } from "../../../src/kv/gen/kv.ts";
 import { BROWSER_LACK, launchBrowser } from "../../support/browser.ts";
+import { ROOT } from "../../support/child-programs.ts";
 import { followInBrowser } from "../../support/event-source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { HttpCaller } from "../../support/http-api.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { PageUser } from "../../support/page-user.ts";
+import type { RealCluster } from "../../support/real-cluster.ts";
+import type { RealServer } from "../../support/real-server.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { Shell } from "../../support/shell.ts";
+import { granted } from "../behaviour/caller.ts";
 import { NGINX_LACK, type NginxCluster, withNginx } from "./nginx-cluster.ts";
 
 const WRITERS = 8;
@@ -139,5 +148,52 @@ testThatNeeds(NGINX_LACK, "locks are renewed and taken while a follower hangs", 
     }
   }),
 );
+
+testThatNeeds(
+  NGINX_LACK,
+  "the guide's waiter keeps its place in a lock's queue when its server is killed",
+  () =>
+    withNginx(async ({ cluster, http, credentials }) => {
+      const guide = readFileSync(join(ROOT, "docs", "guides/http.md"), "utf8");
+      const [, example] = /```sh\n([^`]*keepPlace[^`]*)\n```/.exec(guide)!;
+      const home = scratchDirectory();
+      for (const [name, bytes] of Object.entries(credentials)) writeFileSync(join(home, name), bytes);
+      const enqueue = async () =>
+        (await http.ask("POST locks/locks/builds", { body: { ttlMs: 600_000, keepPlace: true } })).json;
+      const holder = await enqueue();
+      const shell = new Shell(home);
+      try {
+        await shell.run('curl() { command curl -4 --cacert ca --cert cert --key key "$@"; }');
+        const printed = shell.run(
+          example!.replaceAll("localhost:9101", `https://localhost:${http.port}`),
+          200_000,
+        );
+        printed.catch(() => {});
+        const first = await serverWithWaiter(cluster);
+        const later = await enqueue();
+        await first.kill("SIGKILL");
+        await serverWithWaiter(cluster);
+        await eventually(
+          "the holder has released the lock",
+          async () => /^(200|410)/.test(await http.outcome(`DELETE ${holder.url.slice(4)}`)) || undefined,
+        );
+        assert.is(await printed, "true\n");
+        assert.ok(Number(await shell.run('jq .ticket <<<"$entry"')) < later.ticket);
+      } finally {
+        // After a failure, the example ends only when nginx has stopped.
+        void shell.end("KILL");
+      }
+    }),
+);
+
+function serverWithWaiter(cluster: RealCluster): Promise<RealServer> {
+  const stubs = cluster.running.map((server) => ({ server, stub: new KvV1Client(server.connect(60_000)) }));
+  return eventually("a request waits for a lock", async () => {
+    for (const { server, stub } of stubs)
+      if (granted((await stub.clients()).result).clients.some(({ lockWaiters }) => lockWaiters > 0))
+        return server;
+    return undefined;
+  });
+}
 
 test.run();

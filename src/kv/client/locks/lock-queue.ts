@@ -2,8 +2,11 @@
 import {
   KV_DELETE,
   KV_LOCK,
+  KV_LOCK_HOLDERS,
   KV_LOCK_WAIT,
   KV_LOCK_WITH_LIMIT,
+  KvConsistency,
+  type KvLockHoldersOk,
   type KvLockOk,
   type KvLockRes,
   type KvLockWithLimitArgs,
@@ -124,6 +127,17 @@ export async function leaveQueueEventually(
   }
 }
 
+/** Returns the holders of a lock, and the lowest of their limits. */
+export async function lockHolders(core: ClientCore, name: Uint8Array): Promise<KvLockHoldersOk> {
+  const delivery = core.delivery(KV_LOCK_HOLDERS, {});
+  const { result } = await delivery.carryOut(KV_LOCK_HOLDERS, {
+    name,
+    consistency: KvConsistency.KV_LINEARIZABLE,
+  });
+  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  return result.ok;
+}
+
 /** Retries a call while no server responds, until the wait for the lock ends. */
 export function outlast<Result>(
   { outages, world }: ClientCore,
@@ -191,6 +205,30 @@ export async function waitForTurn(
     }
   } finally {
     if (signal?.aborted) noteCancelled(line, LOCK_WAIT_MS);
+    connections.lockWaits.giveBack(line);
+  }
+}
+
+/**
+ * One step of `waitForTurn`, for a client with a single server. It renews the place once, and waits for at most half of
+ * its TTL. Returns undefined if the place has expired.
+ */
+export async function pollForTurn(
+  core: ClientCore,
+  place: Uint8Array,
+  options: KvCallOptions,
+): Promise<KvLockOk | undefined> {
+  const { world, connections } = core;
+  const line = connections.lockWaits.take();
+  const startMs = world.nowMs();
+  try {
+    const renewal = { place, waitMs: LOCK_WAIT_MS, tryTimeoutMs: core.timeoutMs };
+    const ok = await renewPlace(core, line.servers, renewal, options);
+    if (ok?.held === false && world.nowMs() - startMs < REPOLL_PAUSE_MS)
+      await line.servers.pauses.wait(REPOLL_PAUSE_MS, options.signal);
+    return ok;
+  } finally {
+    if (options.signal?.aborted) noteCancelled(line, LOCK_WAIT_MS);
     connections.lockWaits.giveBack(line);
   }
 }

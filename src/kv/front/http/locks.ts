@@ -1,3 +1,9 @@
+/**
+ * The routes for locks. The HTTP client must renew its lock itself, so that the lock expires if the client dies.
+ *
+ * Tested in `test/system/behaviour/http.test.ts` and `test/system/behaviour/lock-limits.test.ts`.
+ */
+
 import { jsonData } from "../../../base/json-data.ts";
 import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvTakenError } from "../../client/errors.ts";
@@ -29,8 +35,6 @@ import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
 
-/** The routes for locks. The HTTP client must renew its lock itself, so that the lock expires if the client dies. */
-
 export const LOCK_ROUTES: readonly Route[] = [
   { method: "GET", path: "locks", parameters: ["prefix", "cursor"], lane: "listings", answer: list },
   {
@@ -40,7 +44,13 @@ export const LOCK_ROUTES: readonly Route[] = [
     lane: "listings",
     answer: show,
   },
-  { method: "POST", path: "locks/{name}", parameters: [], bodyBytes: JSON_BYTES, answer: take },
+  {
+    method: "POST",
+    path: "locks/{name}",
+    parameters: ["entry"],
+    bodyBytes: JSON_BYTES,
+    answer: takeOrResume,
+  },
   {
     method: "POST",
     path: "places/{place}",
@@ -60,25 +70,46 @@ const WAITERS_SHOWN = 99;
 /** The list of all locks omits values that are larger than this. */
 const VALUE_SHOWN_BYTES = 256;
 
-function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Buffer; limit: number } {
+interface LockBody {
+  readonly ttlMs: number;
+  readonly waitMs: number;
+  readonly value: Buffer;
+  readonly limit: number;
+  /** Whether a caller that has to wait gets its entry at once, and then waits in further requests. */
+  readonly keepPlace: boolean;
+}
+
+function parseLockBody(body: Buffer): LockBody {
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.integer("ttlMs") ?? DEFAULT_TTL_MS);
   const waitMs = fields.integer("waitMs") ?? 0;
   const value = fields.bytes("value") ?? Buffer.alloc(0);
   const limit = fields.integer("limit") ?? 1;
+  const keepPlace = fields.flag("keepPlace") ?? false;
   fields.end();
   if (!isLockLimit(limit)) throw invalid(badLimitMessage(limit));
-  if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}`);
-  return { ttlMs, waitMs, value, limit };
+  if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS)
+    throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}; to wait longer, use keepPlace instead`);
+  if (keepPlace && waitMs > 0)
+    throw invalid(
+      "keepPlace cannot be combined with waitMs; omit waitMs, and wait at the response's waitUrl",
+    );
+  return { ttlMs, waitMs, value, limit, keepPlace };
+}
+
+function takeOrResume(request: ApiRequest): Promise<Reply> {
+  const suffix = request.query.text("entry");
+  return suffix === undefined ? take(request) : resume(request, suffix);
 }
 
 async function take(request: ApiRequest): Promise<Reply> {
   const { kv, idempotency, name, body, timeoutMs } = request;
   const startMs = realClock.nowMs();
-  const { ttlMs, waitMs, value, limit } = await request.compute(() => parseLockBody(body));
+  const { ttlMs, waitMs, value, limit, keepPlace } = await request.compute(() => parseLockBody(body));
   if (limit > 1 && waitMs > 0 && idempotency !== undefined) await requireReadableQueue(request);
   const signal = waitMs === 0 ? undefined : request.beginWait({ lockWaiters: 1 });
-  const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0, limit };
+  const onlyIfFree = waitMs === 0 && !keepPlace;
+  const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree, limit };
   const entry = await kv.joinQueue(wanted, idempotency?.session).catch((error: unknown) => {
     const problem = problemOf(error);
     if (problem?.code !== "UNCERTAIN") throw error;
@@ -89,11 +120,42 @@ async function take(request: ApiRequest): Promise<Reply> {
     );
   });
   if (isTaken(entry)) throw taken(request, entry.reason);
+  if (keepPlace && entry !== "lost" && !entry.held) return entryReply(kv, entry, startMs);
   // Give the wait an explicit timeout, so that its failure does not end the caller's other long polls.
   const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
   const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait, limit);
   if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken(request) : lost();
   return { status: 201, headers: { location: urlOf(held) }, json: entryJson(kv, held, startMs) };
+}
+
+/**
+ * Continues the wait of an entry that `keepPlace` has left in the queue. The server does not keep the entry alive, so it
+ * expires even if its caller vanishes without closing the connection. No failure removes it, so the caller can retry.
+ * @param suffix  the part of the entry's key after the lock's name and the slash
+ */
+async function resume(request: ApiRequest, suffix: string): Promise<Reply> {
+  const { kv, name, timeoutMs } = request;
+  const startMs = realClock.nowMs();
+  const place = keyBytes(Buffer.concat([name, Buffer.from(`/${suffix}`)]));
+  if (!looksLikePlace(place) || !name.equals(lockOf(place)))
+    throw invalid("invalid entry; use the waitUrl that the lock request returned");
+  const entry = await kv.pollForTurn(place, { signal: request.beginWait({ lockWaiters: 1 }), timeoutMs });
+  if (entry === undefined) throw lost();
+  return entryReply(kv, entry, startMs);
+}
+
+/** Returns 201 for a holder, and 202 for a waiter. Its `waitUrl` is under `/v1/locks/`, where proxies allow long requests. */
+function entryReply(kv: Store, entry: QueueEntry, startMs: number): Reply {
+  const headers = { location: urlOf(entry) };
+  const json = entryJson(kv, entry, startMs);
+  if (entry.held) return { status: 201, headers, json };
+  const name = Buffer.from(lockOf(entry.place));
+  const suffix = toLatin1(entry.place.subarray(name.length + 1));
+  return {
+    status: 202,
+    headers,
+    json: { ...json, waitUrl: `/v1/locks/${percentEncoded(name)}?entry=${suffix}` },
+  };
 }
 
 /** Refuses a waiter that could not leave the queue again, because `leaveUnlessHeld` must count the entries ahead. */
@@ -160,7 +222,7 @@ async function leaveUnlessHeld(
   for (;;) {
     const leave = () => kv.txn().if(ahead).hasAtLeast(blockers).delete(place).else().commit();
     if ((await retryWhileBusy(request, leave)).branch === 0) return "left";
-    // On a gateway, fewer entries can block the lock, such as a barrier or an older gateway's entry, so ask the server.
+    // Fewer entries can block the lock, such as one with a lower limit or a gateway's barrier, so ask the server.
     // Count first: entries join only at the end, so its response stays true for as long as the count does.
     // A plain lock needs no count, so its caller needs no read permission.
     blockers = blockers === 1 ? 0 : await retryWhileBusy(request, () => kv.count(ahead));

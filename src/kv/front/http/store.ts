@@ -1,4 +1,4 @@
-import type { KvReadOptions } from "../../client/arguments/call-options.ts";
+import type { KvCallOptions, KvReadOptions } from "../../client/arguments/call-options.ts";
 import type { SessionPool } from "../../client/calls/session-pool.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
 import type { RevisionedRead } from "../../client/keys/get-many.ts";
@@ -31,6 +31,8 @@ interface LockStore {
   joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | Taken | "lost">;
   /** Waits for the lock. Rejects with `KvTakenError` on timeout. After any error, the entry remains in the queue. */
   waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined>;
+  /** Renews the entry, and waits for the lock for at most half of the TTL. The entry remains in the queue. */
+  pollForTurn(place: Uint8Array, options: KvCallOptions): Promise<QueueEntry | undefined>;
   renewPlace(place: Uint8Array): Promise<QueueEntry | undefined>;
   leaveQueue(place: Uint8Array): Promise<unknown>;
   lockHolders(name: Uint8Array): Promise<KvLockHoldersOk>;
