@@ -29,8 +29,9 @@ type LockOptions struct {
 	Value []byte
 	// NoWait makes Lock fail immediately with ErrConflict if another client holds the lock.
 	NoWait bool
-	// Limit is how many clients can hold the lock at once, up to 256. The default is 1. Lock fails with ErrInvalid while
-	// the lock is in use with another limit. Fencing tokens do not order simultaneous holders.
+	// Limit is how many clients can hold the lock at once, up to 256. The default is 1. The lowest limit among the holders
+	// applies. With NoWait, Lock fails with ErrInvalid while the lock is in use with another limit.
+	// Fencing tokens do not order simultaneous holders.
 	Limit int
 }
 

@@ -395,8 +395,9 @@ class BaseClient:
         take three more seconds, or the client's timeout with `wait=0`. `timeout` limits the whole call instead.
         Other clients can read `value` with `holders`.
 
-        Up to `limit` clients, at most 256, can hold the lock at once. The call fails with the code INVALID while the
-        lock is in use with another limit. Fencing tokens do not order simultaneous holders.
+        Up to `limit` clients, at most 256, can hold the lock at once. The lowest limit among the holders applies. A
+        call that does not wait fails with the code INVALID while the lock is in use with another limit.
+        Fencing tokens do not order simultaneous holders.
         """
         acquisition = self._client.lock(name, ttl=ttl, wait=wait, value=value, limit=limit, timeout=timeout)
         return Lock(run(acquisition, cancel, release_unclaimed))

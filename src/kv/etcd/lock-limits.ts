@@ -1,7 +1,6 @@
 /*
  * Locks with several holders (ADR 58). An entry with a limit above 1 is an ordinary lock entry with a record beside it.
- * It holds the lock only if every entry ahead has the same limit. An entry without a record therefore never shares the
- * lock, even if an older gateway has added it.
+ * An entry without a record has a limit of 1. It therefore never shares the lock, even if an older gateway has added it.
  */
 
 import type { RequestOp } from "../gen/etcd.ts";
@@ -9,6 +8,7 @@ import type { KvLockHoldersOk } from "../gen/kv.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
 import { isLockLimit, placesOf, queueOf } from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
+import { holderCount, holdsBehind } from "../protocol/model/locks.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { unless } from "./errors.ts";
@@ -21,8 +21,10 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 
 /** The front of a lock's queue, as an entry with a given limit sees it. */
 export interface QueueFront {
-  /** The entries that hold the lock, without their values and leases. */
+  /** The holders among the first `limit` entries, without their values and leases. */
   readonly holders: readonly EtcdPair[];
+  /** The limit of each of these holders. */
+  readonly limits: readonly number[];
   /** Whether a new entry would hold the lock too. */
   readonly hasRoom: boolean;
 }
@@ -37,7 +39,7 @@ export async function limitOf(reader: EtcdReader, entry: EtcdPair): Promise<numb
   return mayHaveLimit(entry.lease) ? recordedLimit(entry, await reader.get(limitKey(entry.key))) : 1;
 }
 
-/** Returns the limit that a new entry must have. It is undefined if no entry of a client shows one. */
+/** Returns the limit that a request with `onlyIfFree` must have. It is undefined if no entry of a client shows one. */
 export async function limitOfQueue(
   reader: EtcdReader,
   name: Uint8Array,
@@ -61,17 +63,18 @@ export async function frontOfQueue(
   const { start, end } = placesOf(name);
   const rangeEnd = upTo === undefined ? end : keyAfter(upTo);
   const entries = pairsIn((await reader.read([{ key: start, rangeEnd, limit, keysOnly: true }]))[0]);
-  if (entries.length === 0) return { holders: [], hasRoom: true };
+  if (entries.length === 0) return { holders: [], limits: [], hasRoom: true };
   // The range has no limit, because a record can outlast its entry until the lease ends.
   const range = { key: limitKey(entries[0]!.key), rangeEnd: keyAfter(limitKey(entries.at(-1)!.key)) };
   const [response] = await reader.read([range]);
   const records = new Map(pairsIn(response).map((record) => [toLatin1(record.key), record]));
-  const other = entries.findIndex(
-    (entry) => recordedLimit(entry, records.get(toLatin1(limitKey(entry.key)))) !== limit,
-  );
-  if (other === -1) return { holders: entries, hasRoom: entries.length < limit };
-  // The first entry holds the lock whatever its limit is.
-  return { holders: entries.slice(0, Math.max(1, other)), hasRoom: false };
+  const limits = entries.map((entry) => recordedLimit(entry, records.get(toLatin1(limitKey(entry.key)))));
+  const count = holderCount(limits);
+  return {
+    holders: entries.slice(0, count),
+    limits: limits.slice(0, count),
+    hasRoom: holdsBehind(limits, limit),
+  };
 }
 
 /** Runs several reads at the current revision, and starts again if etcd compacts that revision meanwhile. */
@@ -104,8 +107,9 @@ async function holdersOf(reader: EtcdReader, name: Uint8Array): Promise<KvLockHo
   if (first === undefined || limit === undefined) return { limit: 0, tickets: [] };
   // Nobody holds a lock behind a barrier.
   if (isBarrier(first)) return { limit, tickets: [] };
-  const holders = limit === 1 ? [first] : (await frontOfQueue(reader, name, limit)).holders;
-  return { limit, tickets: holders.map(({ createRevision }) => createRevision) };
+  if (limit === 1) return { limit, tickets: [first.createRevision] };
+  const { holders, limits } = await frontOfQueue(reader, name, limit);
+  return { limit: Math.min(...limits), tickets: holders.map(({ createRevision }) => createRevision) };
 }
 
 /** Returns the limit that a record gives its entry. A record that was not created with the entry counts as missing. */

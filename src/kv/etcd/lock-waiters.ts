@@ -15,7 +15,7 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 export interface LockWaiter {
   readonly standing: KvLockOk;
   readonly lease: string;
-  /** Set if the lock's limit is above 1. The waiter then depends on all holders, and not on its predecessor. */
+  /** Set if the waiter's limit is above 1. The waiter then depends on all holders, and not on its predecessor. */
   readonly holders: HolderReads | undefined;
   /** Aborted when the waiter's key in the lock's queue, or a key that it waits for, may have been deleted. */
   readonly outdated: AbortController;
@@ -28,7 +28,7 @@ export interface LockWaiter {
 interface WatchedQueue {
   readonly byPlace: Map<string, LockWaiter>;
   readonly byPredecessor: Map<string, LockWaiter>;
-  /** The reads for the waiters with a limit above 1, by limit. Limits differ only around a restore or an upgrade. */
+  /** The reads for the waiters with a limit above 1, by limit. */
   readonly holders: Map<number, HolderReads>;
   readonly end: AbortController;
   /** Resolves when etcd has created the watch. */

@@ -186,7 +186,7 @@ async function refusalToJoin(
   const head = first && {
     key: first.key,
     isPlace: isOwnLease(first.lease, "place"),
-    limit: await limitOfQueue(reader, args.name, first),
+    limit: args.onlyIfFree ? await limitOfQueue(reader, args.name, first) : undefined,
   };
   const refused = refusalOfPlace(args, head, hasRoom);
   if (refused !== undefined) return refused;

@@ -2750,7 +2750,7 @@ export interface KvLockOk {
   /** the place lasts at least this long, counted from before the call was sent */
   readonly validMs: number;
   /**
-   * the place just ahead in the queue; empty if this one is first, or if the lock's
+   * the place just ahead in the queue; empty if this one is first, or if its
    * limit is above 1
    */
   readonly behind: KvKey;
@@ -2827,12 +2827,16 @@ export const kvLockResCodec: Codec<KvLockRes> = {
  * resource that rejects lower tickets would reject valid holders. The check for the key of the place still
  * works.
  *
- * All places of a queue have the same limit. Both calls return KV_INVALID while the queue has another one.
+ * Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and
+ * below the limit
+ * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit. A
+ * gateway of
+ * release 1.1.0, or a cluster that has such a server, also does so without only_if_free.
  * KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
  * KV_TIME_AND_AUTHOR is on.
  *
- * An older gateway adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is
- * first. Such
+ * A gateway before 1.1.0 adds a place with a limit of 1 to any queue. That place holds the lock alone, once
+ * it is first. Such
  * a gateway also answers KV_LOCK_WAIT as if every limit were 1.
  */
 export const KV_LOCK_LIMIT_MAX = 256;
@@ -2892,7 +2896,10 @@ export const kvLockHoldersArgsCodec: Codec<KvLockHoldersArgs> = {
 
 /** struct kv_lock_holders_ok */
 export interface KvLockHoldersOk {
-  /** 0 if the lock is free or its limit is unknown */
+  /**
+   * the lowest among the holders; 0 if the lock is free or its limit is
+   * unknown
+   */
   readonly limit: number;
   /** of the holders, in the order of the queue */
   readonly tickets: readonly KvRevision[];

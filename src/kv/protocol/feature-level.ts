@@ -20,12 +20,13 @@ import { KvStatus } from "../gen/kv.ts";
  *    13   lock entries have a reserve beyond the limit on leases (`native/state/limits.ts`)
  *    14   users can be named by a URI (`uri-users.ts`)
  *    15   a lock can have several holders (KV_LOCK_WITH_LIMIT)
+ *    16   the entries of a lock can have different limits (`native/handlers/mixed-limits.ts`)
  *
  * To add a feature, raise `FEATURE_LEVEL`, add a line here, and set `since` on the procedures that need it. A cluster
  * moves to a level when one of its features is first requested, provided that every member supports the level
  * (`native/node/feature-levels.ts`).
  */
-export const FEATURE_LEVEL = 15;
+export const FEATURE_LEVEL = 16;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -43,6 +44,7 @@ export const STAMP_LEVEL = 12;
 export const LOCK_RESERVE_LEVEL = 13;
 export const URI_USERS_LEVEL = 14;
 export const LOCK_LIMIT_LEVEL = 15;
+export const MIXED_LIMITS_LEVEL = 16;
 
 /**
  * Returns the status of a write that needs a level which some member does not support. Clients have a fallback for

@@ -1,3 +1,4 @@
+import { KV_LOCK_LIMIT_MAX } from "../../../src/kv/gen/kv.ts";
 import { LimitedQueues } from "../../../src/kv/native/handlers/limited-queues.ts";
 import { limitAt } from "../../../src/kv/native/state/locks.ts";
 import { violated } from "../../../src/kv/platform/invariant.ts";
@@ -6,8 +7,8 @@ import { lockOf, startOfPlaces } from "../../../src/kv/protocol/lease.ts";
 const LOOK_MS = 50;
 
 /**
- * Asserts that no slot of a lock stays empty while somebody waits: a server must not keep a call waiting whose place is
- * among the first `limit` in that server's own store. This holds under every fault, because it involves no other process.
+ * Asserts that no slot of a lock stays empty while somebody waits: a server must not keep a call waiting whose place
+ * holds the lock in that server's own store. This holds under every fault, because it involves no other process.
  */
 export function watchForEmptySlots(): void {
   const { wait } = LimitedQueues.prototype;
@@ -19,8 +20,17 @@ export function watchForEmptySlots(): void {
     const look = (): void => {
       // A timer that became due while the process was paused still runs after it has been cancelled.
       if (!isWaiting) return;
-      const ahead = machine.store.count({ start: startOfPlaces(lockOf(place)), end: place });
-      const limit = limitAt(machine, place) ?? 0;
+      const { store } = machine;
+      const search = store.search({
+        start: startOfPlaces(lockOf(place)),
+        end: place,
+        limit: KV_LOCK_LIMIT_MAX,
+        revision: store.revision,
+      });
+      search.advance(Number.POSITIVE_INFINITY);
+      const limits = search.keys().items.map((key) => limitAt(machine, key) ?? KV_LOCK_LIMIT_MAX);
+      const ahead = limits.length;
+      const limit = Math.min(limitAt(machine, place) ?? 0, ...limits);
       if (hadRoom && ahead < limit) violated("no slot stays empty while somebody waits", { ahead, limit });
       hadRoom = ahead < limit;
       cancel = clock.after(LOOK_MS, look);

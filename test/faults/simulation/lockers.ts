@@ -21,8 +21,8 @@ export function beginLocking(
   const plainCount = dice.oneIn(3) ? dice.between(2, PROGRAMS_MAX) : 0;
   const limit = plainCount === 0 && dice.oneIn(2) ? dice.between(2, LIMIT_MAX) : 1;
   const count = limit === 1 ? plainCount : limit + 2;
-  // Some requests disagree about the limit. They are refused, unless the queue is empty.
-  const nextLimit = (): number => (limit > 1 && dice.oneIn(6) ? dice.between(1, LIMIT_MAX) : limit);
+  // Some requests disagree about the limit. Those that may wait join the queue.
+  const nextLimit = (): number => (limit > 1 && dice.oneIn(3) ? dice.between(1, LIMIT_MAX + 1) : limit);
   const pause = (ms: number): Promise<void> =>
     new Promise((resolve) => {
       cluster.clock.after(ms, resolve);

@@ -2,8 +2,8 @@
 // test-limit-ms: 600000
 // test-budget-s: 30
 /**
- * Programs contend for a lock with several holders while the servers of either engine are killed. There are never too
- * many holders, and no slot stays empty while somebody waits. Planted bugs show that both checks work.
+ * Programs contend for a lock with several holders while the servers of either engine are killed. No holder sees its
+ * limit exceeded, and no slot stays empty while somebody waits. Planted bugs show that both checks work.
  */
 import { writeFileSync } from "node:fs";
 import { test } from "uvu";
@@ -20,8 +20,9 @@ import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
 import { variants } from "../../support/variants.ts";
 import { LOCK_BUGS } from "../simulation/planted/lock-bugs.ts";
 
-const LIMIT = 3;
-const PROGRAMS = 7;
+/** The limit of each program, in the order of their first requests. */
+const MIXED = [4, 2, 3, 4, 4, 3, 3];
+const EQUAL = MIXED.map(() => 3);
 /** With this TTL, a waiter that is not woken polls again only after 20 s. */
 const TTL_MS = 600_000;
 /** A slot counts as empty after this time, if the servers have also completed this many writes, one after the other. */
@@ -68,12 +69,14 @@ async function gateways(executable: string): Promise<Engine> {
 /** Programs that hold the lock until they are told to release it, and then queue again. */
 class Contest {
   private readonly clients: KvClient[];
-  private readonly holders: { readonly kv: KvClient; readonly lock: KvLock }[] = [];
+  private readonly limits: readonly number[];
+  private readonly holders: { readonly kv: KvClient; readonly lock: KvLock; readonly limit: number }[] = [];
   private problem: unknown;
   private releases = 0;
 
-  constructor(addresses: readonly string[]) {
-    this.clients = Array.from({ length: PROGRAMS }, (_, at) => {
+  constructor(addresses: readonly string[], limits: readonly number[]) {
+    this.limits = limits;
+    this.clients = limits.map((_, at) => {
       const first = at % addresses.length;
       return new KvClient({
         servers: [...addresses.slice(first), ...addresses.slice(0, first)],
@@ -83,10 +86,11 @@ class Contest {
   }
 
   async begin(): Promise<void> {
-    for (const kv of this.clients) {
+    for (const [at, kv] of this.clients.entries()) {
       // A client waits through an outage only after its first contact.
       await kv.get("probe");
       this.queue(kv);
+      await this.queuedLimits(at + 1);
     }
   }
 
@@ -101,11 +105,9 @@ class Contest {
   async requireFull(): Promise<void> {
     const endMs = performance.now() + EMPTY_AFTER.ms;
     const kv = this.clients[0]!;
-    await eventually(
-      "all have joined",
-      async () => (await kv.count({ prefix: "pool/" })) === PROGRAMS || undefined,
-    );
-    for (let writes = 0; this.holders.length < LIMIT && this.problem === undefined; writes++) {
+    const limits = await this.queuedLimits(this.clients.length);
+    const slots = limits.findIndex((_, ahead) => ahead >= Math.min(...limits.slice(0, ahead + 1)));
+    for (let writes = 0; this.holders.length < slots && this.problem === undefined; writes++) {
       if (writes > EMPTY_AFTER.writes && performance.now() > endMs) throw new Error("a slot stays empty");
       await kv.put("probe", "");
     }
@@ -116,10 +118,21 @@ class Contest {
     for (const kv of this.clients) kv.close();
   }
 
+  /** Waits until the queue has `count` entries, and returns their limits. */
+  private queuedLimits(count: number): Promise<number[]> {
+    return eventually(`${count} programs have joined`, async () => {
+      const { pairs } = await this.clients[0]!.range({ prefix: "pool/" });
+      return pairs.length === count ? pairs.map(({ value }) => Number(String(value))) : undefined;
+    });
+  }
+
   private queue(kv: KvClient): void {
-    kv.lock("pool", { limit: LIMIT, ttlMs: TTL_MS }).then(
+    const limit = this.limits[this.clients.indexOf(kv)]!;
+    kv.lock("pool", { limit, value: String(limit), ttlMs: TTL_MS }).then(
       (lock) => {
-        if (this.holders.push({ kv, lock }) > LIMIT) this.problem ??= new Error("there are too many holders");
+        const count = this.holders.push({ kv, lock, limit });
+        if (this.holders.some((holder) => count > holder.limit))
+          this.problem ??= new Error("there are too many holders");
       },
       (error: unknown) => {
         this.problem ??= error;
@@ -128,8 +141,8 @@ class Contest {
   }
 }
 
-async function contend(engine: Engine): Promise<void> {
-  const contest = new Contest(engine.addresses);
+async function contend(engine: Engine, limits: readonly number[] = MIXED): Promise<void> {
+  const contest = new Contest(engine.addresses, limits);
   try {
     await contest.begin();
     await contest.requireFull();
@@ -147,29 +160,37 @@ async function contend(engine: Engine): Promise<void> {
   }
 }
 
-const nativeBug = (name: string): Mutation =>
+const lockBug = (name: string): Mutation =>
   LOCK_BUGS.find((bug) => bug.name === `lock with a limit: ${name}`)!;
 
 const ENGINES = { sundial: { begin: sundial, lack: undefined }, etcd: { begin: gateways, lack: ETCD_LACK } };
 const BUGS: readonly (readonly [engine: keyof typeof ENGINES, finding: string, bug: Mutation])[] = [
+  ["etcd", "there are too many holders", lockBug("an entry ignores the limits ahead of it")],
   [
     "etcd",
     "there are too many holders",
-    { file: "src/kv/etcd/lock-limits.ts", find: "hasRoom: entries.length < limit", replace: "hasRoom: true" },
+    {
+      file: "src/kv/etcd/lock-limits.ts",
+      find: "hasRoom: holdsBehind(limits, limit)",
+      replace: "hasRoom: true",
+    },
   ],
   [
     "etcd",
     "a slot stays empty",
     { file: "src/kv/etcd/lock-waiters.ts", find: "response.events.length > 0", replace: "false" },
   ],
-  ["sundial", "there are too many holders", nativeBug("one waiter too many holds it")],
-  ["sundial", "a slot stays empty", nativeBug("a release wakes only the first place")],
+  ["sundial", "there are too many holders", lockBug("one waiter too many holds it")],
+  ["sundial", "a slot stays empty", lockBug("a release wakes only the first place")],
 ];
 
 for (const [name, { begin, lack }] of Object.entries(ENGINES))
-  testThatNeeds(lack, `${name}: the lock stays exactly full while servers are killed`, async () =>
-    contend(await begin(KV_SERVER)),
-  );
+  for (const limits of variants([MIXED, EQUAL]))
+    testThatNeeds(
+      lack,
+      `${name}: a lock with the limits ${limits} stays exactly full while servers are killed`,
+      async () => contend(await begin(KV_SERVER), limits),
+    );
 
 for (const [name, finding, bug] of variants(BUGS))
   testThatNeeds(ENGINES[name].lack, `${name}: a planted bug is found, because ${finding}`, async () => {

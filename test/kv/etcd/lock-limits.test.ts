@@ -93,7 +93,7 @@ testWithEtcd("after a restore, one barrier keeps all slots closed for the grace 
   assertStatus(await join(caller, "pool", 3, { onlyIfFree: true }), "KV_CONFLICT", /restored/);
   const waiters = await joinMany(caller, "pool", 3, 4);
   assert.equal(await whoHolds(caller, waiters), [false, false, false, false]);
-  assertStatus(await caller.lock("pool"), "KV_INVALID", /limit of 3, .* limit of 1;/);
+  assertStatus(await caller.lock("pool", { onlyIfFree: true }), "KV_INVALID", /limit of 3, .* limit of 1;/);
 
   const http = await new HttpCaller(port!).ready();
   const shown = async (name: string): Promise<unknown> => {

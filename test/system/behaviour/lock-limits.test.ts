@@ -4,7 +4,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_LOCK_LIMIT_MAX, KvV1Client } from "../../../src/kv/gen/kv.ts";
-import { KV_CLIENT, type Outcome, run } from "../../support/child-programs.ts";
+import { KV_CLIENT, type Outcome, run, start } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { HttpCaller, type Json } from "../../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
@@ -70,17 +71,125 @@ const BEHAVIOURS: Record<string, (servers: Servers) => Promise<void>> = {
     assert.ok(granted(await b.lockWait(granted(await join(b, "expiry", 2)).place, WAIT_MS)).held);
   },
 
-  async "another limit is refused with both numbers, until the queue is empty"({ a, b }) {
+  async "a higher limit applies when the last entry with the lower limit has left"({ a, b }) {
+    const old = await joinMany(a, "raised", 2, 1);
+    const raised = await joinMany(b, "raised", 3, 4);
+    assert.equal(
+      raised.map(({ held }) => held),
+      [true, false, false, false],
+    );
+    assert.equal(await holdersOf(a, "raised"), [2, [old[0]!.ticket, raised[0]!.ticket]]);
+    const turns = raised.slice(1, 3).map(({ place }) => b.lockWait(place, WAIT_MS));
+    await waitingCalls(b, 2);
+    await a.delete(T(old[0]!.place));
+    for (const turn of turns) assert.ok(granted(await turn).held);
+    assert.equal(await whoHolds(a, raised), [true, true, true, false]);
+  },
+
+  async "a lower limit applies from its first entry on, and a waiter with it is not overtaken"({
+    a,
+    b,
+    http,
+  }) {
+    const queue = [];
+    for (const limit of [4, 1, 2, 4]) queue.push(granted(await join(a, "lowered", limit)));
+    assert.equal(await whoHolds(b, queue), [true, false, false, false]);
+    const turn = b.lockWait(queue[2]!.place, WAIT_MS);
+    await waitingCalls(b, 1);
+    await a.delete(T(queue[1]!.place));
+    assert.ok(granted(await turn).held);
+    assertStatus(await join(b, "lowered", 4, { onlyIfFree: true }), "KV_CONFLICT");
+    const request = {
+      body: { limit: 9, ttlMs: 600_000, waitMs: 50 },
+      headers: { "idempotency-key": "lowered" },
+    };
+    assert.is(await http.outcome("POST locks/lowered", request), "409 CONFLICT");
+    const shown = (await http.ask("GET locks/lowered")).json;
+    assert.equal([shown.limit, shown.queue.map(({ held }: Json) => held)], [2, [true, true, false]]);
+  },
+
+  async "the command warns when it waits behind another limit"({ a, address }) {
+    for (const [limits, warning] of [
+      [[2, 2], "limit of 3, but it is in use with a limit of 2;"],
+      [[3, 1], "limit of 3, behind a waiter with another limit;"],
+    ] as const) {
+      const queue = [];
+      for (const limit of limits) queue.push(granted(await join(a, "typo", limit)));
+      const job = start([
+        process.execPath,
+        KV_CLIENT,
+        `--server=${address}`,
+        "lock",
+        "typo",
+        "--limit=3",
+        "--ttl=10m",
+        "--",
+        "true",
+      ]);
+      await eventually("the command warns", () => job.stderr().includes(warning) || undefined);
+      for (const { place } of queue) await a.delete(T(place));
+      assert.is((await job.ended).code, 0);
+    }
+  },
+
+  async "an HTTP caller with keepPlace keeps its position through several requests"({ a, http }) {
+    const body = { keepPlace: true, ttlMs: 600_000 };
+    const holder = await http.ask("POST locks/long%20queue", { body });
+    const waiter = await http.ask("POST locks/long%20queue", { body });
+    assert.equal([holder.status, waiter.status, waiter.json.held], [201, 202, false]);
+    const later = granted(await join(a, "long queue", 1));
+    const resume = `POST ${waiter.json.waitUrl.slice("/v1/".length)}`;
+    const turn = eventually(
+      "it holds the lock",
+      async () => (await http.outcome(resume)) === "201" || undefined,
+    );
+    await a.delete(holder.json.place);
+    await turn;
+    const { held, ticket, waitUrl } = (await http.ask(resume)).json;
+    assert.equal(
+      [held, ticket, waitUrl, await whoHolds(a, [later])],
+      [true, waiter.json.ticket, undefined, [false]],
+    );
+    assert.is(await http.outcome("POST locks/long", { body: { ...body, waitMs: 1 } }), "400 INVALID");
+    for (const entry of ["", "1", "a/0000000000000001"])
+      assert.is(await http.outcome(`POST locks/long?entry=${entry}`), "400 INVALID");
+  },
+
+  async "an HTTP caller with keepPlace leaves the queue when it stops asking"({ a, http }) {
+    await join(a, "gone", 1);
+    // On a busy machine, the entry can expire before its first wait.
+    const resume = await eventually("a wait ends with the caller in the queue", async () => {
+      const { waitUrl } = (await http.ask("POST locks/gone", { body: { keepPlace: true, ttlMs: 2_000 } }))
+        .json;
+      const line = `POST ${waitUrl.slice("/v1/".length)}`;
+      const { status, json } = await http.ask(line);
+      return status === 202 && json.waitUrl === waitUrl ? line : undefined;
+    });
+    await eventually(
+      "the entry expires",
+      async () => (await http.ask("GET locks/gone")).json.queue.length === 1 || undefined,
+    );
+    assert.is(await http.outcome(resume), "410 GONE");
+  },
+
+  async "without a wait, another limit is refused with both numbers, until the queue is empty"({ a, b }) {
     const { place } = granted(await join(a, "agreed", 4));
     // A new value does not change the limit.
     await a.put(T(place), "another value");
-    assertStatus(await join(b, "agreed", 2), "KV_INVALID", /limit of 4, .* limit of 2;/);
-    for (const onlyIfFree of [false, true])
-      assertStatus(await b.lock("agreed", { onlyIfFree }), "KV_INVALID", /limit of 4, .* limit of 1;/);
+    assertStatus(
+      await join(b, "agreed", 2, { onlyIfFree: true }),
+      "KV_INVALID",
+      /limit of 4, .* limit of 2;/,
+    );
+    assertStatus(await b.lock("agreed", { onlyIfFree: true }), "KV_INVALID", /limit of 4, .* limit of 1;/);
     await a.txn([{ ops: [{ kind: "KV_OP_DELETE", key: T(place) }] }]);
     assert.equal(await holdersOf(b, "agreed"), [0, []]);
     const plain = granted(await b.lock("agreed"));
-    assertStatus(await join(a, "agreed", 4), "KV_INVALID", /limit of 1, .* limit of 4;/);
+    assertStatus(
+      await join(a, "agreed", 4, { onlyIfFree: true }),
+      "KV_INVALID",
+      /limit of 1, .* limit of 4;/,
+    );
     const second = granted(await join(a, "agreed", 1));
     assert.equal([plain.held, second.held, T(second.behind)], [true, false, T(plain.place)]);
     assert.equal(await holdersOf(b, "agreed"), [1, [plain.ticket]]);

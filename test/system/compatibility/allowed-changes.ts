@@ -85,6 +85,16 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
       "Mount the store with `lookupcache=none`, as `kv_client mount` does.",
     ],
   },
+  "another-limit-waits": {
+    wrongResult:
+      "The limit of a busy lock could not be changed, because every request with another limit failed.",
+    concerns: /lock-limit/,
+    row: [
+      "requests a lock that is in use with another limit, and is willing to wait",
+      "joins the queue instead of getting `INVALID`. [No holder's limit is exceeded](locks.md#limits-above-1). The first such request prevents a downgrade to 1.1.0.",
+      "To be refused, pass a wait of 0. On etcd, upgrade all gateways before you change a limit.",
+    ],
+  },
   "work-fits-memory": {
     wrongResult: "A server accepted requests and connections until it was killed for lack of memory.",
     concerns: /memory|connections|fairness|overload|limits/,

@@ -46,7 +46,37 @@ const NEW_RESOURCES = {
   "etcd_catch_ups: {": "etcd_results: 0, etcd_unread_results: 0, ",
 };
 
+/** The requests with another limit that expect a refusal. They get it only if they do not wait. */
+const OTHER_LIMITS = [
+  {
+    file: "test/system/behaviour/lock-limits.test.ts",
+    released: 'join(b, "agreed", 2)',
+    today: 'join(b, "agreed", 2, { onlyIfFree: true })',
+  },
+  {
+    file: "test/system/behaviour/lock-limits.test.ts",
+    released: "onlyIfFree of [false, true]",
+    today: "onlyIfFree of [true]",
+  },
+  {
+    file: "test/system/behaviour/lock-limits.test.ts",
+    released: 'join(a, "agreed", 4), "KV_INVALID"',
+    today: 'join(a, "agreed", 4, { onlyIfFree: true }), "KV_INVALID"',
+  },
+  {
+    file: "test/system/clients/scenarios/lock-limits.ts",
+    released: "pool 3 → error INVALID",
+    today: "pool 3 no-wait → error INVALID",
+  },
+  {
+    file: "test/system/clients/scenarios/lock-limits.ts",
+    released: `lock pool \${LONG} me → error INVALID`,
+    today: "lock-with-limit pool 1 no-wait → error INVALID",
+  },
+];
+
 export const TEST_EDITS: readonly TestEdit[] = [
+  ...OTHER_LIMITS.map((edit) => ({ cites: "another-limit-waits", ...edit })),
   {
     cites: "queues-keep-their-order",
     file: "test/system/clients/python/test_overload.py",

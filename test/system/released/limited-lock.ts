@@ -10,5 +10,8 @@ export async function holdLimitedLock(kv: KvClient): Promise<string> {
 }
 
 export async function requireLimit(kv: KvClient, name: string): Promise<void> {
-  assert.match((await failureOfClass(KvRefusedError, kv.lock(name))).message, "in use with a limit of 2");
+  assert.match(
+    (await failureOfClass(KvRefusedError, kv.lock(name, { waitMs: 0 }))).message,
+    "in use with a limit of 2",
+  );
 }

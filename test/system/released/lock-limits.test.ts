@@ -42,7 +42,7 @@ test("during a rolling upgrade from 1.0.0, a limit is refused with the reason, a
         await moveLeader(kv.cluster, server.id);
       }
       const refusal = await eventually("the servers know each other's new version", async () => {
-        const { message } = await failureOfClass(Error, kv.lock("jobs", POOL));
+        const { message } = await failureOfClass(Error, kv.lock("jobs", { ...POOL, waitMs: 0 }));
         return message.includes("upgrade all servers first") ? undefined : message;
       });
       assert.match(refusal, /limit of 1, .* limit of 2;/);
@@ -52,32 +52,31 @@ test("during a rolling upgrade from 1.0.0, a limit is refused with the reason, a
 
       const holders = [await kv.lock("jobs", POOL), await kv.lock("jobs", POOL)];
       assert.match(
-        (await failureOfClass(Error, released.lock("jobs"))).message,
+        (await failureOfClass(Error, released.lock("jobs", { waitMs: 0 }))).message,
         /limit of 2, .* limit of 1;/,
       );
-      assert.match(
-        (
-          await failureOfClass(
-            Error,
-            released.lead("jobs", async () => {}),
-          )
-        ).message,
-        /limit of 2/,
+      const leading = released.lead("jobs", () => released.count({ prefix: "jobs/" }));
+      leading.catch(() => {});
+      await eventually(
+        "the candidate waits",
+        async () => (await kv.count({ prefix: "jobs/" })) === 3 || undefined,
       );
       assert.is((await released.holders("jobs").next()).value!.ticket, holders[0]!.ticket);
       for (const { place } of holders) assert.ok((await released.entry(place))!.isLock);
       await released.deleteRange({ prefix: "jobs/", withoutLocks: true });
-      assert.is(await released.count({ prefix: "jobs/" }), 2);
+      assert.is(await released.count({ prefix: "jobs/" }), 3);
+      for (const holder of holders.toReversed()) await holder.release();
+      assert.is(await leading, 1);
     } finally {
       released.close();
     }
   });
 });
 
-test("a backup of a released client keeps the limit, and so does a restart", async () => {
+test("a backup of a released client keeps the limits, and so does a restart", async () => {
   const file = joinPath(scratchDirectory(), "backup.sundial");
   await withCluster({ size: 1 }, async (cluster) => {
-    for (let count = 0; count < 2; count++) await cluster.client().lock("pool", POOL);
+    for (const limit of [3, 2]) await cluster.client().lock("pool", { ...LONG, limit });
     const program = await BASELINE.program("kv_client");
     const { code, stderr } = await run([
       process.execPath,
@@ -96,8 +95,11 @@ test("a backup of a released client keeps the limit, and so does a restart", asy
     server.flags = [];
     server.start();
     const kv = cluster.client();
-    assert.match((await failureOfClass(Error, kv.lock("pool"))).message, /limit of 2, .* limit of 1;/);
-    assert.is((await failureOfClass(Error, kv.lock("pool", { ...POOL, waitMs: 0 }))).name, "KvTakenError");
+    assert.match(
+      (await failureOfClass(Error, kv.lock("pool", { waitMs: 0 }))).message,
+      /limit of 3, .* limit of 1;/,
+    );
+    assert.is((await failureOfClass(Error, kv.lock("pool", { limit: 3, waitMs: 0 }))).name, "KvTakenError");
   });
 });
 
@@ -163,7 +165,11 @@ for (const release of variants(WITHOUT_LIMITS).map((version) => new Release(vers
       for (const gateway of [older, today])
         assert.equal(await whoHolds(gateway, [plain, behind]), [true, false]);
       assert.equal(await holdersOf(today, "pool"), [1, [plain.ticket]]);
-      assertStatus(await join(today, "pool", 3), "KV_INVALID", /limit of 1, .* limit of 3;/);
+      assertStatus(
+        await join(today, "pool", 3, { onlyIfFree: true }),
+        "KV_INVALID",
+        /limit of 1, .* limit of 3;/,
+      );
       await older.delete(T(plain.place));
       assert.ok(granted(await turn).held);
       // The records of the limits are not data.
@@ -175,7 +181,12 @@ for (const release of variants(WITHOUT_LIMITS).map((version) => new Release(vers
       // The random lease ids of an older gateway never pass for a limit.
       for (let count = 0; count < 12; count++) {
         await older.lock(`plain ${count}`);
-        assertStatus(await join(today, `plain ${count}`, 2), "KV_INVALID", /limit of 1,/);
+        assertStatus(
+          await join(today, `plain ${count}`, 2, { onlyIfFree: true }),
+          "KV_INVALID",
+          /limit of 1,/,
+        );
+        assert.not.ok(granted(await join(today, `plain ${count}`, 2)).held);
       }
     },
   );

@@ -2339,7 +2339,7 @@ class KvLockOk:
     held: bool
     # the place lasts at least this long, counted from before the call was sent
     valid_ms: int
-    # the place just ahead in the queue; empty if this one is first, or if the lock's
+    # the place just ahead in the queue; empty if this one is first, or if its
     # limit is above 1
     behind: KvKey
     # the store's revision; watch from revision + 1 to see the place ahead released
@@ -2409,11 +2409,13 @@ def write_kv_lock_res(w: xdr.Writer, v: KvLockRes) -> None:
 # with a limit of 1. Wait, renew and release as described above. Tickets do not order simultaneous holders, so a
 # resource that rejects lower tickets would reject valid holders. The check for the key of the place still works.
 #
-# All places of a queue have the same limit. Both calls return KV_INVALID while the queue has another one.
+# Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and below the limit
+# of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit. A gateway of
+# release 1.1.0, or a cluster that has such a server, also does so without only_if_free.
 # KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
 # KV_TIME_AND_AUTHOR is on.
 #
-# An older gateway adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
+# A gateway before 1.1.0 adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
 # a gateway also answers KV_LOCK_WAIT as if every limit were 1.
 KV_LOCK_LIMIT_MAX: Final = 256
 
@@ -2471,7 +2473,8 @@ def write_kv_lock_holders_args(w: xdr.Writer, v: KvLockHoldersArgs) -> None:
 
 @dataclass(slots=True)
 class KvLockHoldersOk:
-    # 0 if the lock is free or its limit is unknown
+    # the lowest among the holders; 0 if the lock is free or its limit is
+    # unknown
     limit: int
     # of the holders, in the order of the queue
     tickets: list[KvRevision]

@@ -1,6 +1,9 @@
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
+import { WHOLE_STORE } from "../../../kv/client/keys/scope.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { lockHolders } from "../../../kv/client/locks/lock-queue.ts";
+import { LockWaiter } from "../../../kv/client/locks/lock-waiter.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
@@ -68,11 +71,16 @@ export async function acquireLock(
   const kv = context.connect();
   const name = parseData(nameText, options.hex);
   const cancellation = new AbortController();
-  const acquiring = kv.lock(name, {
-    ...wanted,
-    ...options.limit,
-    signal: cancellation.signal,
-  });
+  const waiter = new LockWaiter(
+    kv.core,
+    name,
+    { ...wanted, ...options.limit, signal: cancellation.signal },
+    WHOLE_STORE,
+  );
+  const { limit = 1 } = wanted;
+  // Older servers and users without read permission get no warning.
+  waiter.onQueued = (ticket) => void warnOfOtherLimit(context, kv, { name, ticket, limit }).catch(() => {});
+  const acquiring = waiter.acquire();
   // Check for data under the lock's prefix in the background. Ignore failures, which occur on older servers and without
   // read permission.
   warnIfPrefixHasData(context, kv, name).catch(() => {});
@@ -81,6 +89,20 @@ export async function acquireLock(
   cancellation.abort();
   await acquiring.then((late) => late.release()).catch(() => {});
   return undefined;
+}
+
+/** Warns if a queue entry waits behind another limit, which may be a typing error. */
+async function warnOfOtherLimit(
+  { note, options }: CommandContext,
+  kv: KvClient,
+  { name, ticket, limit }: { readonly name: Uint8Array; readonly ticket: number; readonly limit: number },
+): Promise<void> {
+  const { tickets, limit: current } = await lockHolders(kv.core, name);
+  if (tickets.length === 0 || tickets.includes(ticket)) return;
+  const waiting = `warning: waiting for the lock ${quoteData(name, options.hex)} with a limit of ${limit}`;
+  const advice = "unless you are changing the limit, pass the same --limit everywhere";
+  if (current !== limit) await note(`${waiting}, but it is in use with a limit of ${current}; ${advice}`);
+  else if (tickets.length < limit) await note(`${waiting}, behind a waiter with another limit; ${advice}`);
 }
 
 async function warnIfPrefixHasData(

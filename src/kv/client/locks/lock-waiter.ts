@@ -30,6 +30,8 @@ import { WaiterRoute } from "./waiter-route.ts";
 
 /** One call of `KvClient.lock`. However it ends, it either returns the lock or leaves the queue. */
 export class LockWaiter {
+  /** Called with the fencing token of a new queue entry that has to wait. */
+  onQueued: ((ticket: number) => void) | undefined;
   private readonly core: ClientCore;
   private readonly scope: KeyScope;
   private readonly request: LockRequest;
@@ -131,6 +133,7 @@ export class LockWaiter {
     this.claim.place = entry.place;
     this.isBehindHolder = !entry.held;
     try {
+      if (!entry.held) this.onQueued?.(entry.ticket);
       const granted = { since, validMs: entry.validMs };
       const held = entry.held && isFresh(core.world, granted) ? granted : await this.pollUntilHeld(entry);
       this.stop.signal.throwIfAborted();

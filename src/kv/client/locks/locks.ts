@@ -36,8 +36,9 @@ export interface KvLockOptions extends KvCallOptions {
   /** A value that other clients can read, such as the leader's name in an election. Default: empty. */
   readonly value?: KvBytes | undefined;
   /**
-   * How many clients can hold the lock at once, from 1 to 256. Default: 1. A request fails with `INVALID` while the lock
-   * is in use with another limit. Fencing tokens do not order simultaneous holders.
+   * How many clients can hold the lock at once, from 1 to 256. Default: 1. The lowest limit among the holders
+   * applies. With a `waitMs` of 0, a request fails with `INVALID` while the lock is in use with
+   * another limit. Fencing tokens do not order simultaneous holders.
    */
   readonly limit?: number | undefined;
 }

@@ -7,7 +7,7 @@ import type { KvContext } from "../../protocol/handlers.ts";
 import { lockOf, placesOf } from "../../protocol/lease.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { ChangeWaiters, Interest } from "../node/change-waiters.ts";
-import { frontOfQueue, holdsLock, limitAt } from "../state/locks.ts";
+import { holdingKeys, holdsLock, limitAt } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 export interface LimitedQueueParts {
@@ -27,8 +27,8 @@ interface WatchedQueue {
 }
 
 /**
- * Wakes the waiters of locks whose limit is above 1 (ADR 58). Any holder can make room, so a waiter cannot watch a
- * single key. The server watches each queue once, and after a deletion wakes the calls of the first `limit` places.
+ * Wakes the lock waiters whose limit is above 1 (ADR 58). Any holder can make room, so a waiter cannot watch a
+ * single key. The server watches each queue once, and after a deletion wakes the calls of the holders.
  * This never grants a lock: the woken call checks its own position.
  */
 export class LimitedQueues {
@@ -103,20 +103,10 @@ export class LimitedQueues {
       const { kind } = await waiters.wait(interest, machine.store.revision + 1, KV_WAIT_MAX_MS, onUnused);
       if (kind === "stopping" || kind === "noLeader" || kind === "behind") break;
       wakeCalls(queue, deleted.splice(0));
-      wakeCalls(queue, this.holdersOf(queue));
+      wakeCalls(queue, holdingKeys(machine, queue.name).map(toLatin1));
     }
     this.queues.delete(name);
     wakeCalls(queue, queue.calls.keys());
-  }
-
-  private holdersOf({ name, calls }: WatchedQueue): string[] {
-    const { machine } = this.parts;
-    // Take the limit from any waiter that exists, because all places of a queue have the same limit.
-    for (const place of calls.keys()) {
-      const limit = limitAt(machine, Buffer.from(place, "latin1"));
-      if (limit !== undefined) return frontOfQueue(machine, name, limit).map(toLatin1);
-    }
-    return [];
   }
 }
 

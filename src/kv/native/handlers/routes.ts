@@ -28,11 +28,12 @@ import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { userOf } from "./caller.ts";
 import { readerOf } from "./late-reads.ts";
+import { MixedLimits, type MixedLimitsParts } from "./mixed-limits.ts";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
 
-export interface RouteParts extends AnswerHeaderParts {
+export interface RouteParts extends AnswerHeaderParts, MixedLimitsParts {
   readonly raft: Pick<Raft, "term" | "role">;
   readonly machine: StateMachine;
   readonly writes: Pick<WriteQueue, "submitFor">;
@@ -53,9 +54,10 @@ export interface RouteParts extends AnswerHeaderParts {
  */
 export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   const answer = (result: unknown): unknown => ({ header: answerHeader(parts), result });
+  const mixedLimits = new MixedLimits(parts);
   return handlersFrom((name) => {
     const { problem } = PROCEDURES[name];
-    const handler = handlerFor(name, answers, parts);
+    const handler = handlerFor(name, answers, parts, mixedLimits);
     if (problem === undefined) return handler;
     return (args, context) => {
       const found = problem(args as never, parts.limits);
@@ -64,7 +66,12 @@ export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   });
 }
 
-function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
+function handlerFor(
+  name: KvName,
+  answers: KvAnswers,
+  parts: RouteParts,
+  mixedLimits: MixedLimits,
+): AnyHandler {
   const { writes, reads } = parts;
   const { route, call, since, again, frees } = PROCEDURES[name];
   if (isWrite(name)) {
@@ -77,6 +84,7 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
       | ((args: ArgsOf<WriteName>) => number | undefined)
       | undefined;
     const written = { proc: call.proc, since };
+    const isLock = joinsLockQueue(name);
     const submit = (args: ArgsOf<WriteName>, context: KvContext, rightsVersion: number): unknown => {
       const { argBytes } = context;
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
@@ -85,7 +93,11 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
       const exactlyOnce = again === "sameEnd" || ("session" in args && hasSession(args));
       const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
       const user = userOf(context, parts.machine.access);
-      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, user);
+      const reply =
+        isLock && parts.raft.role === "leader"
+          ? mixedLimits.admit(args as ArgsOf<"lock">, answered)
+          : answered;
+      return writes.submitFor(reply, procedure, argBytes, exactlyOnce, rightsVersion, user);
     };
     return (args, context) => {
       const { rightsVersion = parts.machine.access.version } = context;
@@ -182,8 +194,11 @@ function refusalOfLease(
   { machine, leaseCapacity }: RouteParts,
 ): LeaseRefusal | undefined {
   if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
-  const isLock = name === "lock" || name === "lockWithLimit";
-  return isLock && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
+  return joinsLockQueue(name) && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
+}
+
+function joinsLockQueue(name: WriteName): boolean {
+  return name === "lock" || name === "lockWithLimit";
 }
 
 function isApplied({ sessions }: StateMachine, args: ArgsOf<WriteName>): boolean {

@@ -1,6 +1,7 @@
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import type { KvTxnArgs } from "../../gen/kv.ts";
 import {
+  KV_LOCK_LIMIT_MAX,
   type KvLockArgs,
   type KvLockHoldersOk,
   type KvLockOk,
@@ -11,6 +12,7 @@ import {
 import { StoreLeaseKind, storeTxnCodec } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
 import type { KeySpan, Problem } from "../../protocol/arguments.ts";
+import { MIXED_LIMITS_LEVEL } from "../../protocol/feature-level.ts";
 import {
   amongPlaces,
   belongsToQueue,
@@ -25,7 +27,7 @@ import {
   startOfPlaces,
 } from "../../protocol/lease.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
-import { PLACE_LOST, refusalOfPlace } from "../../protocol/model/locks.ts";
+import { holderCount, holdsBehind, PLACE_LOST, refusalOfPlace } from "../../protocol/model/locks.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
@@ -40,7 +42,7 @@ type Queues = Pick<LeasedState, "store" | "leases">;
 
 const FIRST = new Uint8Array(0);
 
-/** Adds an entry at the end of a lock's queue. It holds the lock if the queue was shorter than the limit. */
+/** Adds an entry at the end of a lock's queue. */
 export function takePlace(
   state: LeasedState & { readonly featureLevel: number },
   args: LockArgs,
@@ -50,17 +52,19 @@ export function takePlace(
   const { start, end } = queueOf(args.name);
   const key = nearest(store, start, end, false);
   const firstLimit = key && limitAt(state, key);
-  const hasRoom = limit > 1 && store.count({ start, end }) < limit;
+  const hasRoom = limit > 1 && hasRoomBehind(state, args.name, end, limit);
+  const needsSameLimit = args.onlyIfFree || state.featureLevel < MIXED_LIMITS_LEVEL;
   const refused = refusalOfPlace(
     args,
-    key && { key, isPlace: firstLimit !== undefined, limit: firstLimit },
+    key && { key, isPlace: firstLimit !== undefined, limit: needsSameLimit ? firstLimit : undefined },
     hasRoom,
   );
   if (refused !== undefined) return refused;
   if (leases.lockEntryCount >= lockEntriesLimit(state)) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
   const ticket = store.revision + 1;
   const place = placeOf(args.name, ticket);
-  const ok = { ...standing(store, place, limit), ticket, validMs: args.ttlMs, revision: ticket };
+  const position = key === undefined ? { place, held: true, behind: FIRST } : standing(state, place, limit);
+  const ok = { ...position, ticket, validMs: args.ttlMs, revision: ticket };
   return new Effect({ status: KvStatus.KV_OK, ok }, () => {
     const { revision } = store.put(place, args.value);
     if (revision !== ticket)
@@ -75,28 +79,60 @@ export function takePlace(
  */
 export function holdsLock(state: Queues, place: Uint8Array): boolean {
   const limit = limitAt(state, place);
-  return limit !== undefined && standing(state.store, place, limit).held;
+  return limit !== undefined && standing(state, place, limit).held;
 }
 
-/** Returns the limit of the lock that `key` is an entry of, or undefined if it is no lock entry. */
+/** Returns the limit of the entry at `key`, or undefined if it is no lock entry. */
 export function limitAt(state: Queues, key: Uint8Array): number | undefined {
   const lease = placeAt(state, key);
   return lease && limitOf(lease);
 }
 
 /** Returns the first keys of a lock's queue, as views that are valid until the store changes. */
-export function frontOfQueue({ store }: Queues, name: Uint8Array, limit: number): Uint8Array[] {
+function frontOfQueue({ store }: Queues, name: Uint8Array, limit: number): Uint8Array[] {
   const search = store.search({ ...placesOf(name), limit, revision: store.revision });
   search.advance(Number.POSITIVE_INFINITY);
   return search.keys().items;
 }
 
-export function holdersOf(state: Queues, name: Uint8Array): KvLockHoldersOk {
+/** Returns the limit of the first key in a lock's queue, or undefined if that is missing or no lock entry. */
+export function firstLimitOf(state: Queues, name: Uint8Array): number | undefined {
   const [first] = frontOfQueue(state, name, 1);
-  const limit = first && limitAt(state, first);
-  if (limit === undefined) return { limit: 0, tickets: [] };
-  const leases = frontOfQueue(state, name, limit).map((key) => placeAt(state, key));
-  return { limit, tickets: leases.filter((lease) => lease !== undefined).map(ticketOf) };
+  return first && limitAt(state, first);
+}
+
+/** Returns the keys that fill a lock's slots, as views that are valid until the store changes. */
+export function holdingKeys(state: Queues, name: Uint8Array): Uint8Array[] {
+  const keys = frontOfQueue(state, name, firstLimitOf(state, name) ?? KV_LOCK_LIMIT_MAX);
+  return keys.slice(0, holderCount(limitsOf(state, name, keys)));
+}
+
+export function holdersOf(state: Queues, name: Uint8Array): KvLockHoldersOk {
+  if (firstLimitOf(state, name) === undefined) return { limit: 0, tickets: [] };
+  const leases = holdingKeys(state, name)
+    .map((key) => placeAt(state, key))
+    .filter((lease) => lease !== undefined);
+  return { limit: Math.min(...leases.map(limitOf)), tickets: leases.map(ticketOf) };
+}
+
+/**
+ * Returns the limits of keys in a lock's queue. A key that is no entry of this lock fills a slot, but sets no limit.
+ * Below `MIXED_LIMITS_LEVEL`, every result is therefore the same as on a server that only counts the keys.
+ */
+function limitsOf(state: Queues, name: Uint8Array, keys: readonly Uint8Array[]): number[] {
+  const queue = queueOf(name);
+  return keys.map(
+    (key) => (belongsToQueue(key, queue) ? limitAt(state, key) : undefined) ?? KV_LOCK_LIMIT_MAX,
+  );
+}
+
+/** Whether an entry with this limit holds the lock behind the queue's keys that sort before `end`. */
+function hasRoomBehind(state: Queues, name: Uint8Array, end: Uint8Array, limit: number): boolean {
+  const ahead = state.store.count({ start: startOfPlaces(name), end });
+  if (ahead === 0) return true;
+  // Most waiters of a long queue need no look at the other limits.
+  if (ahead >= limit) return false;
+  return holdsBehind(limitsOf(state, name, frontOfQueue(state, name, ahead)), limit);
 }
 
 /** Renews the caller's entry in a lock's queue, and reports whether it holds the lock. */
@@ -105,7 +141,7 @@ export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decisi
   if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
   const { store, leases, logTimeMs } = state;
   const times = { ticket: ticketOf(lease), validMs: lease.ttlMs, revision: store.revision };
-  const ok = { ...standing(store, Uint8Array.from(place), limitOf(lease)), ...times };
+  const ok = { ...standing(state, Uint8Array.from(place), limitOf(lease)), ...times };
   return new Effect({ status: KvStatus.KV_OK, ok }, () => leases.renew(lease, logTimeMs));
 }
 
@@ -170,15 +206,12 @@ function placeAt({ store, leases }: Queues, key: Uint8Array): Lease | undefined 
 }
 
 function standing(
-  store: MvccStore,
+  state: Queues,
   place: Uint8Array,
   limit: number,
 ): Pick<KvLockOk, "place" | "held" | "behind"> {
-  if (limit > 1) {
-    const ahead = store.count({ start: startOfPlaces(lockOf(place)), end: place });
-    return { place, held: ahead < limit, behind: FIRST };
-  }
-  const behind = placeBefore(store, place);
+  if (limit > 1) return { place, held: hasRoomBehind(state, lockOf(place), place, limit), behind: FIRST };
+  const behind = placeBefore(state.store, place);
   return { place, held: behind === undefined, behind: behind ?? FIRST };
 }
 
@@ -201,7 +234,7 @@ function nearest(
 
 /**
  * Returns the lease id for a lock holder or waiter: the revision that created its key. Clients use random ids. A
- * revision never needs the first byte, which holds the lock's limit minus 1 (ADR 58).
+ * revision never needs the first byte, which holds the entry's limit minus 1 (ADR 58).
  */
 function idOfPlace(ticket: number, limit: number): string {
   const bytes = Buffer.alloc(8);

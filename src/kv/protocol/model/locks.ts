@@ -10,12 +10,31 @@ export const PLACE_LOST =
 /** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
+/**
+ * Returns how many entries at the front of a queue hold the lock. An entry holds it if the number of entries ahead is
+ * below its own limit, and below the limit of each of them. No holder therefore sees its own limit exceeded.
+ * @param limits  the limits of the first entries, in the order of the queue
+ */
+export function holderCount(limits: readonly number[]): number {
+  let lowest = Number.POSITIVE_INFINITY;
+  for (const [ahead, limit] of limits.entries()) {
+    lowest = Math.min(lowest, limit);
+    if (ahead >= lowest) return ahead;
+  }
+  return limits.length;
+}
+
+/** Whether an entry with this limit holds the lock behind entries with the limits `ahead`. */
+export function holdsBehind(ahead: readonly number[], limit: number): boolean {
+  return holderCount([...ahead, limit]) > ahead.length;
+}
+
 /** The first key in the range of a lock's queue. */
 export interface QueueHead {
   readonly key: Uint8Array;
   /** Whether the key has the lease of a lock entry. */
   readonly isPlace: boolean;
-  /** The limit of the queue's entries. If it is undefined, a request with any limit may join. */
+  /** The limit that the request must have. If it is undefined, a request with any limit may join. */
   readonly limit?: number | undefined;
 }
 

@@ -14,7 +14,7 @@ import {
 import { StoreLeaseKind } from "../../../../src/kv/gen/store.ts";
 import type { Command } from "../../../../src/kv/native/state/command.ts";
 import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
-import { LATE_TWINS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { LATE_TWINS_LEVEL, MIXED_LIMITS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { ArgsOf, WriteName } from "../../../../src/kv/protocol/procedures.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
 import { ModelStamps } from "./model-stamps.ts";
@@ -161,8 +161,10 @@ export class Model {
         !(first.lease?.startsWith("p") && key!.length === name.length + 1 + TICKET_DIGITS)
       )
         return refused(KV_INVALID);
-      if (first !== undefined && limitOf(first.lease!) !== limit) return refused(KV_INVALID);
-      if (queue.length >= limit && onlyIfFree) return refused(KV_CONFLICT);
+      const needsSameLimit = onlyIfFree || this.level < MIXED_LIMITS_LEVEL;
+      if (needsSameLimit && first !== undefined && limitOf(first.lease!) !== limit)
+        return refused(KV_INVALID);
+      if (onlyIfFree && !hasRoom(queue, name.length + 1 + TICKET_DIGITS, limit)) return refused(KV_CONFLICT);
       const ticket = (state.revision + 1).toString(16).padStart(TICKET_DIGITS, "0");
       const place = `${text(name)}/${ticket}`;
       const lease = leaseName(Buffer.from(ticket, "hex").fill(limit - 1, 0, 1), true);
@@ -184,7 +186,7 @@ export class Model {
         ok: {
           place,
           ticket,
-          held: ahead.length < limit,
+          held: hasRoom(ahead, place.length, limit),
           validMs: this.renew(lease),
           behind: bytes(behind),
           revision,
@@ -261,6 +263,16 @@ export class Model {
     this.state.rights = rights;
     return { status: KV_OK, rightsVersion: ++this.state.rightsVersion };
   }
+}
+
+/** Whether an entry holds its lock behind these keys. Among them, the lock's entries have keys of `placeLength`. */
+function hasRoom(
+  ahead: readonly [string, { readonly lease?: string | undefined }][],
+  placeLength: number,
+  limit: number,
+): boolean {
+  const entries = ahead.filter(([key, { lease }]) => key.length === placeLength && lease?.startsWith("p"));
+  return ahead.length < limit && entries.every(([, { lease }]) => ahead.length < limitOf(lease!));
 }
 
 /** Returns the limit of a lock from the name of an entry's lease, whose id begins with the limit minus 1. */

@@ -11,20 +11,20 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "lock with a limit: one waiter too many holds it",
     file: "src/kv/native/state/locks.ts",
-    find: "held: ahead < limit,",
-    replace: "held: ahead <= limit,",
+    find: "if (ahead >= limit) return false;",
+    replace: "if (ahead >= limit) return ahead === limit;",
   },
   {
-    name: "lock with a limit: a request with another limit joins the queue",
+    name: "lock with a limit: an entry ignores the limits ahead of it",
     file: "src/kv/protocol/model/locks.ts",
-    find: "first.limit !== undefined && first.limit !== limit",
-    replace: "false",
+    find: "lowest = Math.min(lowest, limit);",
+    replace: "lowest = limit;",
   },
   {
     name: "lock with a limit: a release wakes only the first place",
     file: "src/kv/native/handlers/limited-queues.ts",
-    find: "frontOfQueue(machine, name, limit)",
-    replace: "frontOfQueue(machine, name, 1)",
+    find: "holdingKeys(machine, queue.name)",
+    replace: "holdingKeys(machine, queue.name).slice(0, 1)",
   },
   {
     name: "lock with a limit: a holder's range deletion includes the holders ahead",

@@ -11,7 +11,7 @@ const SEEDS = 40;
 const FINDINGS: readonly (readonly [bug: string, violation: RegExp])[] = [
   ["a release wakes only the first place", /no slot stays empty/],
   ["one waiter too many holds it", /hold the lock at once/],
-  ["a request with another limit joins the queue", /hold the lock at once|the ticket \d+ follows/],
+  ["an entry ignores the limits ahead of it", /hold the lock at once|the ticket \d+ follows/],
   ["a holder's range deletion includes the holders ahead", /hold the lock at once|too long/],
 ];
 

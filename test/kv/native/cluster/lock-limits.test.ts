@@ -3,7 +3,12 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
-import { FEATURE_LEVEL, LOCK_LIMIT_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import {
+  FEATURE_LEVEL,
+  LOCK_LIMIT_LEVEL,
+  MIXED_LIMITS_LEVEL,
+  STAMP_LEVEL,
+} from "../../../../src/kv/protocol/feature-level.ts";
 import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
@@ -82,6 +87,31 @@ simulated("only a limit above 1 raises the feature level", async ({ cluster, kv 
   await kv.lock("pool", { limit: 2 });
   assert.is(cluster.leader!.machine.featureLevel, LOCK_LIMIT_LEVEL);
 });
+
+simulated(
+  "only a request that may wait behind another limit prevents a downgrade to 1.1.0",
+  async ({ cluster, kv }) => {
+    await (await kv.lock("pool", { limit: 2 })).release();
+    await Promise.all([kv.lock("pool", { limit: 3 }), kv.lock("pool", { limit: 3 }), kv.lock("plain")]);
+    await failureOfClass(Error, kv.lock("pool", { limit: 4, waitMs: 0 }));
+    assert.is(cluster.leader!.machine.featureLevel, LOCK_LIMIT_LEVEL);
+    assert.is((await failureOfClass(Error, kv.lock("pool", { waitMs: 500 }))).name, "KvTakenError");
+    assert.is(cluster.leader!.machine.featureLevel, MIXED_LIMITS_LEVEL);
+  },
+);
+
+for (const limits of [
+  [2, 3],
+  [1, 2],
+  [2, 1],
+])
+  simulated(
+    `a cluster's first requests can have the limits ${limits} at the same time`,
+    async ({ cluster, kv }) => {
+      await Promise.all(limits.map((limit) => kv.withLock("pool", async () => {}, { limit })));
+      assert.is(cluster.leader!.machine.featureLevel, MIXED_LIMITS_LEVEL);
+    },
+  );
 
 test("neither a limit nor URI users turn on the recording of times and authors", async () => {
   const cluster = await SimulatedCluster.start({ servers: 1, level: STAMP_LEVEL - 1 });

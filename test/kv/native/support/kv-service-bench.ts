@@ -129,7 +129,7 @@ export class KvServiceBench {
       },
       clock: new ProcessClock(this.clock, 0),
       changes: { change: notAsked, moveLeader: notAsked },
-      levels: { isWaiting: false },
+      levels: { isWaiting: false, reachForWrite: async () => undefined },
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
       leaseCapacity: new LeaseCapacity({ machine: this.machine, limitBytes: () => this.leaseMemoryBytes }),
       quota: new Quota(this.machine),

@@ -9,7 +9,11 @@ export async function useLockLimit(address: string): Promise<void> {
   const second = await kv.lock("two-holders", options);
   assert.ok(first.isHeld && second.isHeld);
   await assert.rejects(kv.lock("two-holders", { ...options, waitMs: 0 }), KvTakenError);
-  await assert.rejects(kv.lock("two-holders"), KvRefusedError, "all holders must use the same limit");
+  await assert.rejects(
+    kv.lock("two-holders", { waitMs: 0 }),
+    KvRefusedError,
+    "all holders must use the same limit",
+  );
 
   await first.release();
   assert.ok(await kv.withLock("two-holders", async () => second.isHeld, options));
