@@ -697,7 +697,8 @@ components:
             type: string,
             description: "POST to this URL to renew the lock, and DELETE it to release the lock.",
           }
-        waitUrl: { type: string, description: POST to this URL to keep waiting. Present only with status 202. }
+        waitUrl:
+          { type: string, description: POST to this URL to keep waiting. Present only with status 202. }
     Problem:
       type: object
       required: [title, status, code, detail]
@@ -844,7 +845,8 @@ components:
       properties:
         name: { type: string }
         nameHex: { $ref: "#/components/schemas/Hex" }
-        limit: { type: integer, description: The lowest limit among the holders. Present only if it is above 1. }
+        limit:
+          { type: integer, description: The lowest limit among the holders. Present only if it is above 1. }
         more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array
