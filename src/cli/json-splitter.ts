@@ -156,7 +156,9 @@ export class JsonSplitter {
       const { message } = error as Error;
       const offset = Number(/ at position (\d+)/.exec(message)?.[1] ?? 0);
       const linesBefore = text.slice(0, offset).split(/\r\n|\r|\n/).length - 1;
-      throw new LineError(line + linesBefore, `this is not JSON: ${syntaxProblem(text, message)}`);
+      const { objects } = this.options;
+      const advice = objects === undefined ? "" : `; ${objects.advice}`;
+      throw new LineError(line + linesBefore, `this is not JSON: ${syntaxProblem(text, message)}${advice}`);
     }
   }
 

@@ -36,10 +36,10 @@ const STANDARD_TAG_PREFIX = "tag:yaml.org,2002:";
 const TYPE_TAGS = [...STRING_TAGS, "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map"];
 const MERGE_KEY = "<<";
 
-const STARTS_LIKE_JSON = /^\s*(?:\{|\/[/*])/;
+const STARTS_LIKE_JSON = /^\s*(?:\{(?!\{)|\/[/*])/;
 /** Matches a comment in unquoted text. JSON has its paths and patterns in quotes, but YAML need not. */
 const COMMENT_IN_JSON = /(?<!:)\/\/|\/\*/;
-const COMMENT_IN_YAML = /^\/[/*]\s/;
+const COMMENT_IN_YAML = /(?:^|\s)(?:\/\/|\/\*+)\s/;
 const NOT_A_COMMENT =
   "// and /* start no comment in YAML, so the text becomes part of a key or value (use --format=json, or start comments with #)";
 
@@ -55,7 +55,9 @@ export function parseYaml(
   const lines = new LineCounter();
   const document = chosenDocument(text, lines, position);
   if (document === undefined) return undefined;
-  const comment = STARTS_LIKE_JSON.test(text) ? COMMENT_IN_JSON : COMMENT_IN_YAML;
+  const isLikeJson =
+    STARTS_LIKE_JSON.test(text) || (isMap(document.contents) && document.contents.flow === true);
+  const comment = isLikeJson ? COMMENT_IN_JSON : COMMENT_IN_YAML;
   const root = new Converter(lines, warnings, comment).convert(document.contents, 1);
   return root.kind === "null" ? undefined : root;
 }
@@ -71,7 +73,10 @@ function chosenDocument(
   for (const document of documentsOf(text, lines)) {
     count += 1;
     const [error] = document.errors;
-    if (error !== undefined) throw notYaml(text, lines.linePos(error.pos[0]).line, error.message);
+    if (error !== undefined) {
+      const advice = error.code === "BAD_SCALAR_START" ? "; write the value in quotes" : "";
+      throw notYaml(text, lines.linePos(error.pos[0]).line, error.message + advice);
+    }
     const isWanted = position === undefined ? hasContent(document) : count === position;
     if (!isWanted) continue;
     if (chosen !== undefined)
@@ -200,6 +205,8 @@ class Converter {
     const converted = this.convert(key, line);
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
+    if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("//"))
+      this.warnings.add(NOT_A_COMMENT, line);
     if (isScalar(key)) return key.source;
     if ("text" in converted && converted.kind !== "null") return converted.text;
     throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");

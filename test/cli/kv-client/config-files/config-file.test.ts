@@ -171,6 +171,7 @@ test("a mistake is named with its line", async () => {
     ["yaml", "a: 1\n---\nb: 2", 2, /second YAML document/],
     ["yaml", "---\na: 1\n...\nb: 2", 4, /second YAML document/],
     ["yaml", "a:\n\tb: 1", 2, /not YAML: Tabs/],
+    ["yaml", "a: @project.version@", 1, /write the value in quotes/],
     ["yaml", "a:\n\u00a0\u00a0b: 1", 2, /indented with a no-break space/],
     ["yaml", "a: 1\nb:\u00a02\nc: 3", 2, /has a no-break space/],
     ["json", "```json\n{}\n```", 1, /Markdown/],
@@ -231,6 +232,9 @@ test("a JSON comment that YAML takes for text gets a warning, but a path does no
     '{\n"port": 80//http\n}',
     '{"ports": [\n// http\n80]}',
     "port: 80\n// host: a",
+    "port: 80\n//host: a",
+    "host: a\nport: 80 // http",
+    '# header\n{/** http */ "port": 80}',
   ])
     assert.match((await warningsOf("yaml", text)).join(), /^file:2: .*--format=json/, text);
   for (const text of ["a: [/*, src/*, //cdn]\n/*: b", '{"//": "/* a */", url: http://a}'])

@@ -87,7 +87,7 @@ test("a mistake is named with its line", async () => {
   for (const [bad, line, problem] of [
     ['{"key":"a","value":"b}\n', 2, /a " is missing/],
     [`{"key":"a","value":"b"\n${good}`, 2, /a } is missing/],
-    ['{"key":"a",\n"value":"b",}', 3, /not JSON/],
+    ['{"key":"a",\n"value":"b",}', 3, /not JSON.*--format=json/],
     ['{“key”:"a"}', 2, /typographic/],
     ['{"key":"a","value":5}', 2, /value in quotes/],
     ['{"key":"a","valeu":""}', 2, /unexpected field "valeu"/],
