@@ -9,16 +9,27 @@ export function mountsStartingWith(path: string): string[] {
     .filter((line) => line.split(" ")[1]?.startsWith(prefix));
 }
 
-/** Returns each mount point with the device number and the type of its file system, in the order of the mount table. */
-export function mountedDevices(): { path: Buffer; device: string; type: string }[] {
+/** A line of the mount table. See proc_pid_mountinfo(5). */
+export interface MountedDevice {
+  readonly id: string;
+  readonly parentId: string;
+  readonly device: string;
+  /** The directory of the file system that appears at `path`, as the table spells it. */
+  readonly subtree: string;
+  readonly path: Buffer;
+  readonly type: string;
+}
+
+/** Returns the mounts in the order of the mount table. */
+export function mountedDevices(): MountedDevice[] {
   const lines = readOrEmpty("/proc/self/mountinfo", "latin1").split("\n").filter(Boolean);
   return lines.map((line) => {
-    const [, , device = "", , escaped = ""] = line.split(" ", 5);
+    const [id = "", parentId = "", device = "", subtree = "", escaped = ""] = line.split(" ", 5);
     const path = escaped.replace(/\\([0-7]{3})/g, (_, octal) =>
       String.fromCharCode(Number.parseInt(octal, 8)),
     );
     const [type = ""] = line.slice(line.indexOf(" - ") + " - ".length).split(" ", 1);
-    return { path: Buffer.from(path, "latin1"), device, type };
+    return { id, parentId, device, subtree, path: Buffer.from(path, "latin1"), type };
   });
 }
 

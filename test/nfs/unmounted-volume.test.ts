@@ -19,24 +19,30 @@ import { NfsCaller, statusOf, withNfs } from "./support.ts";
 const LACK = enterNamespaces();
 const PORT = 22_049;
 
-/** Creates a volume and its mount point, which both have the directory `exported`. */
-function createVolume(exported: string) {
+/**
+ * Creates a volume and its mount point, which both have the directory `exported`.
+ * @param covered  a directory of the mount point that is a mount itself
+ */
+function createVolume(exported: string, covered?: string) {
   const volume = scratchDirectory();
   const point = scratchDirectory();
   for (const top of [volume, point]) mkdirSync(join(top, exported), { recursive: true });
+  const lower = covered && join(point, covered);
+  if (lower) execFileSync("mount", ["--bind", lower, lower]);
   return {
+    unmountCovered: () => lower && execFileSync("umount", ["--lazy", lower]),
     path: join(point, exported),
     mount: () => execFileSync("mount", ["--bind", volume, point]),
     unmount: () => execFileSync("umount", ["--lazy", point]),
   };
 }
 
-for (const exported of [".", "below"])
+for (const [exported, covered] of [["."], ["below"], [".", "."], ["below", "."], ["below", "below"]] as const)
   testThatNeeds(
     LACK,
-    `the directory ${exported} of a volume is served only while that is mounted`,
+    `the directory ${exported} of a volume over ${covered ? `a mount at ${covered}` : "no mount"} is served only while that is mounted`,
     async () => {
-      const { path, mount, unmount } = createVolume(exported);
+      const { path, mount, unmount, unmountCovered } = createVolume(exported, covered);
       const errors: unknown[] = [];
       mount();
       await withNfs(
@@ -54,6 +60,7 @@ for (const exported of [".", "below"])
             assert.instance(await nfs.file(root, "lost").catch((error) => error), Error);
             assert.equal(readdirSync(path), []);
             assert.is(errors.length, outages);
+            if (outages === 2) unmountCovered();
             mount();
             assert.equal(await nfs.names(root), ["kept"]);
             assert.is(await nfs.text(file), "text");
@@ -64,7 +71,7 @@ for (const exported of [".", "below"])
   );
 
 testThatNeeds(LACK, "a restarted process waits for a volume that was mounted after the start", async () => {
-  const { path, mount, unmount } = createVolume(".");
+  const { path, mount, unmount, unmountCovered } = createVolume(".", ".");
   const server = start([process.execPath, NFSD, path, "--writable", `--port=${PORT}`]);
   const untilReports = (count: number) =>
     until(() => server.stderr().match(/was unmounted/g)?.length === count, `report ${count} of the loss`);
@@ -85,6 +92,7 @@ testThatNeeds(LACK, "a restarted process waits for a volume that was mounted aft
     mount();
     await eventually("the volume is served again", () => nfs.at("kept"));
     unmount();
+    unmountCovered();
   } finally {
     await nfs.connection.close();
     server.process.kill();

@@ -1,14 +1,15 @@
 /** The messages between a program and the process that serves its directory. */
 import { errnoOf, isError } from "../../base/system-error.ts";
 import { type HostPort, RpcTransportError } from "../../oncrpc/index.ts";
+import type { VolumeMount } from "../adapter/export-volume.ts";
 import type { LocalDirectory } from "../adapter/local-exports.ts";
 import type { UserMappingOptions } from "../users.ts";
 
 export interface StartMessage extends HostPort {
   readonly type: "start";
   readonly directory: LocalDirectory;
-  /** The mount point in the last "volume" message of an earlier process. */
-  readonly mountPoint: string | undefined;
+  /** The mount in the last "volume" message of an earlier process. */
+  readonly mount: VolumeMount | undefined;
   readonly users: UserMappingOptions;
   /** Whether the program has an `admit` function, and so answers "admit" messages. */
   readonly hasAdmit: boolean;
@@ -22,8 +23,8 @@ export type ProgramMessage =
 
 export type ServerMessage =
   | { readonly type: "listening"; readonly address: HostPort }
-  /** The directory is on the volume at this mount point. */
-  | { readonly type: "volume"; readonly mountPoint: string }
+  /** The directory is on the volume of this mount. */
+  | { readonly type: "volume"; readonly mount: VolumeMount }
   /** The server could not start. */
   | { readonly type: "failed"; readonly error: SentError }
   /** An error for the program's `onError` function. */

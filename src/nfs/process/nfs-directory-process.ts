@@ -1,5 +1,6 @@
 /** The program of the process that serves a local directory. serve-directory.ts starts it. */
 import type { HostPort } from "../../oncrpc/index.ts";
+import type { VolumeMount } from "../adapter/export-volume.ts";
 import { type NfsServer, startServer } from "../server.ts";
 import { localFileSystem } from "./local-fs.ts";
 import { type ProgramMessage, type ServerMessage, type StartMessage, sentErrorOf } from "./messages.ts";
@@ -22,13 +23,13 @@ function onError(error: unknown): void {
   send({ type: "error", error: sentErrorOf(error) });
 }
 
-function saveMountPoint(mountPoint: string): void {
-  send({ type: "volume", mountPoint });
+function saveMount(mount: VolumeMount): void {
+  send({ type: "volume", mount });
 }
 
-async function start({ directory, mountPoint, host, port, users, hasAdmit }: StartMessage): Promise<void> {
+async function start({ directory, mount, host, port, users, hasAdmit }: StartMessage): Promise<void> {
   try {
-    const files = await localFileSystem(directory, { mountPoint, save: saveMountPoint });
+    const files = await localFileSystem(directory, { mount, save: saveMount });
     server = await startServer(files, { host, port, users, admit: hasAdmit ? admit : undefined, onError });
     send({ type: "listening", address: { host: server.host, port: server.port } });
   } catch (error) {

@@ -11,6 +11,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { withInherited } from "../../base/with-inherited.ts";
 import type { HostPort } from "../../oncrpc/index.ts";
 import type { FromPromisesOptions } from "../adapter/adapter.ts";
+import type { VolumeMount } from "../adapter/export-volume.ts";
 import type { LocalDirectory } from "../adapter/local-exports.ts";
 import {
   type NfsServer,
@@ -69,7 +70,7 @@ class ServerProcess {
   private readonly settings: ServerSettings;
   private child: ChildProcess | undefined;
   /** Where the directory's volume is mounted. A restarted process must not serve what lies underneath. */
-  private mountPoint: string | undefined;
+  private mount: VolumeMount | undefined;
   private ended: Promise<void> = Promise.resolve();
   private isClosing = false;
   private retryTimer: NodeJS.Timeout | undefined;
@@ -95,7 +96,7 @@ class ServerProcess {
       child.on("message", (message: ServerMessage) => {
         if (message.type === "listening") resolve(message.address);
         else if (message.type === "admit") this.decide(child, message.client);
-        else if (message.type === "volume") this.mountPoint = message.mountPoint;
+        else if (message.type === "volume") this.mount = message.mount;
         else if (message.type === "error") onError(errorOf(message.error));
         else if (message.type === "failed") {
           child.kill("SIGKILL");
@@ -108,7 +109,7 @@ class ServerProcess {
       send(child, {
         type: "start",
         directory: this.directory,
-        mountPoint: this.mountPoint,
+        mount: this.mount,
         host,
         port,
         users: { ...users, anonymous },
