@@ -55,11 +55,17 @@ export interface Difference {
   readonly spans: Partial<Both<Span>>;
 }
 
+/** Two slots that have the same position on the wire. */
+export interface Counterparts extends Both<Slot> {
+  /** For union arms: the enum members that have lost the value which selects both arms. */
+  readonly items?: readonly string[];
+}
+
 /** The result of comparing one level of two types. */
 export interface Findings {
   readonly differences: readonly Difference[];
   /** The parts that correspond to each other, and must be compared next. */
-  readonly parts: readonly Both<Slot>[];
+  readonly parts: readonly Counterparts[];
 }
 
 export function spansOf(both: Both<{ readonly span: Span }>): Both<Span> {

@@ -2,6 +2,7 @@
 import { type Type, withoutTypedefs } from "../resolve/model.ts";
 import {
   type Both,
+  type Counterparts,
   type Difference,
   describe,
   type Findings,
@@ -10,7 +11,7 @@ import {
   spansOf,
 } from "./difference.ts";
 
-type Pair = Both<Slot>;
+type Pair = Counterparts;
 
 /** The evidence that a position now holds another field. */
 interface Move {
@@ -42,7 +43,7 @@ export function comparePositions(noun: string, pairs: readonly Pair[]): Findings
   const differences: Difference[] = [];
   const parts: Pair[] = [];
   for (const pair of pairs) {
-    const place = { step: pair.new.name, spans: spansOf(pair) };
+    const place = { step: pair.new.name, items: pair.items ?? [], spans: spansOf(pair) };
     const move = finders.map((find) => find(pair)).find((found) => found !== undefined);
     if (move !== undefined) {
       const bare = mapBoth(pair, (slot) => describe(withoutTypedefs(slot.type)));

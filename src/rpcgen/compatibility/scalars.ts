@@ -10,7 +10,7 @@ import {
   type Slot,
   typeChange,
 } from "./difference.ts";
-import { compareNumbered } from "./numbered.ts";
+import { compareNumbered, type Numbered, type NumberedFindings } from "./numbered.ts";
 
 /** The values of an integer type. An enum or a bool lists them, and other types have all values of the range. */
 export interface Integers {
@@ -71,7 +71,7 @@ function isSubset(part: Integers, whole: Integers): boolean {
 export function compareScalars(slots: Both<Slot>): Difference[] {
   const types = mapBoth(slots, ({ type }) => type);
   if (types.old.kind === "enum" && types.new.kind === "enum")
-    return compareEnums({ old: types.old, new: types.new });
+    return compareEnums({ old: types.old, new: types.new }).differences;
   if (describe(types.old) === describe(types.new)) return [];
   return [typeChange(effectOfConversion(mapBoth(types, integersOf)), slots)];
 }
@@ -87,9 +87,20 @@ function effectOfConversion(values: Both<Integers | undefined>): Effect {
   return (values.old?.listed ?? values.new?.listed) === undefined ? "reinterpreted" : "incompatible";
 }
 
-function compareEnums(enums: Both<EnumModel>): Difference[] {
+/** Returns the old members of each value that no member keeps, under either its old name or a new name. */
+export function vacatedValues({ old, new: current }: Both<Type>): Map<bigint, string[]> {
+  const vacated = new Map<bigint, string[]>();
+  if (old.kind !== "enum" || current.kind !== "enum") return vacated;
+  for (const { name, value } of old.members)
+    vacated.set(BigInt(value), [...(vacated.get(BigInt(value)) ?? []), name]);
+  for (const pair of compareEnums({ old, new: current }).pairs)
+    if (pair.old.number === pair.new.number) vacated.delete(BigInt(pair.old.number));
+  return vacated;
+}
+
+function compareEnums(enums: Both<EnumModel>): NumberedFindings<Numbered> {
   const members = mapBoth(enums, (type) =>
     type.members.map(({ name, value, span }) => ({ name, number: value, span })),
   );
-  return compareNumbered("enum value", members).differences;
+  return compareNumbered("enum value", members);
 }

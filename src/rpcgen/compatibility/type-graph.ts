@@ -21,7 +21,7 @@ import { Widths } from "./widths.ts";
 export interface Visit {
   readonly slots: Both<Slot>;
   readonly path: string;
-  /** The names of the definitions whose text has the differences. */
+  /** The names of the definitions whose text has the differences, and of the enum members that cause them. */
   readonly owners: readonly string[];
   readonly differences: readonly Difference[];
 }
@@ -29,6 +29,8 @@ export interface Visit {
 interface Pair {
   readonly slots: Both<Slot>;
   readonly owners: readonly string[];
+  /** The enum members whose change has made these types meet. */
+  readonly items: readonly string[];
   /** The result of the comparison, once it has been needed. */
   compared?: Outcome;
   /** The result that searches report. It differs only if one type has replaced another. */
@@ -66,12 +68,17 @@ export class TypeGraph {
    * @param owners  the names of the definitions that contain the roots, unless the roots are definitions themselves
    */
   *search(roots: readonly Both<Slot>[], owners: readonly string[] = []): Generator<Visit> {
-    const paths = new Map(roots.map((root) => [this.pairOf(root, owners), root.new.name]));
+    const paths = new Map(roots.map((root) => [this.pairOf(root, owners, []), root.new.name]));
     for (const [pair, path] of paths) {
       pair.reported ??= this.isReplacement(pair.slots)
         ? this.outcomeOfReplacement(pair)
         : this.outcomeOf(pair);
-      yield { slots: pair.slots, path, owners: pair.owners, differences: pair.reported.differences };
+      yield {
+        slots: pair.slots,
+        path,
+        owners: [...pair.owners, ...pair.items],
+        differences: pair.reported.differences,
+      };
       for (const part of pair.reported.parts)
         if (!paths.has(part.pair)) paths.set(part.pair, pathTo(path, part.step));
     }
@@ -80,7 +87,10 @@ export class TypeGraph {
   private outcomeOf(pair: Pair): Outcome {
     if (pair.compared === undefined) {
       const { differences, parts } = this.compare(pair.slots);
-      const linked = parts.map((part) => ({ step: part.new.name, pair: this.pairOf(part, pair.owners) }));
+      const linked = parts.map((part) => ({
+        step: part.new.name,
+        pair: this.pairOf(part, pair.owners, part.items ?? pair.items),
+      }));
       pair.compared = { differences, parts: linked };
     }
     return pair.compared;
@@ -127,11 +137,13 @@ export class TypeGraph {
     return { differences: [{ ...cause, effect }, ...consequences], parts: shared };
   }
 
-  private pairOf(slots: Both<Slot>, outerOwners: readonly string[]): Pair {
+  private pairOf(slots: Both<Slot>, outerOwners: readonly string[], outerItems: readonly string[]): Pair {
     const owners = this.ownersOfDefinitions(slots) ?? outerOwners;
+    // Two versions of one type differ by changes of their own, whatever has made them meet.
+    const items = haveSameName(slots) ? [] : outerItems;
     const ids = [slots.old.type, slots.old.span, slots.new.type, slots.new.span].map((one) => this.idOf(one));
-    const key = [...ids, ...owners].join();
-    if (!this.pairs.has(key)) this.pairs.set(key, { slots, owners });
+    const key = [...ids, ...owners, ...items].join();
+    if (!this.pairs.has(key)) this.pairs.set(key, { slots, owners, items });
     return this.pairs.get(key)!;
   }
 

@@ -2,6 +2,7 @@
 import { type ArmModel, type DefaultArmModel, type UnionModel, withoutTypedefs } from "../resolve/model.ts";
 import {
   type Both,
+  type Counterparts,
   type Difference,
   describe,
   type Findings,
@@ -11,7 +12,7 @@ import {
   typeChange,
 } from "./difference.ts";
 import { comparePositions } from "./positions.ts";
-import { hasValue, type Integers, integersOf, sizeOf } from "./scalars.ts";
+import { hasValue, type Integers, integersOf, sizeOf, vacatedValues } from "./scalars.ts";
 
 /** The arms of a union, by the value that selects them. */
 export class Cases {
@@ -19,15 +20,22 @@ export class Cases {
   readonly rest: Slot | undefined;
   readonly listed: Map<bigint, Slot> = new Map();
   private readonly values: Integers;
-  readonly names: Map<bigint, string> = new Map();
+  private readonly names: Map<bigint, string> = new Map();
+  /** The values that have a `case` of their own. */
+  readonly written: Set<bigint> = new Set();
 
   constructor({ discriminant, arms, otherwise }: UnionModel) {
     const type = withoutTypedefs(discriminant.type);
     this.values = integersOf(type)!;
-    if (type.kind === "enum") for (const { value, name } of type.members) this.names.set(BigInt(value), name);
+    const members = type.kind === "enum" ? type.members : [];
+    for (const { value, name } of members)
+      if (!this.names.has(BigInt(value))) this.names.set(BigInt(value), name);
     for (const arm of arms) {
       const slot = slotOf(arm);
-      for (const { value } of arm.labels) this.listed.set(BigInt(value), slot);
+      for (const { value } of arm.labels) {
+        this.listed.set(BigInt(value), slot);
+        this.written.add(BigInt(value));
+      }
     }
     if (otherwise === undefined) return;
     const slot = slotOf(otherwise);
@@ -39,8 +47,9 @@ export class Cases {
     return this.listed.get(value) ?? (hasValue(this.values, value) ? this.rest : undefined);
   }
 
-  label(value: bigint): string {
-    return `case ${this.names.get(value) ?? value}`;
+  /** Returns the first name of a value, since later names are aliases. */
+  nameOf(value: bigint): string {
+    return this.names.get(value) ?? String(value);
   }
 }
 
@@ -54,7 +63,7 @@ export function compareUnions(unions: Both<UnionModel>): Findings {
   if (sizeOf(tagTypes.old) !== sizeOf(tagTypes.new)) return { differences: [], parts: [tags] };
   const cases = mapBoth(unions, (union) => new Cases(union));
   const tag = comparePositions("discriminant", [tags]);
-  const arms = compareCases(cases);
+  const arms = compareCases(cases, vacatedValues(tagTypes));
   const differences = [...tag.differences, ...arms.differences];
   const areEnums = tagTypes.old.kind === "enum" && tagTypes.new.kind === "enum";
   if (areEnums || (cases.old.rest !== undefined && cases.new.rest !== undefined))
@@ -65,9 +74,10 @@ export function compareUnions(unions: Both<UnionModel>): Findings {
   return { differences, parts: arms.parts };
 }
 
-function compareCases(cases: Both<Cases>): Findings {
+/** @param vacated  the enum members that have lost each value. The changes of its case belong to them */
+function compareCases(cases: Both<Cases>, vacated: ReadonlyMap<bigint, readonly string[]>): Findings {
   const differences: Difference[] = [];
-  const pairs: Both<Slot>[] = [];
+  const pairs: Counterparts[] = [];
   const counterparts = new Map<Slot, Set<Slot>>();
   const compare = (
     label: string,
@@ -100,7 +110,7 @@ function compareCases(cases: Both<Cases>): Findings {
     if (items.length === 0) counterparts.set(old, compared.add(current));
     const pair = { old, new: current };
     if (old.type.kind !== "void" && current.type.kind !== "void") {
-      pairs.push(pair);
+      pairs.push(items.length === 0 ? pair : { ...pair, items });
     } else if (old.type.kind !== current.type.kind) {
       const message = `${label} changed from ${describe(old.type)} to ${describe(current.type)}`;
       differences.push({
@@ -114,10 +124,9 @@ function compareCases(cases: Both<Cases>): Findings {
   };
   for (const value of new Set([...cases.old.listed.keys(), ...cases.new.listed.keys()])) {
     const arms = mapBoth(cases, (side) => side.armFor(value));
-    // A case that follows from a change of the enum belongs to the member that had its value.
-    const members = mapBoth(cases, ({ names }) => names.get(value));
-    const items = members.old === members.new ? [] : [members.old ?? members.new!];
-    compare((arms.new === undefined ? cases.old : cases.new).label(value), arms, items);
+    const name = (arms.new === undefined ? cases.old : cases.new).nameOf(value);
+    const isWritten = cases.old.written.has(value) || cases.new.written.has(value);
+    compare(isWritten ? `case ${name}` : `the default arm for ${name}`, arms, vacated.get(value));
   }
   compare(
     "the default arm",

@@ -107,6 +107,49 @@ for (const [from, to, accepting, others] of [
     for (const name of others.split(" ")) assert.is(await statusWith(name), 1, name);
   });
 
+const ALIAS = ["A, B, OP_MAX = B", "A, B, C, OP_MAX = C"] as const;
+const RENAMED_ALIAS = [ALIAS[0], "A, B2, C, OP_MAX = C"] as const;
+const COUNT = ["A, B, OP_MAX", "A, B, C, OP_MAX"] as const;
+const COUNT_FIRST = ["OP_MAX = 2, A = 0, B = 1", COUNT[1]] as const;
+
+const requestWith = (members: string, arms: string) => ({
+  a: `enum op { ${members} }; struct x { int n; }; struct y { hyper n; };
+    union request switch (op which) { case A: int a; ${arms} }; ${service("void SEND(request) = 1;")}`,
+});
+
+for (const [[oldMembers, members], oldArms, arms, expected] of [
+  [ALIAS, "case B: void;", "case B: void; case C: int c;", 0],
+  [ALIAS, "case B: void;", "case B: int b;", 1],
+  [ALIAS, "case B: int b;", "case C: void;", 1],
+  [ALIAS, "case B: int b;", "case B: hyper b;", 1],
+  [RENAMED_ALIAS, "case B: void;", "case B2: int b;", 1],
+  [COUNT, "default: int e;", "case C: string c<>; default: int e;", 0],
+  [COUNT, "default: x e;", "case C: y c; default: x e;", 0],
+  [COUNT, "default: x e;", "case C: struct { hyper h; } c; default: x e;", 0],
+  [COUNT, "case B: y b; default: x e;", "case B: case C: y b; default: x e;", 0],
+  [COUNT, "default: int e;", "case C: case B: hyper c; default: int e;", 1],
+  [COUNT_FIRST, "default: int e;", "default: hyper e;", 1],
+  [COUNT_FIRST, "default: x e;", "default: y e;", 1],
+] as const)
+  test(`--ignore OP_MAX of { ${members} } exits with ${expected} if "${oldArms}" becomes "${arms}"`, async () => {
+    const { status, output } = await compare(
+      requestWith(oldMembers, oldArms),
+      requestWith(members, arms),
+      "--ignore=OP_MAX",
+    );
+    assert.is(status, expected, output);
+    assert.not.match(output, "case OP_MAX");
+  });
+
+test("an ignored member does not hide the break of a type that only its arm uses", async () => {
+  const old = requestWith(COUNT[0], "case B: void; default: x e;");
+  for (const added of ["", "case C: y c;"]) {
+    const { a } = requestWith(COUNT[1], `case B: void; ${added} default: x e;`);
+    const { output } = await compare(old, { a: a.replace("int n", "double n") }, "--ignore=OP_MAX");
+    assert.match(output, ": break: the type changed from int to double");
+  }
+});
+
 test("an ignored break is listed, and does not hide the break of a type inside", async () => {
   const current = { a: IGNORABLE.replace("inner in", "inner in<>").replace("int x", "double x") };
   const one = await compare({ a: IGNORABLE }, current, "--ignore=outer");
