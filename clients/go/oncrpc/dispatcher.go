@@ -58,6 +58,8 @@ type origin struct {
 	transport  string
 	peer       netip.AddrPort
 	replyLimit int
+	// conn is nil for UDP, whose replies need no room in the buffers.
+	conn *serverConn
 }
 
 // dispatch returns the reply after room for a record mark, or nil for a one-way call. It builds the reply in buffer if
@@ -73,7 +75,7 @@ func (d *dispatcher) dispatch(message, buffer []byte, from origin) ([]byte, erro
 	bodyAt := len(call.reply.Data)
 	called, err := d.route(call, message)
 	if err == nil {
-		err = d.execute(call, called, from.replyLimit)
+		err = d.execute(call, called, from)
 	}
 	if err == errStopping {
 		return nil, err
@@ -135,15 +137,15 @@ func (d *dispatcher) refuseVersion(prog uint32) error {
 }
 
 // execute writes a successful reply, or returns a refusal or errStopping.
-func (d *dispatcher) execute(call *servedCall, called procedure, replyLimit int) error {
+func (d *dispatcher) execute(call *servedCall, called procedure, from origin) error {
 	// MSG_ACCEPTED, an empty verifier and SUCCESS.
 	writeWords(&call.reply, 0, 0, 0, 0)
-	isRefusal, err := d.runInTurn(call, called)
+	isRefusal, err := d.runWithRoom(call, called, from.conn)
 	if err == nil {
 		err = call.reply.Err()
 	}
-	if size := len(call.reply.Data) - markBytes; err == nil && size > replyLimit {
-		err = fmt.Errorf("the reply has %d bytes; the limit is %d (see ServerLimits)", size, replyLimit)
+	if size := len(call.reply.Data) - markBytes; err == nil && size > from.replyLimit {
+		err = fmt.Errorf("the reply has %d bytes; the limit is %d (see ServerLimits)", size, from.replyLimit)
 	}
 	peer := call.request.Peer
 	switch {
@@ -156,6 +158,23 @@ func (d *dispatcher) execute(call *servedCall, called procedure, replyLimit int)
 		d.log.Error("a handler failed", "procedure", called.name, "peer", peer, "error", err)
 		return ErrSystem
 	}
+}
+
+// runWithRoom waits for room in the buffers. Unless calls are concurrent, the reply counts before the next call starts.
+func (d *dispatcher) runWithRoom(call *servedCall, called procedure, conn *serverConn) (isRefusal bool, err error) {
+	if conn == nil {
+		return d.runInTurn(call, called)
+	}
+	buffers := conn.server.buffers
+	buffers.admit()
+	if d.isConcurrent {
+		buffers.admitNext()
+	} else {
+		defer buffers.admitNext()
+	}
+	isRefusal, err = d.runInTurn(call, called)
+	conn.hold(len(call.reply.Data))
+	return isRefusal, err
 }
 
 func (d *dispatcher) runInTurn(call *servedCall, called procedure) (isRefusal bool, err error) {

@@ -20,7 +20,7 @@ const (
 	uncountedBytes = 64 << 10
 	// Small fragments cost CPU time out of proportion to their size, so their number is limited.
 	smallFragmentBytes, smallFragmentsLimit = 512, 1024
-	// contendedStallTimeout replaces ServerLimits.StallTimeout for a connection whose memory other calls wait for.
+	// contendedStallTimeout replaces ServerLimits.StallTimeout for a connection that has a share of full buffers.
 	contendedStallTimeout = 5 * time.Second
 	// lingerTime is how long input is discarded before a connection is closed.
 	lingerTime = 50 * time.Millisecond
@@ -40,14 +40,15 @@ type serverConn struct {
 	origin origin
 	// idleSince is a time of tcpServer.activity, or notIdle while a call waits for memory, runs or is answered.
 	idleSince       atomic.Int64
-	countedBytes    int
+	share           bufferShare
 	isInsideRecord  bool
 	hasReadDeadline bool
 }
 
 func newServerConn(server *tcpServer, socket *net.TCPConn) *serverConn {
 	c := &serverConn{server: server, socket: socket}
-	c.origin = origin{"tcp", addrPortOf(socket.RemoteAddr()), server.limits.RecordBytes}
+	c.origin = origin{"tcp", addrPortOf(socket.RemoteAddr()), server.limits.RecordBytes, c}
+	c.share.abort = c.dropReply
 	c.in = bufio.NewReaderSize(c, readBufferBytes)
 	c.markIdle()
 	c.renewWriteDeadline()
@@ -184,9 +185,6 @@ func (c *serverConn) readOnce(into []byte) (int, error) {
 }
 
 func (c *serverConn) writeReply(reply []byte) error {
-	if err := c.hold(len(reply)); err != nil {
-		return err
-	}
 	binary.BigEndian.PutUint32(reply, lastFragment|uint32(len(reply)-markBytes))
 	// Setting a deadline for each reply is costly, so the deadline is renewed only when it has passed.
 	for stalled := time.Duration(0); ; stalled += c.stallPeriod() {
@@ -211,7 +209,7 @@ func (c *serverConn) renewWriteDeadline() {
 
 // stallPeriod is the time between two checks of a connection that makes no progress.
 func (c *serverConn) stallPeriod() time.Duration {
-	return min(c.server.limits.StallTimeout, contendedStallTimeout)
+	return min(c.server.limits.StallTimeout, time.Second)
 }
 
 // checkStall fails if the connection must be closed after this time without progress.
@@ -219,7 +217,7 @@ func (c *serverConn) checkStall(stalled time.Duration) error {
 	if timeout := c.server.limits.StallTimeout; stalled >= timeout {
 		return violation{fmt.Errorf("it made no progress for %v (ServerLimits.StallTimeout)", timeout)}
 	}
-	if stalled >= contendedStallTimeout && c.countedBytes > 0 && c.server.buffers.hasWaiters() {
+	if stalled >= contendedStallTimeout && c.share.bytes > 0 && c.server.buffers.isFull() {
 		return violation{fmt.Errorf("it made no progress for %v, and %w", stalled, errBuffersFull)}
 	}
 	return nil
@@ -229,23 +227,20 @@ func (c *serverConn) checkStall(stalled time.Duration) error {
 func (c *serverConn) reserve(size int) {
 	if size > uncountedBytes {
 		c.idleSince.Store(notIdle)
-		c.server.buffers.reserve(c.countedBytes, size)
-		c.countedBytes = size
+		c.server.buffers.reserve(&c.share, size)
 	}
 }
 
-// hold records how much memory the connection holds. It fails if that has grown beyond the server's limit.
-func (c *serverConn) hold(size int) error {
-	if size <= uncountedBytes {
-		size = 0
+// hold records that the connection holds only a reply of this size.
+func (c *serverConn) hold(size int) {
+	if size > uncountedBytes {
+		c.server.buffers.settle(&c.share, int64(size))
+	} else if c.share.bytes > 0 {
+		c.server.buffers.settle(&c.share, 0)
 	}
-	grown := size - c.countedBytes
-	if grown == 0 {
-		return nil
-	}
-	c.countedBytes = size
-	if !c.server.buffers.add(grown) {
-		return violation{errBuffersFull}
-	}
-	return nil
+}
+
+func (c *serverConn) dropReply() {
+	c.server.log.warnRarely("closed a connection", "peer", c.origin.peer, "reason", errBuffersFull)
+	c.socket.Close()
 }

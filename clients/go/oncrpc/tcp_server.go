@@ -24,7 +24,7 @@ type tcpServer struct {
 }
 
 func newTCPServer(s *server) *tcpServer {
-	buffers := &bufferBudget{limitBytes: s.limits.BufferedBytes, recordBytes: int64(s.limits.RecordBytes)}
+	buffers := newBufferBudget(s.limits.BufferedBytes)
 	return &tcpServer{server: s, buffers: buffers, connections: map[*serverConn]struct{}{}}
 }
 

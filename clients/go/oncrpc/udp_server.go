@@ -56,7 +56,7 @@ func (s *server) receiveDatagrams(socket *net.UDPConn) {
 }
 
 func (s *server) answerDatagram(socket *net.UDPConn, call, control, buffer []byte, sender netip.AddrPort) {
-	reply, _ := s.dispatch(call, buffer, origin{"udp", unmapped(sender), s.limits.UDPReplyBytes})
+	reply, _ := s.dispatch(call, buffer, origin{"udp", unmapped(sender), s.limits.UDPReplyBytes, nil})
 	if reply == nil {
 		return
 	}

@@ -33,7 +33,7 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     concerns: /rpc-servers/,
     row: [
       "runs an RPC server in Go or Python",
-      "sends no keepalive probes in Go, and closes idle connections in Python when only 64 descriptors are left. Both make [large calls wait for room](rpc-servers.md), and then close clients that stall for five seconds.",
+      "sends no keepalive probes in Go, and closes idle connections in Python when only 64 descriptors are left. In full buffers, both make [calls wait for room](rpc-servers.md), and then close clients that stall for five seconds.",
       "Raise `ulimit -n` if a Python server needs those connections.",
     ],
   },

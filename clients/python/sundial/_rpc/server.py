@@ -193,6 +193,8 @@ class Server:
             if now >= check_at and self._tcp is not None:
                 check_at = now + interval
                 self._tcp.close_stalled(now)
+            if self._tcp is not None:
+                self._tcp.answer_queued(now)
 
     def _send_last_replies(self) -> None:
         for sock in self._sources:

@@ -94,6 +94,34 @@ export const LIMIT_SCENARIOS: Scenarios = {
     await uploadAtOnce(await serve({ record: 4 * MIB, buffered: 8 * MIB }), 8, 4 * MIB - CALL_BYTES);
   },
 
+  async "A slow call"(serve) {
+    const server = await serve({ record: 16 * MIB, buffered: 32 * MIB });
+    const slow = await server.connect();
+    const message = record(upload(4 * MIB));
+    let sent = 3 * MIB;
+    slow.send(message.subarray(0, sent));
+    const trickle = setInterval(() => slow.send(message.subarray(sent, ++sent)), 50);
+    try {
+      await server.untilReadingStops();
+      await uploadAtOnce(server, 100, 500_000);
+    } finally {
+      clearInterval(trickle);
+    }
+    slow.send(message.subarray(sent));
+    await expectFirstReply(slow, success(4 * MIB));
+  },
+
+  async "Many large replies"(serve, language) {
+    const bytes = 8 * MIB;
+    const server = await serve(language === "typescript" ? {} : { record: bytes + MIB, buffered: 1 });
+    const clients = await server.connectMany(6);
+    await server.hold();
+    for (const client of clients) send(client, call(SPEC_ZEROS, words(bytes)));
+    await server.untilReadingStops();
+    server.release();
+    for (const client of clients) assert.is((await client.receive(1))[0]!.length, bytes + REPLY_BYTES);
+  },
+
   async Memory(serve, language) {
     const group = new MemoryCgroup(512 * MIB);
     const server = await serve({}, group.wrap([]));
@@ -116,7 +144,7 @@ export const LIMIT_SCENARIOS: Scenarios = {
 
   async "Stalled clients in full buffers"(serve, language) {
     const server = await serve({ record: 4 * MIB, buffered: 8 * MIB });
-    for (const stalled of await server.connectMany(2)) stalled.send(record(upload(3 * MIB)).subarray(0, -4));
+    for (const stalled of await server.connectMany(3)) stalled.send(record(upload(3 * MIB)).subarray(0, -4));
     await server.untilReadingStops();
     const client = await server.connect();
     await eventually("a call is served although the buffers were full", async () => {
@@ -129,8 +157,10 @@ export const LIMIT_SCENARIOS: Scenarios = {
     const server = await serve({ record: HUGE_BYTES + MIB, buffered: 2 * (HUGE_BYTES + MIB) });
     await leaveReplyUnread(server);
     for (const client of await server.bothTransports()) await ping(client);
-    for (let count = 0; count < 2; count++)
-      send(await server.connect(false), call(SPEC_ZEROS, words(HUGE_BYTES)));
+    await leaveReplyUnread(server);
+    send(await server.connect(false), call(SPEC_ZEROS, words(HUGE_BYTES)));
+    await server.untilReadingStops();
+    await ping(await server.connect());
     await server.logs(/buffers are full|allUnsentLimitBytes/);
     await ping(await server.connect());
   },
