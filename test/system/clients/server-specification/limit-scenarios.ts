@@ -97,18 +97,25 @@ export const LIMIT_SCENARIOS: Scenarios = {
   async "A slow call"(serve) {
     const server = await serve({ record: 16 * MIB, buffered: 32 * MIB });
     const slow = await server.connect();
-    const message = record(upload(4 * MIB));
-    let sent = 3 * MIB;
-    slow.send(message.subarray(0, sent));
+    const burst = await server.connectMany(80);
+    const message = record(upload(15 * MIB));
+    const quick = fragmented(upload(500_000), LIBTIRPC_FRAGMENT_BYTES);
+    // The slow call begins before the burst, and grows during it.
+    slow.send(message.subarray(0, MIB));
+    await server.untilReadingStops();
+    for (const client of burst) client.send(quick.subarray(0, 100_000));
+    await server.untilReadingStops();
+    let sent = 14 * MIB;
+    await new Promise((resolve) => slow.socket.write(message.subarray(MIB, sent), resolve));
     const trickle = setInterval(() => slow.send(message.subarray(sent, ++sent)), 50);
     try {
-      await server.untilReadingStops();
-      await uploadAtOnce(server, 100, 500_000);
+      for (const client of burst) client.send(quick.subarray(100_000));
+      for (const client of burst) await expectFirstReply(client, success(500_000));
     } finally {
       clearInterval(trickle);
     }
     slow.send(message.subarray(sent));
-    await expectFirstReply(slow, success(4 * MIB));
+    await expectFirstReply(slow, success(15 * MIB));
   },
 
   async "Many large replies"(serve, language) {
