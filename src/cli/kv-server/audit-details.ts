@@ -24,6 +24,7 @@ import {
 import { rightText } from "../../kv/protocol/right-text.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
 import { ADDING, numberedKey } from "../../kv/protocol/transaction.ts";
+import { changesUriUsers, isUriUsers } from "../../kv/protocol/uri-users.ts";
 
 /** The procedure-specific fields of an audit log line. `audit.ts` adds the caller and the outcome. */
 
@@ -56,6 +57,7 @@ export const REQUEST_FIELDS: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fie
   changeAccess: (change) => ({
     granted: rightsOf(change.granted),
     revoked: rightsOf(withoutCondition(change).revoked),
+    ...(changesUriUsers(change) && { uriUsers: change.granted.some(isUriUsers) }),
   }),
   changeSettings: ({ changes }) => ({
     settings: Object.fromEntries(

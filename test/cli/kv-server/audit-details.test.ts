@@ -6,6 +6,7 @@ import * as assert from "uvu/assert";
 import { Audit } from "../../../src/cli/kv-server/audit.ts";
 import { KvChangeKind, KvStatus } from "../../../src/kv/gen/kv.ts";
 import type { KvName } from "../../../src/kv/protocol/procedures.ts";
+import { URI_USERS } from "../../../src/kv/protocol/uri-users.ts";
 import { callContext } from "../../support/call-context.ts";
 import { eventually } from "../../support/eventually.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -31,6 +32,14 @@ test("a change of members names the member", async () => {
 test("a move of the leader names the new leader, or null if any server will do", async () => {
   assert.is((await lineOf("moveLeader", { server: 2 })).leader, 2);
   assert.is((await lineOf("moveLeader", { server: 0 })).leader, null);
+});
+
+test("a change of the setting for URI users names its new state", async () => {
+  const stateOf = async (change: object) =>
+    (await lineOf("changeAccess", { granted: [], revoked: [], ...change })).uriUsers;
+  assert.is(await stateOf({ granted: [URI_USERS] }), true);
+  assert.is(await stateOf({ revoked: [URI_USERS] }), false);
+  assert.is(await stateOf({ granted: [{ ...URI_USERS, who: "user:ann" }] }), undefined);
 });
 
 test("a compaction names the oldest revision that is kept", async () => {
