@@ -8,6 +8,8 @@ import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
+import { placesOf } from "../../../kv/protocol/lease.ts";
+import { mayRead } from "../../../kv/protocol/model/allowance.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -97,6 +99,8 @@ async function warnOfOtherLimit(
   kv: KvClient,
   { name, ticket, limit }: { readonly name: Uint8Array; readonly ticket: number; readonly limit: number },
 ): Promise<void> {
+  // Check the permission first, because a denied read would appear in the audit log.
+  if (!mayRead(await kv.access.whoami(), placesOf(name))) return;
   const { tickets, limit: current } = await lockHolders(kv.core, name);
   if (tickets.length === 0 || tickets.includes(ticket)) return;
   const waiting = `warning: waiting for the lock ${quoteData(name, options.hex)} with a limit of ${limit}`;

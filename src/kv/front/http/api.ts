@@ -138,10 +138,12 @@ export class HttpApi implements HttpService, ApiLoad {
           clock: callers.port,
           timeoutMs: callers.timeoutMs,
           beginWait: (waiters) => {
+            // A request that may not wait still counts as in progress.
+            const signal = this.beginWait(request, caller);
             endAnswering();
             upload?.keepWhileWaiting();
             request.onEnd(connection.activity.beginWait(waiters));
-            return this.beginWait(request, caller);
+            return signal;
           },
           watchPages: caller.watchPages,
           memory: this.sender.memoryOf(request),

@@ -22,6 +22,7 @@ import {
   queueOf,
   startOfPlaces,
 } from "../../protocol/lease.ts";
+import { mayRead } from "../../protocol/model/allowance.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
@@ -134,14 +135,29 @@ async function take(request: ApiRequest): Promise<Reply> {
  * @param suffix  the part of the entry's key after the lock's name and the slash
  */
 async function resume(request: ApiRequest, suffix: string): Promise<Reply> {
-  const { kv, name, timeoutMs } = request;
+  const { kv, name } = request;
   const startMs = realClock.nowMs();
   const place = keyBytes(Buffer.concat([name, Buffer.from(`/${suffix}`)]));
   if (!looksLikePlace(place) || !name.equals(lockOf(place)))
     throw invalid("invalid entry; use the waitUrl that the lock request returned");
-  const entry = await kv.pollForTurn(place, { signal: request.beginWait({ lockWaiters: 1 }), timeoutMs });
+  const entry = await pollOrRenew(request, place);
   if (entry === undefined) throw lost();
   return entryReply(kv, entry, startMs);
+}
+
+/** Renews the entry and waits for the lock. If too many requests are waiting, it only renews the entry. */
+async function pollOrRenew(request: ApiRequest, place: Uint8Array): Promise<QueueEntry | undefined> {
+  const { kv, timeoutMs } = request;
+  let signal: AbortSignal;
+  try {
+    signal = request.beginWait({ lockWaiters: 1 });
+  } catch (refusal) {
+    const entry = await kv.renewPlace(place);
+    // A waiter still gets the 503, because after a 202 it would send its next request without a pause.
+    if (entry?.held === false) throw refusal;
+    return entry;
+  }
+  return kv.pollForTurn(place, { signal, timeoutMs });
 }
 
 /** Returns 201 for a holder, and 202 for a waiter. Its `waitUrl` is under `/v1/locks/`, where proxies allow long requests. */
@@ -261,8 +277,11 @@ async function release(request: ApiRequest): Promise<Reply> {
  * Whether the key holds ordinary data instead of a lock's queue entry. Returns false for a caller without read
  * permission, who must still be able to release a lock.
  */
-async function isDataKey({ kv, name }: ApiRequest): Promise<boolean> {
+async function isDataKey({ kv, name, compute }: ApiRequest): Promise<boolean> {
   try {
+    // Check the permission first, because a denied read would appear in the audit log.
+    const caller = await kv.access.whoami();
+    if (!(await compute(() => mayRead(caller, { start: name, end: keyAfter(name) })))) return false;
     const entry = await kv.entry(name);
     return entry !== undefined && !entry.isLock;
   } catch (error) {

@@ -1,4 +1,4 @@
-import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../gen/kv.ts";
+import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight, type KvWhoamiOk } from "../../gen/kv.ts";
 import type { KeySpan } from "../arguments.ts";
 
 /** Sorted key ranges that neither overlap nor adjoin. */
@@ -91,4 +91,9 @@ function uncovered(span: KeySpan, covers: Disjoint): KeySpan | undefined {
   if (isBegun && cover.end.length === 0) return undefined;
   const start = isBegun ? cover.end : span.start;
   return isBefore(start, span) ? { start, end: span.end } : undefined;
+}
+
+/** Whether the caller that KV_WHOAMI describes may read every key of a span. */
+export function mayRead({ unrestricted, rights }: KvWhoamiOk, span: KeySpan): boolean {
+  return unrestricted || new Allowance(rights).gapIn(span, KV_MAY_READ) === undefined;
 }
