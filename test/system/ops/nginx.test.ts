@@ -151,7 +151,7 @@ testThatNeeds(NGINX_LACK, "locks are renewed and taken while a follower hangs", 
 
 testThatNeeds(
   NGINX_LACK,
-  "the guide's waiter keeps its place in a lock's queue when its server is killed",
+  "the guide's waiter keeps its place in a lock's queue through an outage of all servers",
   () =>
     withNginx(async ({ cluster, http, credentials }) => {
       const guide = readFileSync(join(ROOT, "docs", "guides/http.md"), "utf8");
@@ -163,15 +163,23 @@ testThatNeeds(
       const holder = await enqueue();
       const shell = new Shell(home);
       try {
-        await shell.run('curl() { command curl -4 --cacert ca --cert cert --key key "$@"; }');
+        await shell.run(
+          'curl() { echo >>requests; command curl -4 --cacert ca --cert cert --key key "$@"; }',
+        );
+        await shell.run('sleep() { [ -e requests ] && [ ! -e ended ] || exit; command sleep "$@"; }');
         const printed = shell.run(
           example!.replaceAll("localhost:9101", `https://localhost:${http.port}`),
           200_000,
         );
         printed.catch(() => {});
-        const first = await serverWithWaiter(cluster);
+        await serverWithWaiter(cluster);
         const later = await enqueue();
-        await first.kill("SIGKILL");
+        await Promise.all(cluster.running.map((server) => server.kill("SIGKILL")));
+        const requests = (): number => readFileSync(join(home, "requests")).length;
+        const before = requests();
+        await eventually("a failed request is repeated", () => requests() >= before + 2 || undefined);
+        for (const server of cluster.servers) server.start();
+        await cluster.leader();
         await serverWithWaiter(cluster);
         await eventually(
           "the holder has released the lock",
@@ -180,7 +188,8 @@ testThatNeeds(
         assert.is(await printed, "true\n");
         assert.ok(Number(await shell.run('jq .ticket <<<"$entry"')) < later.ticket);
       } finally {
-        // After a failure, the example ends only when nginx has stopped.
+        // The example retries for ever, so after a failure its next pause must end the shell.
+        writeFileSync(join(home, "ended"), "");
         void shell.end("KILL");
       }
     }),
