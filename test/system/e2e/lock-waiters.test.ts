@@ -16,7 +16,9 @@ let site: SecureHttp;
 test.before(async () => {
   site = await startSecureHttp([`--audit=${audit}`, "--max-connections=64"]);
 });
-test.after(() => site.cluster.stop());
+test.after(async () => {
+  await site.cluster.stop();
+});
 
 test("a write-only user waits for a lock and releases it without a denied read of its queue", async () => {
   const { administer, ann, root, cluster, home } = site;
