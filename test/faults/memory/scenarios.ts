@@ -130,9 +130,10 @@ async function measureUploads(server: LimitedServer, clients: Clients, puts: num
       }),
     );
     const seconds = secondsSince(startMs);
+    // This is an upper bound, because the server also reads each log segment that it reuses (ADR 61).
     const uploads = (server.bytesRead - bytesBefore) / LARGE_VALUE.length / puts;
     const throughput = tally.countOf("succeeded") / seconds;
-    const figures = `${throughput.toFixed(1)} MiB/s, ${uploads.toFixed(2)} uploads per put`;
+    const figures = `${throughput.toFixed(1)} MiB/s, at most ${uploads.toFixed(2)} uploads per put`;
     console.log(`  ${clientCount} clients: ${tally} in ${seconds.toFixed(1)} s, ${figures}`);
     return throughput;
   };
