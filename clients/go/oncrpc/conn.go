@@ -37,9 +37,6 @@ type link interface {
 }
 
 // Close closes the connection. Pending calls fail.
-//
-// One-way calls that have returned are still delivered. If several follow the last normal call, Close waits until the
-// server has read them, or has been silent for five to ten seconds. Only a normal call proves their delivery.
 func (c *Conn) Close() error {
 	c.link.close()
 	return nil

@@ -26,12 +26,6 @@ type streamLink struct {
 	// and a server does much less for calls that come in one write.
 	unclaimed atomic.Int32
 	hasPosted atomic.Bool
-	// posted counts the one-way calls in the socket, and confirmed those that precede an answered normal call.
-	posted, confirmed atomic.Int64
-	oneWayReplies     atomic.Int64
-	// inputEnded is closed when nothing more can be read. inputError then has the reason.
-	inputEnded chan struct{}
-	inputError error
 
 	mu sync.Mutex
 	// Normal calls have even xids and one-way calls odd ones, so that a reply to a one-way call is recognised.
@@ -64,22 +58,22 @@ func (q *queuedCall) writeTo(out *bufio.Writer) error {
 }
 
 func newStreamLink(socket net.Conn, recordLimit, lastFragmentAfter int) *streamLink {
-	c := &streamLink{socket: socket, xid: rand.Uint32() &^ 1, inputEnded: make(chan struct{})}
+	c := &streamLink{socket: socket, xid: rand.Uint32() &^ 1}
 	c.in = bufio.NewReaderSize(socket, 64<<10)
 	c.records = &recordReader{in: c.in, limit: recordLimit, lastFragmentAfter: lastFragmentAfter}
 	c.calls, c.waiting = make(chan *queuedCall, 256), map[uint32]chan []byte{}
 	c.ended, c.end = context.WithCancelCause(context.Background())
-	context.AfterFunc(c.ended, c.closeSocket)
+	context.AfterFunc(c.ended, func() { socket.Close() })
 	go c.send()
 	go c.receive()
 	return c
 }
 
+func (c *streamLink) close()       { c.end(net.ErrClosed) }
 func (c *streamLink) isOpen() bool { return c.ended.Err() == nil }
 
 func (c *streamLink) exchange(ctx context.Context, call []byte) ([]byte, error) {
 	reply := make(chan []byte, 1)
-	posted := c.posted.Load()
 	c.mu.Lock()
 	c.xid += 2
 	xid := c.xid
@@ -94,19 +88,19 @@ func (c *streamLink) exchange(ctx context.Context, call []byte) ([]byte, error) 
 			calls = nil
 		case record := <-reply:
 			c.claim()
-			return record, c.endBatch(posted)
+			return record, c.endBatch()
 		case <-ctx.Done():
 		case <-c.ended.Done():
 		}
 	}
 	if c.forget(xid) == nil {
 		defer c.claim()
-		return <-reply, c.endBatch(posted)
+		return <-reply, c.endBatch()
 	}
 	return nil, c.giveUp(ctx, queued)
 }
 
-// post returns when the call is in the socket, from where closeSocket delivers it.
+// post returns when the call is in the socket. Only a later normal call proves its delivery.
 func (c *streamLink) post(ctx context.Context, call []byte) error {
 	c.hasPosted.Store(true)
 	c.mu.Lock()
@@ -120,7 +114,6 @@ func (c *streamLink) post(ctx context.Context, call []byte) error {
 		case calls <- queued:
 			calls = nil
 		case <-queued.written:
-			c.posted.Add(1)
 			return nil
 		case <-ctx.Done():
 		case <-c.ended.Done():
@@ -139,7 +132,6 @@ func (c *streamLink) giveUp(ctx context.Context, queued *queuedCall) error {
 }
 
 func (c *streamLink) noteReplyToOneWayCall(record []byte) {
-	c.oneWayReplies.Add(1)
 	var refused *Error
 	if _, err := readHeader(xdr.NewReader(record)); errors.As(err, &refused) {
 		c.mu.Lock()
@@ -150,13 +142,10 @@ func (c *streamLink) noteReplyToOneWayCall(record []byte) {
 	}
 }
 
-// endBatch confirms the first posted one-way calls, and returns the failure of such a call once (RFC 5531 §8.4.1).
-func (c *streamLink) endBatch(posted int64) error {
+// endBatch returns the failure of a one-way call once (RFC 5531 §8.4.1).
+func (c *streamLink) endBatch() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if posted > c.confirmed.Load() {
-		c.confirmed.Store(posted)
-	}
 	err := c.batchFailure
 	c.batchFailure = nil
 	return err
@@ -210,8 +199,6 @@ func (c *streamLink) receive() {
 		record, err := c.records.next()
 		if err != nil {
 			c.end(err)
-			c.inputError = err
-			close(c.inputEnded)
 			return
 		}
 		// A record counts as unclaimed from when it is known to be there.

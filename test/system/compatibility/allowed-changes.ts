@@ -37,15 +37,6 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
       "Raise `ulimit -n` if a Python server needs those connections.",
     ],
   },
-  "close-delivers-one-way-calls": {
-    wrongResult: "Closing a Python or Go connection silently lost one-way calls.",
-    concerns: /rpc-interop/,
-    row: [
-      "closes a Python or Go connection right after one-way calls",
-      "[delivers them](rpcgen.md#python-and-go-stubs). Go's `Close`, or the exit of a Python process, can wait for the server.",
-      "None.",
-    ],
-  },
   "yaml-booleans-stay-booleans": {
     wrongResult: "`False` in a YAML list was imported as a string, which applications take for true.",
     concerns: /import-formats|config-file/,

@@ -15,7 +15,6 @@ from .. import _rpc_messages as messages
 from .. import xdr
 from .._rpc_messages import RpcError
 from .._sockets import is_interruption, time_left, without_zone
-from .delivery import deliver_and_close
 
 T = TypeVar("T")
 
@@ -70,22 +69,11 @@ class Connection:
         self.close()
 
     def close(self) -> None:
-        """Closes the connection. A call in progress on another thread fails.
-
-        If no call is in progress, earlier one-way calls are still delivered. A thread keeps the process running until
-        the server has read them, or has been silent for 30 seconds. Only a normal call proves their delivery.
-        """
+        """Closes the connection. A call in progress on another thread fails."""
         if self._pid != os.getpid():
             # A shutdown would also disconnect the parent process.
             self._socket.close()
             return
-        if self._turn.acquire(blocking=False):
-            try:
-                if self._is_in_batch and self._socket.fileno() >= 0:
-                    deliver_and_close(self._socket)
-                    return
-            finally:
-                self._turn.release()
         with contextlib.suppress(OSError):
             # Not the method of an SSLSocket, which would let that thread go on in plain text.
             socket.socket.shutdown(self._socket, socket.SHUT_RDWR)

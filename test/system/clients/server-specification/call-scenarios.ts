@@ -147,7 +147,9 @@ export const CALL_SCENARIOS: Scenarios = {
       const { port } = server.tcp;
       const program = start([...(await commandOf(sender)), "send", String(port), server.releasePath]);
       const listClosed = ["ss", "-Htn", "state", "fin-wait-1", "state", "fin-wait-2", `dport = :${port}`];
-      await eventually("the client closes", async () => (await succeed(listClosed)) || undefined);
+      // The other senders wait for the reply to a closing call.
+      if (sender === "typescript")
+        await eventually("the client closes", async () => (await succeed(listClosed)) || undefined);
       server.release();
       const { code, stderr } = await program.ended;
       assert.equal([code, stderr], [0, ""]);

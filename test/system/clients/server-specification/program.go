@@ -113,6 +113,10 @@ func send(ctx context.Context, port, path string) error {
 	for count := 0; count < 1000 && err == nil; count++ {
 		_, err = client.Add(ctx, 1)
 	}
+	if err == nil {
+		client.RPC = conn
+		_, err = client.Add(ctx, 0)
+	}
 	return err
 }
 
