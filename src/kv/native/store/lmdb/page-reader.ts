@@ -3,7 +3,7 @@ import type { DiskTurn } from "../format/record-loader.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
 import { type LmdbTree, LmdbTreeError, PAGE_HEADER_BYTES, treeAt } from "./lmdb-trees.ts";
 import {
-  type Child,
+  type Branch,
   type Extent,
   type ParsePage,
   parseBranch,
@@ -38,7 +38,7 @@ const spareBuffers: Buffer[] = [];
 export class PageReader {
   private readonly readFile: ReadFile;
   private readonly pageBytes: number;
-  private readonly branches = new LruCache<number, Child[]>(BRANCHES_KEPT);
+  private readonly branches = new LruCache<number, Branch>(BRANCHES_KEPT);
   private databases: Map<string, LmdbTree> | undefined;
 
   constructor(readFile: ReadFile, pageBytes: number) {
@@ -54,12 +54,12 @@ export class PageReader {
     return tree;
   }
 
-  async branch(number: number, turn: DiskTurn): Promise<readonly Child[]> {
+  async branch(number: number, turn: DiskTurn): Promise<Branch> {
     const known = this.branches.get(number);
     if (known !== undefined) return known;
-    const children = await turn(async () => this.branches.get(number) ?? this.readPage(number, parseBranch));
-    this.branches.set(number, children);
-    return children;
+    const branch = await turn(async () => this.branches.get(number) ?? this.readPage(number, parseBranch));
+    this.branches.set(number, branch);
+    return branch;
   }
 
   /** Returns the leaf for each number. A number can occur many times. */

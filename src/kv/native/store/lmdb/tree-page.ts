@@ -37,13 +37,45 @@ export interface Value {
 /** Parses the page with this number. It throws if the bytes are another page, or are malformed. */
 export type ParsePage<Content> = (bytes: Buffer, number: number) => Content;
 
-export const parseBranch: ParsePage<Child[]> = (bytes, number) => {
-  const page = new LmdbNumbers(bytes);
-  return nodesOf(page, number, BRANCH).map((node) => ({
-    revision: revisionAt(bytes, page, node),
-    page: page.u32(node) + page.u16(node + 4) * 2 ** 32,
-  }));
-};
+/** A copy of a branch. It has hundreds of children and most reads need one, so they are parsed on demand. */
+export class Branch {
+  private readonly bytes: Buffer;
+  private readonly page: LmdbNumbers;
+  private readonly count: number;
+
+  constructor(bytes: Buffer, number: number) {
+    this.bytes = Buffer.from(bytes);
+    this.page = new LmdbNumbers(this.bytes);
+    this.count = countNodes(this.page, number, BRANCH);
+  }
+
+  /** Returns the position of the child below which a revision belongs. */
+  positionOf(revision: number): number {
+    let low = 0;
+    let high = this.count - 1;
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if (this.child(middle).revision <= revision) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  child(position: number): Child {
+    const { bytes, page } = this;
+    if (position >= this.count) throw new LmdbTreeError(`a branch has only ${this.count} children`);
+    const node = nodeAt(page, position);
+    return { revision: revisionAt(bytes, page, node), page: page.u32(node) + page.u16(node + 4) * 2 ** 32 };
+  }
+
+  childrenFrom(first: number): Child[] {
+    const children: Child[] = [];
+    for (let position = first; position < this.count; position++) children.push(this.child(position));
+    return children;
+  }
+}
+
+export const parseBranch: ParsePage<Branch> = (bytes, number) => new Branch(bytes, number);
 
 export const parseLeaf: ParsePage<Value[]> = (bytes, number) => {
   const page = new LmdbNumbers(bytes);
@@ -69,12 +101,21 @@ export const parseDatabases: ParsePage<Map<string, LmdbTree>> = (bytes, number) 
 
 /** Returns the offsets of a page's nodes, in the order of their keys. */
 function nodesOf(page: LmdbNumbers, number: number, kind: number): number[] {
+  const nodes: number[] = [];
+  const count = countNodes(page, number, kind);
+  for (let position = 0; position < count; position++) nodes.push(nodeAt(page, position));
+  return nodes;
+}
+
+/** @throws LmdbTreeError if the page does not have this number and kind */
+function countNodes(page: LmdbNumbers, number: number, kind: number): number {
   if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
     throw new LmdbTreeError(`page ${number} has the wrong number or type`);
-  const nodes: number[] = [];
-  const end = PAGE_HEADER_BYTES + page.u16(20);
-  for (let at = PAGE_HEADER_BYTES; at < end; at += 2) nodes.push(PAGE_HEADER_BYTES + page.u16(at));
-  return nodes;
+  return page.u16(20) >>> 1;
+}
+
+function nodeAt(page: LmdbNumbers, position: number): number {
+  return PAGE_HEADER_BYTES + page.u16(PAGE_HEADER_BYTES + 2 * position);
 }
 
 function endOfKey(page: LmdbNumbers, node: number): number {

@@ -1,7 +1,7 @@
 import type { DiskTurn, SpanToLoad } from "../format/record-loader.ts";
 import { LmdbTreeError } from "./lmdb-trees.ts";
 import type { PageReader } from "./page-reader.ts";
-import type { Child, Extent, Value } from "./tree-page.ts";
+import type { Branch, Child, Extent, Value } from "./tree-page.ts";
 
 /** The names of the databases in the file (`idl/store.x`). */
 const RECORDS = "records";
@@ -36,9 +36,9 @@ export class TreeWalk {
       const branches = await this.branches(reader, pages);
       pages = revisions.map((revision, at) => {
         const branch = branches[at]!;
-        const node = childFor(branch, revision);
-        if (isRemoval) others.push({ page: branch[node === 0 ? 1 : node - 1]!.page, count: 1 });
-        return branch[node]!.page;
+        const node = branch.positionOf(revision);
+        if (isRemoval) others.push({ page: branch.child(node === 0 ? 1 : node - 1).page, count: 1 });
+        return branch.child(node).page;
       });
     }
     for (const [at, leaf] of (await reader.leaves(pages, turn)).entries()) {
@@ -98,7 +98,7 @@ export class TreeWalk {
       return;
     }
     for (const branch of pages) {
-      const children = (await reader.branch(branch, turn)).map(({ page }) => page);
+      const children = (await reader.branch(branch, turn)).childrenFrom(0).map(({ page }) => page);
       await this.loadBelow(reader, children, level - 1);
     }
   }
@@ -114,20 +114,15 @@ export class TreeWalk {
     for (let level = depth; level > 1; level--) {
       after = siblings[1]?.revision ?? after;
       const branch = await reader.branch(siblings[0]!.page, this.turn);
-      siblings = branch.slice(childFor(branch, revision));
+      siblings = branch.childrenFrom(branch.positionOf(revision));
     }
     return { leaves: siblings, after };
   }
 
   /** Returns the branch for each number. A number can occur many times. */
-  private async branches(reader: PageReader, numbers: readonly number[]): Promise<(readonly Child[])[]> {
+  private async branches(reader: PageReader, numbers: readonly number[]): Promise<Branch[]> {
     const distinct = [...new Set(numbers)];
     const branches = await Promise.all(distinct.map((number) => reader.branch(number, this.turn)));
     return numbers.map((number) => branches[distinct.indexOf(number)]!);
   }
-}
-
-/** Returns the position of the child below which a revision belongs. */
-function childFor(branch: readonly Child[], revision: number): number {
-  return branch.findLastIndex((child, at) => at === 0 || child.revision <= revision);
 }
