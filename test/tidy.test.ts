@@ -10,6 +10,28 @@ import { pythonImportGraph } from "./support/python-imports.ts";
 import { code, filesEndingWith, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
 
 const LONG_FILE_LINES = 400;
+/** These files are longer, and are accepted because each has one job. */
+const ACCEPTED_LONG_FILES: readonly string[] = [
+  "src/kv/client/calls/delivery.ts",
+  "src/kv/client/keys/transaction.ts",
+  "src/kv/client/kv-client.ts",
+  "src/kv/front/client-port.ts",
+  "src/kv/front/server-certificates.ts",
+  "src/kv/native/log/log.ts",
+  "src/kv/native/node/node.ts",
+  "src/kv/native/node/peers/peer.ts",
+  "src/kv/native/node/write-queue.ts",
+  "src/kv/native/policy.ts",
+  "src/kv/native/process/member.ts",
+  "src/kv/native/process/server.ts",
+  "src/kv/native/store/lmdb/lmdb-record-store.ts",
+  "src/kv/native/store/mvcc-store.ts",
+  "src/kv/protocol/procedures.ts",
+  "src/oncrpc/dispatch/dispatcher.ts",
+  "src/oncrpc/server/server-connection.ts",
+  "src/oncrpc/server/server.ts",
+  "src/xdr/reader.ts",
+];
 /** From this size on, the tests of a file must be easy to find. */
 const FINDABLE_TESTS_LINES = 300;
 const FUNCTION_LINES_LIMIT = 70;
@@ -271,10 +293,20 @@ test("the tests that a file names in its first comment exist", () => {
 function warnOfLongFiles(): void {
   for (const { path, text } of HANDWRITTEN) {
     const lines = linesOf(text);
-    if (lines > LONG_FILE_LINES)
-      console.log(`warning: ${path} has ${lines} lines; does it still have one job?`);
+    if (lines > LONG_FILE_LINES && !ACCEPTED_LONG_FILES.includes(path))
+      console.log(
+        `warning: ${path} has ${lines} lines; split it, or add it to ACCEPTED_LONG_FILES if it has one job`,
+      );
   }
 }
+
+test("each accepted long file still exists, and is still long", () => {
+  const long = HANDWRITTEN.filter(({ text }) => linesOf(text) > LONG_FILE_LINES).map(({ path }) => path);
+  assert.equal(
+    ACCEPTED_LONG_FILES.filter((path) => !long.includes(path)),
+    [],
+  );
+});
 
 /** Functions and methods, by the layout that the formatter gives them: from the line with the name to its closing brace. */
 function functionsOf({ path, text }: SourceFile): { readonly name: string; readonly lines: number }[] {
