@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # The nightly run has all variants, and new seeds.
+  # The nightly run has all variants, and new seeds. It also has the jobs `audit` and `count`.
   schedule:
     - cron: "17 2 * * *"
 
@@ -36,6 +36,35 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }}
+
+  audit:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: .ci/audit
+
+  count:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: npm ci
+      - name: Compare the work per call with the last release
+        run: npm run compare -- --count "$(jq --raw-output '[.[]] | last' test/system/released/releases.json)"
 
   macos:
     runs-on: macos-15
