@@ -4,10 +4,9 @@
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
 
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readFileSync, renameSync, rmSync } from "node:fs";
 import { basename, isAbsolute, join } from "node:path";
-import { setFlagsFromString } from "node:v8";
-import { Script } from "node:vm";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { rollup } from "rollup";
 import { QUICK_COMMANDS } from "../src/cli/kv-client/quick-commands.ts";
@@ -95,11 +94,14 @@ async function bundleScript(name: string, script: string, options: BuildOptions)
     supported: { "dynamic-import": false },
     ...options,
   });
-  // V8 would leave each function to its first call. The flag is put back, as the result records the flags.
-  setFlagsFromString("--no-lazy");
-  const compiled = new Script(readFileSync(outfile, "utf8"), { filename: `sundial/${name}/${script}.js` });
-  setFlagsFromString("--lazy");
-  writeFileSync(join(directory, codeFile(script)), compiled.createCachedData());
+  // The code depends on the seed of V8's hash tables, so a fixed seed makes it reproducible. It loads with any other seed.
+  execFileSync(process.execPath, [
+    "--random-seed=1",
+    join(ROOT, "tools", "build", "code-cache.mjs"),
+    outfile,
+    `sundial/${name}/${script}.js`,
+    join(directory, codeFile(script)),
+  ]);
 }
 
 /** `program.js` becomes a module that loads a script (`src/cli/load-script.ts`). */

@@ -1,8 +1,9 @@
 import { execFile, execFileSync } from "node:child_process";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
 import { MANIFEST } from "../manifest.ts";
-import { writeFile } from "./files.ts";
+import { entriesAt, writeFile } from "./files.ts";
+import { applySourceDate } from "./source-date.ts";
 import { APPLICATION } from "./tree.ts";
 
 /** The launcher works wherever the archive is unpacked, and through a symbolic link. */
@@ -26,7 +27,14 @@ export async function buildArchive(tree: string): Promise<string> {
     writeFile(join(root, "bin", command), launcher(program), 0o755);
   // macOS has BSD tar, whose options differ from those of GNU tar.
   const owner = process.platform === "darwin" ? ["--uid=0", "--gid=0"] : ["--owner=0", "--group=0"];
-  execFileSync("tar", ["-cf", `${root}.tar`, ...owner, "--numeric-owner", "-C", dirname(root), name]);
+  applySourceDate(root);
+  // tar itself would add the files in the file system's order.
+  const cwd = dirname(root);
+  const input = entriesAt(root)
+    .map((path) => `${relative(cwd, path)}\0`)
+    .join("");
+  const fromInput = ["--no-recursion", "--null", "-T", "-"];
+  execFileSync("tar", ["-cf", `${root}.tar`, ...owner, "--numeric-owner", ...fromInput], { cwd, input });
   await promisify(execFile)("xz", ["--threads=0", `${root}.tar`]);
   return `${root}.tar.xz`;
 }

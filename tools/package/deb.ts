@@ -1,10 +1,11 @@
 import { execFile, execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
-import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { lstatSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
 import { MANIFEST, ROOT } from "../manifest.ts";
-import { filesUnder, writeFile } from "./files.ts";
+import { entriesAt, filesUnder, writeFile } from "./files.ts";
+import { applySourceDate, environmentWithSourceDate } from "./source-date.ts";
 import { APPLICATION } from "./tree.ts";
 
 const TEMPLATES = join(ROOT, "tools/package/debian");
@@ -47,14 +48,19 @@ function libraryDependencies(root: string): string {
   return output.trim().replace("shlibs:Depends=", "");
 }
 
+/** Counts as Debian's policy does, so that the result does not depend on the file system. */
+function installedKib(root: string): number {
+  const entries = entriesAt(join(root, "usr")).map((path) => lstatSync(path));
+  return entries.reduce((sum, entry) => sum + (entry.isDirectory() ? 1 : Math.ceil(entry.size / 1024)), 0);
+}
+
 function controlFile(root: string, version: string, architecture: string): string {
-  const sizeKib = Number.parseInt(execFileSync("du", ["-sk", root], { encoding: "utf8" }), 10);
   const homepage = MANIFEST.homepage === undefined ? "" : `Homepage: ${MANIFEST.homepage}\n`;
   return `Package: ${MANIFEST.name}
 Version: ${version}
 Architecture: ${architecture}
 Maintainer: ${process.env["DEBFULLNAME"] ?? "Sundial"} <${process.env["DEBEMAIL"] ?? "root@localhost"}>
-Installed-Size: ${sizeKib}
+Installed-Size: ${installedKib(root)}
 Depends: ${libraryDependencies(root)}, init-system-helpers, passwd
 Section: database
 Priority: optional
@@ -83,6 +89,9 @@ export async function buildDeb(tree: string): Promise<string> {
   );
   writeFile(join(root, "DEBIAN/md5sums"), sums.join(""));
   writeFile(join(root, "DEBIAN/control"), controlFile(root, version, architecture));
-  await promisify(execFile)("dpkg-deb", ["--root-owner-group", "-Zxz", "--build", root]);
+  applySourceDate(root);
+  await promisify(execFile)("dpkg-deb", ["--root-owner-group", "-Zxz", "--build", root], {
+    env: environmentWithSourceDate(),
+  });
   return `${root}.deb`;
 }

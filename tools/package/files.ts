@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { lstatSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** Writes a file, and creates its directory if necessary. */
@@ -13,4 +13,10 @@ export function filesUnder(directory: string): string[] {
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();
+}
+
+/** Lists a path and everything below it, in order. It does not follow symbolic links. */
+export function entriesAt(path: string): string[] {
+  const names = lstatSync(path).isDirectory() ? readdirSync(path).sort() : [];
+  return [path, ...names.flatMap((name) => entriesAt(join(path, name)))];
 }

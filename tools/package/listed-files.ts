@@ -2,7 +2,7 @@
  * Every package takes the clone's files from one list, `files` in package.json. The list names files and kinds of source
  * files, and never a whole folder, because the programs write data and private keys wherever they are run.
  */
-import { cpSync, readdirSync } from "node:fs";
+import { chmodSync, cpSync, readdirSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
 import { MANIFEST, ROOT } from "../manifest.ts";
 
@@ -51,7 +51,12 @@ export function listedFilesAt(paths: readonly string[]): string[] {
   });
 }
 
-/** Copies files of the clone to the same paths below `directory`. */
+/** Copies files of the clone to the same paths below `directory`. The copies do not keep the umask of the clone. */
 export function copyFiles(files: readonly string[], directory: string): void {
-  for (const file of files) cpSync(join(ROOT, file), join(directory, file));
+  for (const file of files) {
+    const copy = join(directory, file);
+    cpSync(join(ROOT, file), copy);
+    const isExecutable = (statSync(copy).mode & 0o100) !== 0;
+    chmodSync(copy, isExecutable ? 0o755 : 0o644);
+  }
 }
