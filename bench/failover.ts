@@ -7,7 +7,6 @@ import {
   type KvCluster,
   SERVERS,
 } from "./harness/kv-cluster.ts";
-import { median } from "./harness/median.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll, sleep } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
@@ -48,14 +47,13 @@ const TERMINATION: Ending = {
   target: { kind: "within", value: 100 },
 };
 
-type Findings = Pick<PartReport, "comparisons" | "measured">;
-
 /** The measurements, by their names for `--only`. */
-const MEASUREMENTS: Readonly<Record<string, (context: PartContext, sides: Sides) => Promise<Findings>>> = {
-  sigkill: (context, sides) => compareOutages(context, sides, KILL),
-  sigterm: (context, sides) => compareOutages(context, sides, TERMINATION),
-  "new-leader": compareNewLeaders,
-};
+const MEASUREMENTS: Readonly<Record<string, (context: PartContext, sides: Sides) => Promise<Comparison[]>>> =
+  {
+    sigkill: (context, sides) => compareOutages(context, sides, KILL),
+    sigterm: (context, sides) => compareOutages(context, sides, TERMINATION),
+    "new-leader": compareNewLeaders,
+  };
 
 /** What clients notice when the leader ends, with default time-outs. */
 export const failover: Part = {
@@ -69,11 +67,11 @@ export const failover: Part = {
     const sundial = await prepareSundial(workspace);
     const etcd = await prepareEtcd(workspace);
     const sides = { sundial, etcd: typeof etcd === "string" ? undefined : etcd };
-    const findings: Findings[] = [];
-    for (const name of only) findings.push(await MEASUREMENTS[name]!(context, sides));
+    const comparisons: Comparison[] = [];
+    for (const name of only) comparisons.push(...(await MEASUREMENTS[name]!(context, sides)));
     return {
-      comparisons: findings.flatMap(({ comparisons }) => comparisons),
-      measured: findings.flatMap(({ measured }) => measured),
+      comparisons,
+      measured: [],
       missing: typeof etcd === "string" ? [etcd] : [],
     };
   },
@@ -90,31 +88,29 @@ async function compareOutages(
   { quick, progress }: PartContext,
   { sundial, etcd }: Sides,
   { signal, name, target }: Ending,
-): Promise<Findings> {
+): Promise<Comparison[]> {
   const count = quick ? QUICK_FAILOVERS : FAILOVERS;
   progress(`failover, ${name}: Sundial`);
   const ours = await outagesMs(sundial, signal, count);
-  const measured = [`${name}, Sundial: ${ours.join(" ")} ms`];
   let theirs: number[] = [];
   if (etcd !== undefined) {
     progress(`failover, ${name}: etcd`);
     theirs = await outagesMs(etcd, signal, count);
-    measured.push(`${name}, etcd: ${theirs.join(" ")} ms`);
   }
-  const row = (statistic: string, pick: (times: readonly number[]) => number): Comparison => ({
+  const row = (statistic: string, pick: (times: number[]) => number[]): Comparison => ({
     benchmark: `no writes after ${name}: ${statistic} of ${count}`,
     unit: "ms",
-    peerName: "etcd",
-    sundial: [pick(ours)],
-    peer: theirs.length > 0 ? [pick(theirs)] : [],
+    peerName: etcd?.name ?? "etcd",
+    sundial: pick(ours),
+    peer: theirs.length > 0 ? pick(theirs) : [],
   });
-  const medians = row("median", (times) => median(times)!);
-  const worsts = row("worst", (times) => Math.max(...times));
-  return { comparisons: [{ ...medians, target }, worsts], measured };
+  const medians = row("median", (times) => times);
+  const worsts = row("worst", (times) => [Math.max(...times)]);
+  return [{ ...medians, target }, worsts];
 }
 
 /** Compares the latency in the first seconds of a leader that has not led before. Each round has a new cluster. */
-async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides): Promise<Findings> {
+async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides): Promise<Comparison[]> {
   const { workspace, quick, progress, rounds = quick ? 1 : LATENCY_ROUNDS } = context;
   const times = quick ? QUICK_LATENCY_TIMES : LATENCY_TIMES;
   await buildWorkers(workspace);
@@ -139,7 +135,7 @@ async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides)
   const theirs = etcd && sideOf(etcd, (cluster, address) => cluster.worker(address));
   for (let round = 1; round <= rounds; round++)
     for (const side of round % 2 === 1 ? [ours, theirs] : [theirs, ours]) await side?.runRound();
-  return { comparisons: compareWork(ours, theirs, AFTER_FAILOVER, undefined), measured: [] };
+  return compareWork(ours, theirs, AFTER_FAILOVER, undefined);
 }
 
 /** Ends the leader so often, and returns how long nothing could be written each time; see {@link compareOutages}. */

@@ -54,7 +54,7 @@ export const leases: Part = {
         ...workerArgs("leases", [address]),
       ]);
       let peer: Figures | undefined;
-      if (hasEtcd && keys <= PEER_KEYS_MAX) {
+      if (hasEtcd && keys <= PEER_KEYS_MAX && !context.without?.includes("etcd")) {
         progress(`leases, ${keys} keys: ${etcd.name}`);
         const cluster = await etcd.start();
         peer = await measure(context, keys, undefined, cluster, (address) =>

@@ -86,11 +86,11 @@ function print(report: Report, quick: boolean): void {
 }
 
 /** @returns the path of the file */
-function save(report: Report, quick: boolean): string {
+function save(report: Report, quick: boolean, file: string | undefined): string {
   const directory = join(ROOT, "bench", "results");
   mkdirSync(directory, { recursive: true });
   const time = new Date().toISOString();
-  const path = join(directory, `${time.replaceAll(":", "-")}.json`);
+  const path = file ?? join(directory, `${time.replaceAll(":", "-")}.json`);
   writeFileSync(path, `${JSON.stringify({ time, quick, ...report }, null, 2)}\n`);
   return path;
 }
@@ -114,6 +114,7 @@ async function main(): Promise<void> {
     options: {
       quick: { type: "boolean", default: false },
       "data-dir": { type: "string" },
+      json: { type: "string" },
       only: { type: "string" },
       base: { type: "string" },
       without: { type: "string" },
@@ -141,7 +142,7 @@ async function main(): Promise<void> {
   const progress = (text: string): void => console.error(`... ${text}`);
   const report = await runParts(parts, { ...options, workspace, quick: values.quick, progress });
   print(report, values.quick);
-  console.log(`Saved:    ${save(report, values.quick)}`);
+  console.log(`Saved:    ${save(report, values.quick, values.json)}`);
   process.exit(report.failed.length > 0 ? 1 : 0);
 }
 

@@ -1,4 +1,5 @@
 /** Reads single results from the tables that `npm run record` has written. */
+import { median } from "../harness/median.ts";
 
 /** One result, with its numbers as they were printed. */
 export interface Figure {
@@ -47,12 +48,15 @@ export function comparison(benchmark: string): Reader {
   };
 }
 
-/** Reads the quiet client's p99 latency from the table of `fairness.ts`. */
+/** Reads the quiet client's p99 latency from the table of `fairness.ts`, as the median of the load's rounds. */
 export function quietLatency(load: string): Reader {
   return (rows) => {
     const column = rows[0]!.indexOf("p99 (ms)");
-    const [ours, theirs] = rowsFrom(rows, load, "Sundial");
-    return quotient(ours![column]!, theirs![column]!);
+    const medianOf = (store: string): string => {
+      const rounds = rowsFrom(rows, load).filter((row) => row[0] === load && row[1]!.startsWith(store));
+      return median(rounds.map((row) => numberIn(row[column]!)))!.toFixed(1);
+    };
+    return quotient(medianOf("Sundial"), medianOf("etcd"));
   };
 }
 

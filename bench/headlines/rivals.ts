@@ -7,9 +7,12 @@ import { rowsOfSection } from "./recorded.ts";
  * @param page  the text of bench/store-figures.md
  */
 export function rivalsTable(page: string): string {
-  const results = rowsOfSection(page, "rivals")
-    .filter(([, unit, , peer]) => unit === "1/s" && !peer!.startsWith("etcd"))
-    .map(([workload, , , peer, ratio]) => ({ workload, peer: peer!.replace(/ \S+$/, ""), ratio }));
+  const rows = rowsOfSection(page, "rivals");
+  const columns = ["benchmark", "unit", "peer", "ratio"].map((heading) => rows[0]!.indexOf(heading));
+  const results = rows
+    .map((row) => columns.map((column) => row[column]))
+    .filter(([, unit, peer]) => unit === "1/s" && !peer!.startsWith("etcd"))
+    .map(([workload, , peer, ratio]) => ({ workload, peer: peer!.replace(/ \S+$/, ""), ratio }));
   const peers = [...new Set(results.map(({ peer }) => peer))];
   const ratioOf = (workload: string | undefined, peer: string): string =>
     results.find((result) => result.workload === workload && result.peer === peer)?.ratio ?? "";

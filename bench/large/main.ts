@@ -21,6 +21,7 @@ import { type LoadedStore, MIB } from "./plan.ts";
 import { formatMib, printHeadings, printResult, printRow } from "./report.ts";
 import { cachedBytes, diskBytes, evict, loadStore, storeIn } from "./stored-data.ts";
 import type { Subject } from "./subject.ts";
+import { Summary } from "./summary.ts";
 import { sundialSubject } from "./sundial-subject.ts";
 import { BLKIO_ROOT, ThrottledWorkspace } from "./throttled-workspace.ts";
 import { runTranscript } from "./transcript.ts";
@@ -92,6 +93,7 @@ async function runSubject(
   workspace: ThrottledWorkspace,
   subject: Subject,
   options: Options,
+  summary: Summary,
 ): Promise<void> {
   const isSundial = subject.system === "sundial";
   const quiet = await measureQuiet(workspace, subject, options);
@@ -101,12 +103,14 @@ async function runSubject(
   );
   printHeadings();
   printRow(subject, QUIET.name, quiet, quiet);
+  summary.addPhase("empty store", quiet);
 
   // etcd starts by reading its whole file a page at a time, which would take many minutes under the limit.
   if (isSundial) workspace.throttle();
   const startMs = performance.now();
   const cluster = await subject.start(workspace);
   workspace.throttle();
+  summary.add("start", { value: secondsSince(startMs), unit: "s" });
   const readMib = formatMib(Math.max(...cluster.servers.pids.map((pid) => diskReads(pid).bytes)));
   printResult(
     "start",
@@ -116,10 +120,14 @@ async function runSubject(
   const run: Run = { ...options.timing, workspace, cluster, store };
   for (const phase of PHASES) {
     if (!options.phases.includes(phase.name) || (phase.isOnlyForSundial && !isSundial)) continue;
-    await attempt(run, phase.name, async () =>
-      printRow(subject, phase.name, await measure(run, phase), quiet),
-    );
+    await attempt(run, phase.name, async () => {
+      const measured = await measure(run, phase);
+      printRow(subject, phase.name, measured, quiet);
+      summary.addPhase(phase.name, measured);
+    });
   }
+  const ownBytes = Math.max(...cluster.servers.pids.map(ownMemoryBytes));
+  summary.add("memory of a server, without files", { value: ownBytes / MIB, unit: "MiB" });
   await attempt(run, "memory", async () => printResult("memory", await describeMemory(run)));
   if (isSundial && options.phases.includes("transcript"))
     await attempt(run, "transcript", async () => printResult("transcript", await runTranscript(run)));
@@ -157,17 +165,24 @@ async function main(): Promise<void> {
   requireMachine();
   if (keep !== undefined) mkdirSync(keep, { recursive: true });
   console.log(describeMachine().join("\n"));
+  const summaries: Summary[] = [];
   for (const name of options.subjects) {
     const tools = closedAtExit(new Workspace(keep));
     await buildWorkers(tools);
     const subject = await subjectNamed(tools, name, options);
     const workspace = closedAtExit(new ThrottledWorkspace(subject.memoryMib * MIB, keep));
-    await runSubject(tools, workspace, subject, options).catch(reportFailure);
+    const summary = new Summary(subject);
+    summaries.push(summary);
+    await runSubject(tools, workspace, subject, options, summary).catch(reportFailure);
     if (keep !== undefined)
       writeFileSync(join(keep, `${subject.name.replaceAll(" ", "-")}.log`), workspace.output());
     await workspace.remove();
     tools.close();
   }
+  if (options.json === undefined) return;
+  const results = summaries[0]!.comparedWith(summaries[1]);
+  const measured = summaries.map(({ settings }) => settings);
+  writeFileSync(options.json, JSON.stringify({ results, measured, missing: [] }, null, 2));
 }
 
 await main().catch(reportFailure);

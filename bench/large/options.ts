@@ -19,6 +19,8 @@ export interface Options {
   readonly firstPort: number;
   /** The directory in which the loaded data is kept. */
   readonly keep: string | undefined;
+  /** The file for the main figures of the first subject, beside those of the second. */
+  readonly json: string | undefined;
 }
 
 export function parseOptions(): Options {
@@ -35,6 +37,7 @@ export function parseOptions(): Options {
       "etcd-memory-mib": { type: "string", default: "1024" },
       port: { type: "string", default: "21100" },
       keep: { type: "string" },
+      json: { type: "string" },
     },
   });
   const integer = (name: keyof typeof values, least = 1): number => {
@@ -63,6 +66,7 @@ export function parseOptions(): Options {
     memoryMib: integer("memory-mib"),
     etcdMemoryMib: integer("etcd-memory-mib"),
     firstPort: integer("port"),
+    json: values.json,
     keep: values.keep === undefined ? undefined : resolve(values.keep),
   };
 }

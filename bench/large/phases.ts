@@ -36,8 +36,15 @@ export interface Run extends Timing {
   readonly store: LoadedStore;
 }
 
+export interface Figure {
+  readonly value: number;
+  readonly unit: string;
+}
+
 export interface Outcome {
   readonly text: string;
+  /** The speed of the work, if it has finished without a failure. */
+  readonly figure?: Figure | undefined;
   /** The size of the data that the client has received. */
   readonly receivedBytes?: number;
 }
@@ -94,10 +101,24 @@ function reads(kind: ReadKind, { concurrency = 1, calls = Number.MAX_SAFE_INTEGE
       return async () => {
         client.start();
         const result = await client.finish();
-        return { text: describeReads(result, concurrency), receivedBytes: result.bytes };
+        if (result.failed > 0) process.exitCode = 1;
+        return {
+          text: describeReads(result, concurrency),
+          figure: speedOf(result, concurrency),
+          receivedBytes: result.bytes,
+        };
       };
     },
   };
+}
+
+function speedOf(
+  { completed, failed, seconds, isFinished }: LargeResult,
+  concurrency: number,
+): Figure | undefined {
+  if (!isFinished || failed > 0) return undefined;
+  if (concurrency > 1) return { value: completed / seconds, unit: "1/s" };
+  return { value: (1_000 * seconds) / completed, unit: "ms" };
 }
 
 function describeReads(result: LargeResult, concurrency: number): string {
@@ -125,14 +146,16 @@ async function join({ workspace, cluster, limitMs }: Run, leader: string): Promi
   await member.remove();
   const mib = (await diskBytes(workspace, member.dataDir)) / MIB;
   const text = `${formatNumber(mib)} MiB of files in ${formatNumber(seconds)} s`;
-  return { text: hasJoined ? text : `${text}, did not finish` };
+  return hasJoined ? { text, figure: { value: seconds, unit: "s" } } : { text: `${text}, did not finish` };
 }
 
 async function compact({ cluster, store, limitMs }: Run, leader: string): Promise<Outcome> {
   const startMs = performance.now();
   const isFinished = await cluster.compact(leader, store, AbortSignal.timeout(limitMs));
   const result = isFinished ? `${formatNumber(OLD_VERSIONS)} versions` : "did not finish";
-  return { text: `${result} in ${formatNumber(secondsSince(startMs))} s` };
+  const seconds = secondsSince(startMs);
+  const figure = isFinished ? { value: seconds, unit: "s" } : undefined;
+  return { text: `${result} in ${formatNumber(seconds)} s`, figure };
 }
 
 export function secondsSince(startMs: number): number {

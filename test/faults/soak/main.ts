@@ -38,7 +38,7 @@ function flagsOf(args: string[]): Pick<SoakOptions, "minutes" | "seed"> {
   }
 }
 
-/** Progress goes to standard error, so that standard output has only what `npm run record` stores. */
+/** Progress goes to standard error, so that standard output has only the results. */
 function onProgress(text: string): void {
   console.error(`${(performance.now() / 60_000).toFixed(1).padStart(5)} min  ${text}`);
 }

@@ -31,6 +31,10 @@ const PAGE = `# Figures
 
 | load | store | p99 (ms) |
 | --- | --- | --- |
+| watches | Sundial | 90.0 |
+| watches | etcd 3.7 | 15.0 |
+| watches | Sundial | 5.0 |
+| watches | etcd 3.7 | 30.0 |
 | watches | Sundial | 10.0 |
 | watches | etcd 3.7 | 20.0 |
 

@@ -1,0 +1,118 @@
+/** Formats the runs of a recording as a page of figures. */
+import type { Comparison } from "../harness/comparison.ts";
+import { median } from "../harness/median.ts";
+import { formatNumber, formatRows } from "../harness/table.ts";
+import type { Conditions, Run } from "./saved-runs.ts";
+import type { Page, Section } from "./sections.ts";
+
+/** A row with fewer rounds shows only Sundial's own figure. */
+const RATIO_ROUNDS_MIN = 3;
+/** The name and the unit. */
+const TEXT_COLUMNS = 2;
+
+type Column = readonly [heading: string, cell: (row: Comparison) => string];
+
+export function formatPage(
+  { title, sections }: Page,
+  { commit, machine }: Conditions,
+  runsOf: (section: Section) => readonly Run[],
+): string {
+  const runs = sections.flatMap(runsOf);
+  const date = runs
+    .map((run) => run.date)
+    .sort()
+    .at(-1);
+  const settings = new Set(
+    runs.flatMap(({ measured }) => measured).filter((line) => !machine.includes(line)),
+  );
+  const paragraphs = [
+    `# ${title}`,
+    "`npm run record` generates this page, so do not edit it. [Benchmarks](README.md) describes the workloads, and\n" +
+      "[Figures](../docs/reference/figures.md#how-to-read-the-results) explains the columns.",
+    `All figures are from commit \`${commit}\`, ${date}, on ${machine.join(", ")}.`,
+    ...sections.flatMap((section) => formatSection(section, runsOf(section), machine)),
+    "## Versions and settings",
+    fenced([...settings].join("\n")),
+  ];
+  return `${paragraphs.join("\n\n")}\n`;
+}
+
+function formatSection(section: Section, runs: readonly Run[], machine: readonly string[]): string[] {
+  const { name, args, rows } = section;
+  const head = [`## ${name}`, `    npm run bench -- ${args}`];
+  if (rows === undefined) {
+    const paragraphs = runs
+      .flatMap(({ output }) => output.trim().split(/\n{2,}/))
+      .filter((text) => text !== machine.join("\n"));
+    return [...head, ...paragraphs.map((text) => (text.startsWith("|") ? text : fenced(text)))];
+  }
+  const selected = withAllRounds(runs).filter(({ benchmark }) => rows.test(benchmark));
+  if (selected.length === 0) throw new Error(`no row of ${name} matches ${rows}`);
+  return [...head, formatTable(section, selected)];
+}
+
+/** Joins the rounds of several runs, which must have the same rows. */
+function withAllRounds(runs: readonly Run[]): Comparison[] {
+  return runs[0]!.results.map((row, at) => {
+    const same = runs.map(({ results }) => {
+      if (results[at]?.benchmark !== row.benchmark) throw new Error(`a run lacks the row "${row.benchmark}"`);
+      return results[at];
+    });
+    return {
+      ...row,
+      sundial: same.flatMap(({ sundial }) => sundial),
+      peer: same.flatMap(({ peer }) => peer),
+    };
+  });
+}
+
+function formatTable({ omitsOwnFigures }: Section, rows: readonly Comparison[]): string {
+  const columns: Column[] = [
+    ["benchmark", ({ benchmark }) => benchmark],
+    ["unit", ({ unit }) => unit],
+  ];
+  if (!omitsOwnFigures) columns.push(["Sundial", ({ sundial }) => formatMedian(sundial)]);
+  if (rows.some(isCompared)) columns.push(...peerColumns(rows));
+  columns.push(["rounds", ({ sundial }) => String(sundial.length)]);
+  return formatRows(
+    [columns.map(([heading]) => heading), ...rows.map((row) => columns.map(([, cell]) => cell(row)))],
+    new Set([...columns.keys()].slice(TEXT_COLUMNS)),
+  );
+}
+
+/** A table's only peer is named in the heading. Several peers are named in their rows. */
+function peerColumns(rows: readonly Comparison[]): Column[] {
+  const names = [...new Set(rows.filter(isCompared).map(({ peerName }) => peerName))];
+  const peerCell = (row: Comparison): string => {
+    if (!isCompared(row)) return "-";
+    return names.length === 1 ? formatMedian(row.peer) : `${row.peerName} ${formatMedian(row.peer)}`;
+  };
+  return [
+    [names.length === 1 ? names[0]! : "peer", peerCell],
+    ["ratio", (row) => (hasRatio(row) ? `${formatNumber(median(row.sundial)! / median(row.peer)!)}x` : "-")],
+    ["range", (row) => (hasRatio(row) ? formatRange(row) : "-")],
+  ];
+}
+
+function isCompared({ peer }: Comparison): boolean {
+  return peer.length >= RATIO_ROUNDS_MIN;
+}
+
+function hasRatio(row: Comparison): boolean {
+  return isCompared(row) && !row.peer.includes(0);
+}
+
+/** The lowest and the highest ratio of a single round. */
+function formatRange({ sundial, peer }: Comparison): string {
+  const ratios = peer.map((value, round) => sundial[round]! / value);
+  return `${formatNumber(Math.min(...ratios))}–${formatNumber(Math.max(...ratios))}`;
+}
+
+function formatMedian(values: readonly number[]): string {
+  const value = median(values)!;
+  return Number.isInteger(value) ? value.toLocaleString("en-US") : formatNumber(value);
+}
+
+function fenced(text: string): string {
+  return `\`\`\`\n${text}\n\`\`\``;
+}

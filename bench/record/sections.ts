@@ -1,0 +1,59 @@
+/** The measurements that are recorded. They are those that a user needs in order to choose or size Sundial. */
+
+export interface Section {
+  readonly name: string;
+  /** The arguments of `npm run bench`. */
+  readonly args: string;
+  /** How often the command runs, for a benchmark that does not repeat its whole measurement itself. Default: 1. */
+  readonly runs?: number;
+  /** Selects the rows by their names. Without it, the section has the command's own output. */
+  readonly rows?: RegExp;
+  /** Whether Sundial's own figures are omitted, because another section has them. */
+  readonly omitsOwnFigures?: boolean;
+}
+
+export interface Page {
+  readonly path: string;
+  readonly title: string;
+  readonly sections: readonly Section[];
+}
+
+/** The name of a row that gives a detail of the row above it is indented. */
+const MAIN_ROWS = /^\S/;
+
+const STORE: readonly Section[] = [
+  { name: "work", args: "work --only=mixed,put-64", rows: MAIN_ROWS },
+  { name: "spread", args: "work --without=gateway --only=spread-1000,cold-throughput", rows: /at a time$/ },
+  {
+    name: "latency",
+    args: "work --without=gateway --only=latency,cold-latency",
+    rows: /a second: p(50|99)$|without files$/,
+  },
+  { name: "rivals", args: "rivals --without=etcd", rows: MAIN_ROWS, omitsOwnFigures: true },
+  { name: "jobs", args: "jobs", rows: /update|caches show/ },
+  { name: "failover", args: "failover", rows: /median|a second: p(50|99)$/ },
+  { name: "lost-server", args: "lost-server outages --rounds=5" },
+  { name: "watches", args: "fairness watches watches watches" },
+  { name: "scale", args: "scale --rounds=1", runs: 3, rows: MAIN_ROWS },
+  { name: "growth", args: "scale --only=growth", rows: MAIN_ROWS },
+  {
+    name: "large",
+    args: "large --only=restart,ranges,gets,large-gets,transactions",
+    runs: 3,
+    rows: MAIN_ROWS,
+  },
+  { name: "quota", args: "large . --keys=250000 --value-bytes=32000 --limit=900", rows: MAIN_ROWS },
+  { name: "leases", args: "leases --without=etcd", rows: MAIN_ROWS },
+  { name: "memory-limit", args: "memory-limit 160" },
+];
+
+const TOOLKIT: readonly Section[] = [
+  { name: "codec", args: "codec", rows: /^(put|listing|record|array) of/ },
+  { name: "rpc", args: "rpc --rounds=3", rows: /^echo/ },
+  { name: "servers", args: "servers", rows: /echo/ },
+];
+
+export const PAGES: readonly Page[] = [
+  { path: "bench/store-figures.md", title: "Store figures", sections: STORE },
+  { path: "bench/toolkit-figures.md", title: "Toolkit figures", sections: TOOLKIT },
+];
