@@ -99,6 +99,7 @@ export class Operator {
     // The steady server leads while a follower restarts, and hands over before a leader restarts.
     await this.makeLeader(steady);
     if (role === "leader") await this.makeLeader(server);
+    if (!server.isRunning) throw new Error(`server ${server.id} has ended by itself`);
     const { code } = await server.kill(signal);
     if (signal === "SIGTERM" && code !== 0)
       throw new Error(`server ${server.id} exited with ${code} on SIGTERM`);

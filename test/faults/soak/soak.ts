@@ -1,10 +1,14 @@
 /** Connects the parts of a soak test: the cluster, the load, the expiring keys, the jobs, the operator and the measurements. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type KvClient, KvRefusedError, certificates as tlsTransport } from "../../../src/kv/index.ts";
-import { type RealCluster, withServers } from "../../support/real-cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { MemoryCgroup } from "../../support/memory-cgroup.ts";
+import { type RealCluster, type Seat, withServers } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { Certificates } from "./certificates.ts";
+import { ColdData } from "./cold-data.ts";
 import { ExpiringKeys } from "./expiring-keys.ts";
 import { driverCommands, Jobs } from "./jobs.ts";
 import { requireLeadershipMoves } from "./leadership.ts";
@@ -18,10 +22,16 @@ const HISTORY_BYTES = 16 << 20;
 const START_MS = 90_000;
 const FILLING_VALUE_BYTES = 512 << 10;
 const SAMPLE_MS = 1_000;
+const SERVERS = 3;
+const MIB = 2 ** 20;
+/** Under a memory limit, the values are this many times as large as the limit. */
+const DATA_TO_MEMORY = 1.5;
 
 export interface SoakOptions {
   readonly minutes: number;
   readonly seed: number;
+  /** The enforced memory limit of each server, or undefined for a small store without a limit. */
+  readonly memoryMib: number | undefined;
   /** Receives the measurements. The caller judges them, because they are of interest after a failure too. */
   readonly resources: Resources;
   readonly onProgress: (text: string) => void;
@@ -33,7 +43,9 @@ export async function soak(options: SoakOptions): Promise<string[]> {
   const certificates = await Certificates.create(START_MS + (options.minutes * 60_000) / 2);
   const flags = [`--certs=${certificates.server}`];
   let work: string[] = [];
-  await withServers({ flags, nodeFlags: options.resources.serverNodeFlags }, async (cluster) => {
+  const { memoryMib, seed } = options;
+  const seats = await seatsWithin(memoryMib);
+  await withServers({ seats, flags, nodeFlags: options.resources.serverNodeFlags }, async (cluster) => {
     for (const server of cluster.servers) {
       server.certs = certificates.client;
       server.start();
@@ -41,6 +53,8 @@ export async function soak(options: SoakOptions): Promise<string[]> {
     await cluster.leader();
     const kv = cluster.client({ transport: tlsTransport(certificates.client) });
     await kv.changeSettings({ historyBytes: HISTORY_BYTES });
+    const cold = new ColdData(kv, seededRandom(seed + 2), (memoryMib ?? 0) * MIB * DATA_TO_MEMORY);
+    await cold.fill();
     await fillHistory(kv);
     const expiring = new ExpiringKeys(kv);
     await expiring.fill();
@@ -50,11 +64,20 @@ export async function soak(options: SoakOptions): Promise<string[]> {
     process.once("exit", () => jobs.stop());
     await jobs.start();
     work = await exercise(
-      { cluster, steady: cluster.servers[0]!, kv, certificates, expiring, jobs },
+      { cluster, steady: cluster.servers[0]!, kv, certificates, cold, expiring, jobs },
       options,
     );
   });
   return work;
+}
+
+async function seatsWithin(memoryMib: number | undefined): Promise<Seat[]> {
+  return (await freePorts(SERVERS)).map((port) => ({
+    port,
+    dataDir: scratchDirectory(),
+    flags: [],
+    wrapper: memoryMib === undefined ? [] : new MemoryCgroup(memoryMib * MIB).wrap([]),
+  }));
 }
 
 interface Setting {
@@ -62,12 +85,13 @@ interface Setting {
   readonly steady: RealServer;
   readonly kv: KvClient;
   readonly certificates: Certificates;
+  readonly cold: ColdData;
   readonly expiring: ExpiringKeys;
   readonly jobs: Jobs;
 }
 
 async function exercise(setting: Setting, options: SoakOptions): Promise<string[]> {
-  const { steady, kv, expiring, jobs } = setting;
+  const { steady, kv, cold, expiring, jobs } = setting;
   const { minutes, seed, resources, onProgress } = options;
   addGauges(resources, setting);
   const load = new Load(kv, seededRandom(seed + 1));
@@ -87,7 +111,11 @@ async function exercise(setting: Setting, options: SoakOptions): Promise<string[
       await sleep(SAMPLE_MS);
     }
   };
-  await Promise.all([operate(), measure(), ...[load, expiring, jobs].map((part) => part.run(() => isOver))]);
+  await Promise.all([
+    operate(),
+    measure(),
+    ...[load, cold, expiring, jobs].map((part) => part.run(() => isOver)),
+  ]);
   await jobs.electEach();
   await operator.checkStatus();
   await requireCompaction(kv);
@@ -96,6 +124,7 @@ async function exercise(setting: Setting, options: SoakOptions): Promise<string[
   const steps = [...operator.done].map(([step, count]) => `${step} ${count}`).sort();
   return [
     `writes, each read back and watched: ${load.writes}`,
+    `values verified in a store that exceeds memory: ${cold.verifiedValues}`,
     `keys with a TTL: at least ${expiring.fewest} at any time, ${expiring.replaced} expired and replaced`,
     `moves of the leadership: ${moves.to} to server ${steady.id}, which was never restarted, and ${moves.from} from it`,
     `rounds of the jobs: ${rounds.join(", ")}`,
