@@ -9,15 +9,16 @@ import type { RaftConfiguration } from "../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../src/kv/native/members/cluster.ts";
 import { planChange } from "../../src/kv/native/members/plan-change.ts";
 
-/** Who takes part in a cluster of fake servers. Nobody catches up with anything: who joins goes on joining. */
+/** The scripted members of a fake cluster. The real planner decides on changes, but a new member never catches up. */
 export class FakeMembers {
   configuration: RaftConfiguration;
   leader = 1;
   lastIndex = 9;
-  /** Those that cannot be reached. */
-  readonly gone: Set<number> = new Set();
+  /** The ids of the unreachable members. */
+  readonly gone: Set<number>;
 
-  constructor(servers: number) {
+  constructor(servers: number, gone: readonly number[] = []) {
+    this.gone = new Set(gone);
     const members = Array.from({ length: servers }, (_, at) => ({
       server: at + 1,
       incarnation: 0,

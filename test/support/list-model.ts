@@ -1,4 +1,4 @@
-import { KV_RANGE_MAX, type KvListArgs, type KvListOk, KvListWhat } from "../../src/kv/gen/kv.ts";
+import { type KvListArgs, KvListWhat } from "../../src/kv/gen/kv.ts";
 
 /** Any pair, of a store or on the wire. */
 export interface Keyed {
@@ -38,25 +38,6 @@ export function listEntries<Pair extends Keyed>(
     if (!entries.has(name)) entries.set(name, { name, first: pair });
   }
   return [...entries.values()];
-}
-
-/** The answer of a server that has these pairs. */
-export function listAnswer(
-  all: readonly KvListOk["pairs"][number][],
-  args: KvListArgs,
-  pageSize: number = KV_RANGE_MAX,
-): Omit<KvListOk, "revision"> {
-  const { what, limit } = args;
-  const isCount = what === KvListWhat.KV_LIST_COUNT;
-  const entries = listEntries(all, args);
-  const shown = entries.slice(0, isCount ? limit || entries.length : Math.min(limit || pageSize, pageSize));
-  const isPairs = what === KvListWhat.KV_LIST_PAIRS;
-  return {
-    pairs: isPairs ? shown.map(({ first }) => first) : [],
-    keys: !isPairs && !isCount ? shown.map(({ name }) => Buffer.from(name, "latin1")) : [],
-    count: shown.length,
-    next: entries[shown.length]?.first.key ?? new Uint8Array(0),
-  };
 }
 
 function commonLength(key: string, start: string): number {

@@ -4,7 +4,7 @@ import { KvServer } from "../../src/kv/native/process/server.ts";
 import { freePorts } from "./free-ports.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
-/** A real cluster of one server in the test's own process. Unlike `FakeCluster`, it has leases, locks and history. */
+/** A real cluster of one server in the test's own process. Unlike `FakeCluster`, it has a real port, disk and clock. */
 export interface LocalServer {
   readonly addresses: readonly string[];
   /** A client that is closed with the server. */

@@ -108,9 +108,9 @@ test("member add prints the members as a table, and move-leader prints the new l
 
 test("access prints JSON, and prints a change as text if a table is asked for", async () => {
   const cluster = new FakeCluster(1);
-  const grant = ["access", "grant", "user:ann", "admin"];
+  const grant = ["access", "grant", "user:root", "admin"];
   const text = await printed(new FakeCluster(1), "--output=table", ...grant);
-  assert.match(text, /^user:ann may admin.*\n$/);
+  assert.match(text, /^user:root may admin.*\n$/);
   assert.equal(await json(cluster, ...grant), { done: text.trimEnd() });
   await printed(cluster, "access", "deny", "group:guests", "read,write", "a/");
   const rights: { who: string }[] = await json(cluster, "access", "list");

@@ -59,6 +59,7 @@ test("txn checks which lease a key has", () =>
 
 test("on servers that do not report expiry, a range deletion still leaves out the job's own lock", async () => {
   const cluster = new FakeCluster(1);
+  Object.assign(cluster.servers[0]!, { entries: undefined });
   const place = "lock/0000000000000001";
   for (const key of ["data", place]) await runKvClient(cluster, ["put", key, "v"]);
   const { exitCode, stdout, stderr } = await withEnvironment(heldLocksVariable(Buffer.from(place)), () =>

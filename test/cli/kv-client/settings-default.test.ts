@@ -7,7 +7,7 @@ test("a limit that is set to default gets its default value, and a note explains
   const words = ["settings", "quota=Default", "history-size=1GiB"];
   const { exitCode, stdout, stderr } = await runKvClient(new FakeCluster(1), words);
   assert.is(exitCode, 0);
-  assert.match(stdout, /^quota +8 GiB +3.91 KiB$/m);
+  assert.match(stdout, /^quota +8 GiB +0 B$/m);
   assert.is(
     stderr,
     'kv_client: quota now has its default value; only a limit that has never been set is marked as "default"\n',

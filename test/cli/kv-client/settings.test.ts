@@ -1,40 +1,58 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { FakeCluster } from "../../support/fake-kv-server.ts";
+import { KvStatus } from "../../../src/kv/gen/kv.ts";
+import { answering, FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 
 const GIB = 2 ** 30;
 
-/** What the cluster is told, by the numbers of the settings; or what the user is told. */
+/** Returns the limits that the server receives, by the numbers of their settings, or else the error message. */
 async function set(...words: readonly string[]): Promise<Record<number, number> | string> {
   const cluster = new FakeCluster(1);
+  const server = cluster.servers[0]!;
+  const { changeSettings } = server;
+  const limits: Record<number, number> = {};
+  server.changeSettings = (args) => {
+    for (const { name, limit } of args.changes) limits[name] = limit;
+    return changeSettings(args);
+  };
   const { exitCode, stderr } = await runKvClient(cluster, ["settings", ...words]);
   assert.is(exitCode, stderr === "" ? 0 : 2);
-  if (stderr !== "") assert.equal(cluster.servers[0]!.calls, []);
-  return stderr === "" ? Object.fromEntries(cluster.servers[0]!.limits) : stderr;
+  if (stderr !== "") assert.equal(server.calls, []);
+  return stderr === "" ? limits : stderr;
+}
+
+/** Returns a cluster with one key, which was overwritten two seconds ago. */
+async function usedCluster(): Promise<FakeCluster> {
+  const cluster = new FakeCluster(1);
+  for (const bytes of [1000, 4000]) await runKvClient(cluster, ["put", "k", "v".repeat(bytes)]);
+  cluster.store.advance(2_000);
+  return cluster;
 }
 
 test("settings prints each limit, with what is used of it, and changes those that are named", async () => {
-  const cluster = new FakeCluster(1);
+  const cluster = await usedCluster();
   const before = await runKvClient(cluster, ["settings"]);
   assert.equal(before.stdout.split("\n"), [
-    "SETTING          LIMIT       USED  NOTE",
-    "history-size      none  0.977 KiB  default",
-    "history-age       none         2s  default",
-    "history-changes   none       3000  default",
-    "quota             none   3.91 KiB  default",
+    "SETTING          LIMIT      USED  NOTE",
+    "history-size     1 GiB  1.02 KiB  default",
+    "history-age       none        2s  default",
+    "history-changes   none         1  default",
+    "quota            8 GiB  3.95 KiB  default",
     "",
   ]);
-  const after = await runKvClient(cluster, ["settings", "history-size=1GiB", "history-age=36h"]);
+  const after = await runKvClient(cluster, ["settings", "history-size=2GiB", "history-age=36h"]);
   assert.equal(after.stdout.split("\n").slice(1, 4), [
-    "history-size      1 GiB  0.977 KiB",
-    "history-age      1d 12h         2s",
-    "history-changes    none       3000  default",
+    "history-size      2 GiB  1.02 KiB",
+    "history-age      1d 12h        2s",
+    "history-changes    none         1  default",
   ]);
 });
 
 test("time-and-author is reported while it is off, and can only be turned on", async () => {
-  assert.match((await runKvClient(new FakeCluster(1), ["settings"])).stderr, "time-and-author=on");
+  const upgraded = new FakeCluster(1);
+  upgraded.servers[0]!.faultOf.set("KV_REVISION_AT", answering(KvStatus.KV_NO_STAMPS));
+  assert.match((await runKvClient(upgraded, ["settings"])).stderr, "time-and-author=on");
   assert.equal(await set("Time_And_Author", "=", "ON"), { 6: 1 });
   assert.match((await set("time-and-author=off")) as string, "cannot be turned off");
 });
@@ -85,9 +103,9 @@ test("what is wrong is named, with the right form, and nothing is changed", asyn
 });
 
 test("as JSON each setting has its numbers", async () => {
-  const { stdout } = await runKvClient(new FakeCluster(1), ["settings", "quota=1KiB", "--output=json"]);
+  const { stdout } = await runKvClient(await usedCluster(), ["settings", "quota=1KiB", "--output=json"]);
   const settings = JSON.parse(stdout);
-  assert.equal(settings.quotaBytes, { limit: 1024, used: 4000, isDefault: false });
+  assert.equal(settings.quotaBytes, { limit: 1024, used: 4044, isDefault: false });
   assert.equal(settings.historyMs, { limit: null, used: 2000, isDefault: true });
 });
 

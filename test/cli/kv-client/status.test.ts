@@ -132,6 +132,7 @@ test("status without --server looks at all members, and ends with what they come
       "2       localhost:9002  follower     3         0    4        4     0         0  10.2 MB  fake        3/4  -",
       "3       localhost:9003  follower     3         0    4        4     0         0  10.2 MB  fake        3/4  -",
       "4       localhost:9004  follower     3         0    4        4     0         0  10.2 MB  fake        3/4  -",
+      "The history reaches back 0s.",
       "Healthy: server 1 leads, all 4 servers answer, and 1 may fail without harm.",
       "",
     ].join("\n"),

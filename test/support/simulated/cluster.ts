@@ -34,6 +34,8 @@ export interface SimulatedClusterOptions {
   readonly searchedKeys?: number;
   /** Makes reads wait for the disk. By default, all records are in memory. */
   readonly coldStore?: SimulatedServerOptions["coldStore"];
+  /** Whether `witness` checks each applied entry. Default: true. */
+  readonly isWitnessed?: boolean;
   readonly onJoin?: SimulatedServerOptions["onJoin"];
 }
 
@@ -97,7 +99,9 @@ export class SimulatedCluster {
               },
             }),
         coldStore: options.coldStore,
-        onOpen: (server, { machine }) => this.witness.watch(server.id, machine),
+        onOpen: (server, { machine }) => {
+          if (options.isWitnessed !== false) this.witness.watch(server.id, machine);
+        },
         onJoin: options.onJoin ?? (() => {}),
         clockSpeed: options.clockSpeeds?.[id - 1] ?? 1,
       });

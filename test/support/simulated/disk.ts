@@ -45,6 +45,8 @@ export class SimulatedDisk {
   readonly path: string;
   /** Bytes that all files together may take. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
+  /** Saves the cost of storing files that are never read, such as the log of a lone server that never restarts. */
+  discardsWrites = false;
   /** How many operations were begun. */
   operations = 0;
   /** The power fails when the operation of this number begins. */
@@ -314,7 +316,7 @@ class OpenFile implements DiskFile {
   write(position: number, bytes: Uint8Array): Promise<void> {
     return this.operate("write", () => {
       this.disk.requireRoom(this.name, position + bytes.length - this.file.sizeBytes);
-      this.file.write(position, bytes);
+      if (!this.disk.discardsWrites) this.file.write(position, bytes);
       return () => {};
     });
   }

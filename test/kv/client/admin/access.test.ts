@@ -61,7 +61,7 @@ test("a server that does not know conditions receives the plain change", async (
     const problem = PROCEDURES.changeAccess.problem!(args, { valueBytes: 0, rangeBytes: 0 });
     return problem === undefined
       ? original(args)
-      : { header: (await server.access()).header, result: problem };
+      : { header: (await server.status()).header, result: problem };
   };
   await kv.access.change({ granted: [BOB] });
   assert.equal(await holders(), ["user:root", "user:bob"]);
@@ -70,7 +70,7 @@ test("a server that does not know conditions receives the plain change", async (
 test("a change whose response is lost is uncertain if the permissions can no longer be listed", async () => {
   loseNextResponse(async () => server.faultOf.set("KV_ACCESS", { kind: "deny", isApplied: false }));
   await failureOfClass(KvUncertainError, kv.access.change({ granted: [BOB] }));
-  assert.is(server.rights.version, 2);
+  assert.is(server.store.machine.access.version, 2);
 });
 
 test.run();

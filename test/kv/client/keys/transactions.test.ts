@@ -207,11 +207,11 @@ test("a variable that is not set, or empty, does not empty the store", () =>
 
 test("results that nobody knows any more are an uncertain answer, and say what is certain", () =>
   withClient(async (kv, cluster) => {
-    const { store } = cluster;
-    const transact = store.transact.bind(store);
-    store.transact = (args) => {
-      const result = transact(args);
-      return "ok" in result ? { ...result, ok: { ...result.ok, results: [] } } : result;
+    const server = cluster.servers[0]!;
+    const { txn } = server;
+    server.txn = async (args) => {
+      const { header, result } = await txn(args);
+      return { header, result: "ok" in result ? { ...result, ok: { ...result.ok, results: [] } } : result };
     };
     assert.is((await kv.txn().put("a", "").put("b", "").commit()).revision, 2, "a put has none");
     const error = await failureOfClass(KvUncertainError, kv.add("n"));
