@@ -38,7 +38,11 @@ export class BackingServer {
   }
 
   get sessionCount(): number {
-    return this.machine.sessions.size;
+    return this.server.isUp ? this.machine.sessions.size : 0;
+  }
+
+  get keyCount(): number {
+    return this.server.isUp ? this.machine.store.keyCount : 0;
   }
 
   get(key: Uint8Array): KvPair | undefined {

@@ -191,14 +191,14 @@ export class FakeKvServer {
       const memory = { name: "memory", limit: 512 << 20, refusing: false, holder: null };
       return { resources: this.ownMemoryBytes ? [{ ...memory, used: this.ownMemoryBytes }] : [] };
     },
-    status: async (args, context) => {
+    status: () => {
       this.onStatus();
       const { role, leader, alarms, storeHash, lastIndex } = this;
       const { members } = new FakeMembers(this.memberCount, this.unreachable).now;
       const log = { lastIndex, commitIndex: lastIndex, appliedIndex: lastIndex };
       const process = { software: "sundial fake", memoryBytes: 12_345_678 };
-      const { status } = await this.store.call("status", args, context);
-      return { status: { ...status, ...log, ...process, role, leader, alarms, storeHash, members } };
+      const counts = { keys: this.store.keyCount, sessions: this.store.sessionCount };
+      return { status: { ...counts, ...log, ...process, role, leader, alarms, storeHash, members } };
     },
   };
 }
@@ -215,10 +215,9 @@ export class FakeCluster {
   readonly addresses: readonly string[];
 
   constructor(size = 3) {
-    const ids = Array.from({ length: size }, (_, index) => index + 1);
     this.membership = new FakeMembers(size);
-    this.servers = ids.map((id) => new FakeKvServer(id, this.store, this.membership));
-    this.addresses = ids.map((id) => `s${id}:1`);
+    this.addresses = Array.from({ length: size }, (_, index) => `s${index + 1}:1`);
+    this.servers = this.addresses.map((_, index) => new FakeKvServer(index + 1, this.store, this.membership));
   }
 
   readonly transport = ({ host, port }: HostPort): ClientTransport => {
