@@ -146,7 +146,7 @@ export class FakeKvServer {
   private recordAndFindFault(name: KvName, args: unknown): Fault | undefined {
     const { call, isRefusable = true } = PROCEDURES[name];
     // The responses of these procedures have no status that could report a failure.
-    if (!isRefusable || name === "roundTrips") return undefined;
+    if (!isRefusable) return undefined;
     this.calls.push(call.name);
     const { session, sequence = 0 } = (args ?? {}) as Partial<ArgsOf<"put">>;
     if (session) this.writes.push({ session: Buffer.from(session).toString("hex"), sequence });

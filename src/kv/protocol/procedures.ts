@@ -447,7 +447,14 @@ export const PROCEDURES: {
     cost: costs.none,
     isRefusable: false,
   },
-  roundTrips: { call: KV_ROUND_TRIPS, route: "here", touches: nothing, again: "nothing", cost: costs.none },
+  roundTrips: {
+    call: KV_ROUND_TRIPS,
+    route: "here",
+    touches: nothing,
+    again: "nothing",
+    cost: costs.none,
+    isRefusable: false,
+  },
   resources: {
     call: KV_RESOURCES,
     route: "here",
