@@ -10,12 +10,14 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { KvClient } from "../src/kv/index.ts";
-import { freePorts } from "./harness/free-port.ts";
+import { EtcdServer } from "../test/support/etcd-server.ts";
+import { freePorts } from "../test/support/free-ports.ts";
+import { RealGateway } from "../test/support/real-server.ts";
 import { cpuSeconds } from "./harness/machine.ts";
 import { poll, sleep } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
 import { ROOT } from "./harness/workers.ts";
-import { type Running, Workspace } from "./harness/workspace.ts";
+import { Workspace } from "./harness/workspace.ts";
 import { etcdProgram } from "./peers/etcd/etcd-program.ts";
 
 const { values: options } = parseArgs({
@@ -36,13 +38,9 @@ const TARGETS = { growth: 15, download: 2, cores: 0.25 };
 
 /** One etcd member with a gateway in front of it. */
 interface Setup {
-  readonly etcd: Running;
-  readonly url: string;
-  gateway: Running;
-  readonly address: string;
+  readonly etcd: EtcdServer;
+  readonly gateway: RealGateway;
   readonly kv: KvClient;
-  /** Starts a new gateway, so that a job does not benefit from what earlier jobs have cached. */
-  restartGateway(): Promise<void>;
 }
 
 const workspace = new Workspace();
@@ -51,40 +49,26 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => pr
 
 async function withSetup<T>(work: (setup: Setup) => Promise<T>): Promise<T> {
   const [port, clientPort, peerPort] = await freePorts(3);
-  const url = `http://127.0.0.1:${clientPort}`;
-  const peer = `http://127.0.0.1:${peerPort}`;
-  const etcd = workspace.start("etcd", await etcdProgram(workspace), [
-    `--data-dir=${workspace.subdirectory(`etcd-${clientPort}`)}`,
-    `--listen-client-urls=${url}`,
-    `--advertise-client-urls=${url}`,
-    `--listen-peer-urls=${peer}`,
-    `--initial-advertise-peer-urls=${peer}`,
-    `--initial-cluster=default=${peer}`,
-  ]);
-  const flags = ["--engine=etcd", `--etcd=${url}`, "--host=127.0.0.1", `--port=${port}`];
-  const startGateway = async (): Promise<Running> => {
-    const gateway = workspace.start("gateway", process.execPath, [
-      join(options.root, "bin", "kv_server"),
-      ...flags,
-    ]);
-    await poll("the gateway", 30_000, async () => gateway.output().includes("listening") || undefined);
-    return gateway;
-  };
-  const address = `127.0.0.1:${port}`;
-  const setup: Setup = {
-    etcd,
-    url,
-    gateway: await startGateway(),
-    address,
-    kv: new KvClient({ servers: [address], timeoutMs: 120_000 }),
-    async restartGateway() {
-      await setup.gateway.stop("SIGKILL");
-      setup.gateway = await startGateway();
-    },
-  };
-  const result = await work(setup);
-  setup.kv.close();
-  await Promise.all([setup.gateway.stop("SIGKILL"), etcd.stop("SIGKILL")]);
+  const etcd = new EtcdServer({
+    ...workspace.placeFor(`etcd-${clientPort}`),
+    url: `http://127.0.0.1:${clientPort}`,
+    peerUrl: `http://127.0.0.1:${peerPort}`,
+    executable: await etcdProgram(workspace),
+  });
+  const gateway = new RealGateway(etcd.url, {
+    host: "127.0.0.1",
+    port: port!,
+    flags: ["--host=127.0.0.1"],
+    executable: join(options.root, "bin", "kv_server"),
+    launch: workspace.launcher("gateway"),
+  });
+  etcd.start();
+  gateway.start();
+  await gateway.line(/listening/);
+  const kv = new KvClient({ servers: [gateway.address], timeoutMs: 120_000 });
+  const result = await work({ etcd, gateway, kv });
+  kv.close();
+  await Promise.all([gateway.kill("SIGKILL"), etcd.kill("SIGKILL")]);
   return result;
 }
 
@@ -111,17 +95,20 @@ function report(text: string, figure: number, target: number): void {
 
 /** Returns etcd's CPU time in milliseconds for one run of each job. */
 async function jobCosts(setup: Setup, keys: number, runs: number): Promise<Map<string, number>> {
-  const { kv, etcd, address } = setup;
+  const { kv, etcd, gateway } = setup;
   const prefixes = Array.from({ length: runs }, (_, at) => `data${at}/`);
   const costs = new Map<string, number>();
   const command = (...args: string[]): Promise<string> =>
     runProgram(workspace, process.execPath, [
       join(options.root, "bin", "kv_client"),
-      `--server=${address}`,
+      `--server=${gateway.address}`,
       ...args,
     ]);
   const measure = async (name: string, countKeys: (prefix: string) => Promise<number>): Promise<void> => {
-    await setup.restartGateway();
+    // A job must not benefit from what the gateway has cached for earlier jobs.
+    await gateway.kill("SIGKILL");
+    gateway.start();
+    await gateway.line(/listening/);
     const before = cpuSeconds(etcd.pid).own;
     for (const prefix of prefixes) {
       const count = await countKeys(prefix);
@@ -161,9 +148,9 @@ async function growth(keys: number): Promise<void> {
   }
 }
 
-async function catchUp({ kv, url }: Setup, changes: number): Promise<void> {
+async function catchUp({ kv, etcd }: Setup, changes: number): Promise<void> {
   const sentBytes = async (): Promise<number> => {
-    const metrics = await (await fetch(`${url}/metrics`)).text();
+    const metrics = await (await fetch(`${etcd.url}/metrics`)).text();
     return Number(/^etcd_network_client_grpc_sent_bytes_total (\S+)/m.exec(metrics)![1]);
   };
   const backlog = await fill(kv, "data/", changes);

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePorts } from "../test/support/free-ports.ts";
 import type { Comparison } from "./harness/comparison.ts";
-import { freePorts } from "./harness/free-port.ts";
 import { KEY_PREFIX, KEY_SPACE, type KvCluster, SERVERS, VALUE_BYTES } from "./harness/kv-cluster.ts";
 import { ownMemoryBytes } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";

@@ -1,14 +1,13 @@
-import { join } from "node:path";
 import type { ProcessIo } from "../src/cli/kv-client/command-io.ts";
 import { runClient } from "../src/cli/kv-client/program.ts";
 import { KV_OPS_MAX } from "../src/kv/gen/kv.ts";
 import { KvClient } from "../src/kv/index.ts";
+import { freePorts } from "../test/support/free-ports.ts";
+import { RealServer } from "../test/support/real-server.ts";
 import type { Comparison, Target } from "./harness/comparison.ts";
-import { freePorts } from "./harness/free-port.ts";
 import { exactCpuMs } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
-import { ROOT } from "./harness/workers.ts";
-import type { Running, Workspace } from "./harness/workspace.ts";
+import type { Workspace } from "./harness/workspace.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
 /** The number of heartbeats, and of the keys under the broad prefix. */
@@ -121,29 +120,22 @@ class Server {
   /** The last revisions that changed the keys under `cfg/`, and the two keys around the heartbeats. */
   configRevision = 0;
   appRevision = 0;
-  private readonly running: Running;
-  private readonly address: string;
+  private readonly server: RealServer;
   private readonly httpPort: number;
   private readonly kv: KvClient;
 
   static async start(workspace: Workspace, name: string): Promise<Server> {
     const [port, httpPort] = await freePorts(2);
-    const running = workspace.start(name, process.execPath, [
-      join(ROOT, "bin", "kv_server"),
-      "--id=1",
-      `--port=${port}`,
-      `--http=${httpPort}`,
-      "--http-data",
-      `--data-dir=${workspace.subdirectory(`log-${name}`)}`,
-    ]);
-    return new Server(running, `localhost:${port}`, httpPort!);
+    const flags = [`--http=${httpPort}`, "--http-data"];
+    const server = new RealServer({ id: 1, port: port!, flags, ...workspace.placeFor(`log-${name}`) });
+    server.start();
+    return new Server(server, httpPort!);
   }
 
-  private constructor(running: Running, address: string, httpPort: number) {
-    this.running = running;
-    this.address = address;
+  private constructor(server: RealServer, httpPort: number) {
+    this.server = server;
     this.httpPort = httpPort;
-    this.kv = new KvClient({ servers: [address], timeoutMs: TIMEOUT_MS });
+    this.kv = new KvClient({ servers: [server.address], timeoutMs: TIMEOUT_MS });
   }
 
   /** Writes two versions of the configuration. */
@@ -173,9 +165,9 @@ class Server {
   }
 
   async cpuMsOf(task: Task): Promise<number> {
-    const beforeMs = exactCpuMs(this.running.pid);
+    const beforeMs = exactCpuMs(this.server.pid);
     for (let call = 0; call < CALLS_PER_ROUND; call++) await task.run(this);
-    return (exactCpuMs(this.running.pid) - beforeMs) / CALLS_PER_ROUND;
+    return (exactCpuMs(this.server.pid) - beforeMs) / CALLS_PER_ROUND;
   }
 
   /** Runs `kv_client` in this process, so that the server's idle time during a program's startup is not counted. */
@@ -193,9 +185,12 @@ class Server {
       stdin: async function* () {},
       orInterrupted: (wait) => wait,
     };
-    const exitCode = await runClient(["node", "kv_client", `--server=${this.address}`, ...line.split(" ")], {
-      io,
-    });
+    const exitCode = await runClient(
+      ["node", "kv_client", `--server=${this.server.address}`, ...line.split(" ")],
+      {
+        io,
+      },
+    );
     const lines = printed.stdout.split("\n").length - 1;
     if (exitCode !== 0 || lines !== expectedLines)
       throw new Error(
@@ -212,6 +207,6 @@ class Server {
 
   async stop(): Promise<void> {
     this.kv.close();
-    await this.running.stop("SIGKILL");
+    await this.server.kill("SIGKILL");
   }
 }

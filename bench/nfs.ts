@@ -10,8 +10,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { KvClient } from "../src/kv/index.ts";
+import { freePorts } from "../test/support/free-ports.ts";
 import type { Comparison } from "./harness/comparison.ts";
-import { freePorts } from "./harness/free-port.ts";
 import { peakMemoryBytes } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll } from "./harness/poll.ts";

@@ -17,7 +17,7 @@ import { certificates } from "../src/kv/index.ts";
 import { CertificateDirectory } from "../src/kv/platform/certs/directory.ts";
 import { type ClientTransport, parseAddress, RpcClient, tcpTransport } from "../src/oncrpc/index.ts";
 import { tlsContext } from "../src/oncrpc/tls/tls-identity.ts";
-import { freePorts } from "./harness/free-port.ts";
+import { freePorts } from "../test/support/free-ports.ts";
 import type { Load } from "./harness/kv-cluster.ts";
 import { cpuSeconds } from "./harness/machine.ts";
 import { median } from "./harness/median.ts";

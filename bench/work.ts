@@ -1,8 +1,7 @@
-import { join } from "node:path";
+import { freePorts } from "../test/support/free-ports.ts";
+import { RealGateway } from "../test/support/real-server.ts";
 import type { Comparison, Target } from "./harness/comparison.ts";
-import { freePorts } from "./harness/free-port.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
-import { poll } from "./harness/poll.ts";
 import { compareWork } from "./harness/work-results.ts";
 import {
   roundsOf,
@@ -35,7 +34,6 @@ const LATENCY_TO_ETCD: Target = { kind: "alwaysAtMost", ratio: 0.5 };
 /** A new cluster runs these workloads first, so that V8 has compiled the code for both single and batched calls. */
 const WARM_UP = selectWorkloads(["put-1", "get-1", "put-64"]);
 const WARM_UP_TIMES = { warmUpMs: 0, measureMs: 3_000 };
-const START_TIMEOUT_MS = 30_000;
 
 interface Sides {
   ours: Side;
@@ -86,17 +84,17 @@ export const work: Part = {
 
 async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Servers> {
   const [port] = await freePorts(1);
-  const flags = ["--engine=etcd", `--etcd=${etcd.addresses}`, `--port=${port}`];
-  const running = workspace.start("gateway", process.execPath, [join(ROOT, "bin", "kv_server"), ...flags]);
-  await poll(
-    "the gateway",
-    START_TIMEOUT_MS,
-    async () => running.output().includes("listening") || undefined,
-  );
+  const gateway = new RealGateway(etcd.addresses, {
+    port: port!,
+    flags: [],
+    launch: workspace.launcher("gateway"),
+  });
+  gateway.start();
+  await gateway.line(/listening/);
   return {
     client: () => kvWork(ROOT, `127.0.0.1:${port}`),
-    pids: [running.pid, ...etcd.pids],
-    stop: () => running.stop("SIGKILL").then(() => etcd.stop()),
+    pids: [gateway.pid, ...etcd.pids],
+    stop: () => gateway.kill("SIGKILL").then(() => etcd.stop()),
   };
 }
 

@@ -6,6 +6,8 @@ import { readFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
+import { freePorts } from "../../test/support/free-ports.ts";
+import { SERVERS } from "../harness/kv-cluster.ts";
 import { runForJson } from "../harness/run-program.ts";
 import { compiledPath } from "../harness/workers.ts";
 import type { Workload } from "../harness/workloads.ts";
@@ -33,7 +35,7 @@ let runs = 0;
 /** Runs a workload on a new cluster of the build in `root`, and counts its work. */
 export async function countWorkload(workspace: Workspace, root: string, workload: Workload): Promise<Count> {
   const name = `count-${++runs}`;
-  const plan = planOf(workload, root, workspace.subdirectory(name));
+  const plan = planOf(workload, root, workspace.subdirectory(name), await freePorts(SERVERS));
   const args = [...V8_FLAGS, compiledPath("count/worker"), JSON.stringify(plan)];
   const totals = await runForJson<CountTotals>(workspace, process.execPath, args, { env: ENVIRONMENT });
   workspace.removeSubdirectory(name);

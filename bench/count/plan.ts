@@ -8,6 +8,8 @@ export interface CountPlan {
   readonly root: string;
   /** An empty directory for the servers' data. */
   readonly directory: string;
+  /** The worker does not search for free ports itself, because that would use a varying number of its seeded random values. */
+  readonly ports: readonly number[];
   readonly fills: readonly Work[];
   readonly work: Work;
   /** The number of calls that are counted. */
@@ -52,8 +54,13 @@ export function requireCountable(workloads: readonly Workload[]): void {
     throw new Error(`workload "${other.id}" cannot be counted; choose from ${Object.keys(SIZES).join(", ")}`);
 }
 
-export function planOf(workload: Workload, root: string, directory: string): CountPlan {
+export function planOf(
+  workload: Workload,
+  root: string,
+  directory: string,
+  ports: readonly number[],
+): CountPlan {
   const { calls, ...scaled } = SIZES[workload.id]!;
   const work = { ...workOf(workload, { warmUpMs: 0, measureMs: 0 }), ...scaled };
-  return { root, directory, fills: fillsFor(work), work, calls };
+  return { root, directory, ports, fills: fillsFor(work), work, calls };
 }

@@ -7,7 +7,6 @@ import { pathToFileURL } from "node:url";
 import v8 from "node:v8";
 import type * as Server from "../../src/cli/kv-server/program.ts";
 import type * as Sundial from "../../src/kv/index.ts";
-import { freePorts } from "../harness/free-port.ts";
 import { WorkRunner } from "../workers/work-runner.ts";
 import { LockStep } from "./lock-step.ts";
 import type { CountPlan, CountTotals } from "./plan.ts";
@@ -17,7 +16,7 @@ const SETTLE_MS = 2_200;
 /** The virtual time at which the calls begin. By then the cluster has elected a leader. */
 const START_MS = 3_000;
 
-const { root, directory, fills, work, calls } = JSON.parse(process.argv[2]!) as CountPlan;
+const { root, directory, ports, fills, work, calls } = JSON.parse(process.argv[2]!) as CountPlan;
 
 function load<T>(path: string): Promise<T> {
   return import(pathToFileURL(join(root, "dist", path)).href);
@@ -27,7 +26,6 @@ function load<T>(path: string): Promise<T> {
 async function startCluster(): Promise<string> {
   const { runServer } = await load<typeof Server>("cli/kv-server/program.js");
   const { KvClient } = await load<typeof Sundial>("kv/index.js");
-  const ports = await freePorts(3);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   for (const [at, address] of addresses.entries()) {
     await runServer([

@@ -3,15 +3,17 @@ import { once } from "node:events";
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Launch } from "../../test/support/restartable-server.ts";
 
-/** What a file system kept in memory calls itself, see statfs(2). On one, fdatasync costs nothing. */
+/** The type that statfs(2) reports for tmpfs, where fdatasync costs nothing. */
 const TMPFS_MAGIC = 0x0102_1994;
-const STOP_TIMEOUT_MS = 10_000;
+export const STOP_TIMEOUT_MS = 10_000;
 
 /** A server, or another program that runs beside the benchmark. */
 export interface Running {
   readonly name: string;
   readonly pid: number;
+  readonly process: ChildProcess;
   /** What it has printed so far. */
   output(): string;
   /** True until the process has ended. */
@@ -59,6 +61,7 @@ export class Workspace {
     return {
       name,
       pid: child.pid,
+      process: child,
       isRunning,
       output: () => readFileSync(logPath, "utf8"),
       stop: async (signal = "SIGTERM") => {
@@ -72,7 +75,29 @@ export class Workspace {
     };
   }
 
-  /** Takes charge of a process: it ends with the workspace at the latest. */
+  /** Returns the `launch` option that runs a server of test/support through `start`. Its whole log counts as `stderr`. */
+  launcher(name: string): Launch {
+    return ([command, ...args]) => {
+      const { pid, process: child, output } = this.start(name, command!, args);
+      const ended = once(child, "exit").then(([code, signal]) => ({
+        code,
+        signal,
+        stdout: "",
+        // The log is read on demand, because `close` may have removed it before the process exits.
+        get stderr() {
+          return output();
+        },
+      }));
+      return { pid, process: child, ended, stdout: () => "", stderr: output };
+    };
+  }
+
+  /** Returns the options that put a server's data and process into the workspace. */
+  placeFor(name: string): { dataDir: string; launch: Launch } {
+    return { dataDir: this.subdirectory(name), launch: this.launcher(name) };
+  }
+
+  /** Registers a process, so that `close` kills it. */
   adopt<T extends ChildProcess>(child: T): T {
     this.children.add(child);
     child.once("exit", () => this.children.delete(child));

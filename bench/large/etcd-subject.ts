@@ -1,3 +1,4 @@
+import { EtcdServer } from "../../test/support/etcd-server.ts";
 import { SERVERS } from "../harness/kv-cluster.ts";
 import { poll } from "../harness/poll.ts";
 import { runProgram } from "../harness/run-program.ts";
@@ -80,7 +81,6 @@ async function addMember(
   const name = `etcd-${SERVERS + 1}`;
   const address = `127.0.0.1:${port}`;
   const peerUrl = `http://127.0.0.1:${port + 1}`;
-  const dataDir = workspace.subdirectory(name);
   // etcd refuses a new member until the others have been connected for five seconds.
   const { member, members } = await poll("etcd: a new member", CALL_TIMEOUT_MS, () =>
     post<{ member: Member; members: Member[] }>(leader, "cluster/member/add", {
@@ -88,22 +88,17 @@ async function addMember(
       isLearner: true,
     }),
   );
-  const server = workspace.start(name, etcd, [
-    `--name=${name}`,
-    `--data-dir=${dataDir}`,
-    `--listen-client-urls=http://${address}`,
-    `--advertise-client-urls=http://${address}`,
-    `--listen-peer-urls=${peerUrl}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-    `--initial-cluster=${members.map((each) => `${each.name ?? name}=${each.peerURLs[0]}`).join()}`,
-    "--initial-cluster-state=existing",
-    "--log-level=error",
-  ]);
+  const flags = ["--initial-cluster-state=existing", "--log-level=error"];
+  const server = new EtcdServer(
+    { ...workspace.placeFor(name), name, url: `http://${address}`, peerUrl, flags, executable: etcd },
+    members.map((each) => ({ name: each.name ?? name, peerUrl: each.peerURLs[0] })),
+  );
+  server.start();
   return {
     address,
-    dataDir,
+    dataDir: server.dataDir,
     async remove() {
-      await server.stop("SIGKILL");
+      await server.kill("SIGKILL");
       await post(leader, "cluster/member/remove", { ID: member.ID });
     },
   };

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { KvV1Client } from "../../src/kv/gen/kv.ts";
 import { KvClient } from "../../src/kv/index.ts";
 import { parseAddress, RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
+import { RealServer } from "../../test/support/real-server.ts";
 import { SERVERS, VALUE_BYTES } from "../harness/kv-cluster.ts";
 import { sleep } from "../harness/poll.ts";
 import { workerArgs } from "../harness/workers.ts";
@@ -67,17 +68,17 @@ async function addMember(
   leader: string,
 ): Promise<NewMember> {
   const id = SERVERS + 1;
-  const name = `sundial-${id}`;
   const port = firstPort + SERVERS;
-  const dataDir = workspace.subdirectory(name);
+  const { dataDir, launch } = workspace.placeFor(`sundial-${id}`);
   await withClient(leader, (kv) => kv.cluster.addMember(`localhost:${port}`, { learner: true }));
-  const flags = [`--id=${id}`, `--port=${port}`, `--join=${leader}`, `--data-dir=${dataDir}`];
-  const server = workspace.start(name, process.execPath, [join(root, "bin", "kv_server"), ...flags]);
+  const executable = join(root, "bin", "kv_server");
+  const server = new RealServer({ id, port, dataDir, flags: [`--join=${leader}`], executable, launch });
+  server.start();
   return {
     address: `127.0.0.1:${port}`,
     dataDir,
     async remove() {
-      await server.stop("SIGKILL");
+      await server.kill("SIGKILL");
       await withClient(leader, (kv) => kv.cluster.removeMember(id));
     },
   };

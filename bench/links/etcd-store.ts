@@ -7,6 +7,12 @@ import { MEMBER_STATUS, type Method, TXN, WATCH } from "../../src/kv/etcd/protoc
 import { realClock } from "../../src/kv/front/real-ports.ts";
 import type { Done__Output } from "../../src/kv/gen/etcd.ts";
 import { type RunningProgram, start } from "../../test/support/child-programs.ts";
+import {
+  ETCD,
+  type EtcdServer,
+  type EtcdServerOptions,
+  etcdServers,
+} from "../../test/support/etcd-server.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { type CertificateFolders, certificatesFor } from "../../test/support/network/linked-cluster.ts";
 import type { VirtualHost } from "../../test/support/network/virtual-network.ts";
@@ -14,11 +20,10 @@ import { scratchDirectory } from "../../test/support/scratch-directory.ts";
 import { byRole, CALL_TIMEOUT_MS, type LinkedStore, LOCK_TTL_MS, type Role } from "./linked-store.ts";
 
 const ENVELOPE = { token: "", needsLeader: false };
-const ETCD_PROGRAM = process.env["SUNDIAL_ETCD"] ?? "etcd";
 
 /** Returns the first line of etcd's version report, such as "etcd Version: 3.7.5". */
 export function etcdVersion(): string {
-  return execFileSync(ETCD_PROGRAM, ["--version"], { encoding: "utf8" }).split("\n")[0]!;
+  return execFileSync(ETCD, ["--version"], { encoding: "utf8" }).split("\n")[0]!;
 }
 
 /** Runs `body` with an etcd cluster that has one member on each host. */
@@ -38,13 +43,34 @@ export async function withEtcdMembers<T>(
   body: (members: readonly EtcdMember[]) => Promise<T>,
 ): Promise<T> {
   const certs = certificatesFor(hosts);
-  const members = hosts.map((host) => new EtcdMember(host, hosts, certs));
+  const servers = etcdServers(hosts.map((host) => serverOptions(host, certs)));
+  const members = servers.map((server) => new EtcdMember(server, certs));
   try {
-    for (const member of members) member.start();
+    for (const server of servers) server.start();
     return await body(members);
   } finally {
     await Promise.all(members.map((member) => member.remove()));
   }
+}
+
+function serverOptions({ address, wrapper }: VirtualHost, certs: CertificateFolders): EtcdServerOptions {
+  return {
+    name: address,
+    url: `https://${address}:2379`,
+    peerUrl: `https://${address}:2380`,
+    dataDir: scratchDirectory(),
+    wrapper,
+    flags: [
+      // This is the default since etcd 3.5. Without it, a restarted member can force an election.
+      "--pre-vote",
+      ...["--", "--peer-"].flatMap((prefix) => [
+        `${prefix}client-cert-auth`,
+        `${prefix}trusted-ca-file=${certs.server}/ca.crt`,
+        `${prefix}cert-file=${certs.server}/server.crt`,
+        `${prefix}key-file=${certs.server}/server.key`,
+      ]),
+    ],
+  };
 }
 
 /** Waits until all members agree on a leader. */
@@ -71,15 +97,15 @@ function etcdStore(members: Record<Role, EtcdMember>, hosts: LinkedStore["hosts"
       }
     },
     async lock() {
-      const holder = follower.start(follower.etcdctl("lock", `--ttl=${LOCK_TTL_MS / 1000}`, "lock"));
+      const holder = follower.startEtcdctl("lock", `--ttl=${LOCK_TTL_MS / 1000}`, "lock");
       const key = await eventually("etcdctl takes the lock", () => /^(.+)\n/.exec(holder.stdout())?.[1]);
       return async () =>
         holder.process.exitCode === null && (await leader.get(key, { serializable: false })) !== undefined;
     },
     backupCommand: (file) => leader.etcdctl("snapshot", "save", file),
     term: async () => Number((await leader.call(MEMBER_STATUS, {})).header?.raftTerm),
-    killLaggard: () => laggard.kill(),
-    startLaggard: () => void laggard.start(),
+    killLaggard: () => laggard.server.kill("SIGKILL"),
+    startLaggard: () => laggard.server.start(),
     laggardHas: async (key) => (await laggard.get(key, { serializable: true })) !== undefined,
   };
 }
@@ -88,44 +114,23 @@ function etcdStore(members: Record<Role, EtcdMember>, hosts: LinkedStore["hosts"
 class EtcdMember {
   readonly connection: EtcdConnection;
   readonly watches: EtcdConnection;
-  private readonly dataDir = scratchDirectory();
-  private readonly serverCommand: readonly string[];
+  readonly server: EtcdServer;
   private readonly clientCerts: string;
-  private readonly programs: RunningProgram[] = [];
+  private readonly clients: RunningProgram[] = [];
 
-  constructor(host: VirtualHost, hosts: readonly VirtualHost[], certs: CertificateFolders) {
-    const url = `https://${host.address}:2379`;
-    const peerUrl = ({ address }: VirtualHost): string => `https://${address}:2380`;
+  constructor(server: EtcdServer, certs: CertificateFolders) {
+    this.server = server;
     const read = (name: string): Buffer => readFileSync(join(certs.client, name));
     const tls = { ca: read("ca.crt"), cert: read("client.crt"), key: read("client.key") };
-    this.connection = new EtcdConnection(url, tls, realClock, 64 << 20);
-    this.watches = new EtcdConnection(url, tls, realClock, 256 << 20);
+    this.connection = new EtcdConnection(server.url, tls, realClock, 64 << 20);
+    this.watches = new EtcdConnection(server.url, tls, realClock, 256 << 20);
     this.clientCerts = certs.client;
-    this.serverCommand = [
-      ...host.wrapper,
-      ETCD_PROGRAM,
-      `--name=${host.address}`,
-      `--data-dir=${this.dataDir}`,
-      `--listen-client-urls=${url}`,
-      `--advertise-client-urls=${url}`,
-      `--listen-peer-urls=${peerUrl(host)}`,
-      `--initial-advertise-peer-urls=${peerUrl(host)}`,
-      `--initial-cluster=${hosts.map((member) => `${member.address}=${peerUrl(member)}`).join()}`,
-      // This is the default since etcd 3.5. Without it, a restarted member can force an election.
-      "--pre-vote",
-      ...["--", "--peer-"].flatMap((prefix) => [
-        `${prefix}client-cert-auth`,
-        `${prefix}trusted-ca-file=${certs.server}/ca.crt`,
-        `${prefix}cert-file=${certs.server}/server.crt`,
-        `${prefix}key-file=${certs.server}/server.key`,
-      ]),
-    ];
   }
 
-  /** Starts the server, or another program that is killed with it. */
-  start(command: readonly string[] = this.serverCommand): RunningProgram {
-    const program = start(command);
-    this.programs.push(program);
+  /** Starts an etcdctl that runs until the member is removed. */
+  startEtcdctl(...args: readonly string[]): RunningProgram {
+    const program = start(this.etcdctl(...args));
+    this.clients.push(program);
     return program;
   }
 
@@ -154,21 +159,13 @@ class EtcdMember {
     return pair && pairOf(pair).value;
   }
 
-  signal(signal: NodeJS.Signals): void {
-    for (const program of this.programs) program.process.kill(signal);
-  }
-
-  async kill(): Promise<void> {
-    for (const program of this.programs.splice(0)) {
-      program.process.kill("SIGKILL");
-      await program.ended;
-    }
-  }
-
   async remove(): Promise<void> {
     this.connection.close();
     this.watches.close();
-    await this.kill();
-    rmSync(this.dataDir, { recursive: true, force: true });
+    for (const program of [...this.clients, ...this.server.runs]) {
+      program.process.kill("SIGKILL");
+      await program.ended;
+    }
+    rmSync(this.server.dataDir, { recursive: true, force: true });
   }
 }

@@ -80,7 +80,7 @@ export const withEtcd: WithSubject = (hosts, body) =>
     const put: Subject["put"] = (server) => members[server]!.put("key", VALUE);
     return body({
       leader: () => leaderIndexOf(members),
-      signal: (server, signal) => members[server]!.signal(signal),
+      signal: (server, signal) => members[server]!.server.signal(signal),
       put,
       async writersFor(victim) {
         const survivors = [...members.keys()].filter((server) => server !== victim);

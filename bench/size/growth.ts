@@ -3,14 +3,15 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { KvClient } from "../../src/kv/index.ts";
+import { KV_CLIENT } from "../../test/support/child-programs.ts";
+import { freePorts } from "../../test/support/free-ports.ts";
+import { RealServer } from "../../test/support/real-server.ts";
 import type { Comparison } from "../harness/comparison.ts";
-import { freePorts } from "../harness/free-port.ts";
 import type { PartContext } from "../harness/part.ts";
 import { percentile } from "../harness/percentile.ts";
 import { poll, sleep } from "../harness/poll.ts";
 import { runProgram } from "../harness/run-program.ts";
-import { compiledPath, ROOT } from "../harness/workers.ts";
-import type { Running, Workspace } from "../harness/workspace.ts";
+import { compiledPath } from "../harness/workers.ts";
 import { runClosedLoop } from "../workers/closed-loop.ts";
 import type * as OpenLoop from "../workers/open-loop.ts";
 
@@ -72,30 +73,37 @@ export async function measureGrowth(context: PartContext): Promise<Comparison[]>
 
 async function measure({ workspace, quick, progress }: PartContext, keys: number): Promise<Figures> {
   const ports = await freePorts(2);
-  const first = new Server(workspace, 1, ports[0]!);
-  const second = new Server(workspace, 2, ports[1]!);
+  const newServer = (id: number): RealServer =>
+    new RealServer({ id, port: ports[id - 1]!, flags: [], ...workspace.placeFor(`growth-${id}`) });
+  const first = newServer(1);
+  const second = newServer(2);
+  const kvClient = async (...args: readonly string[]): Promise<void> => {
+    await runProgram(workspace, process.execPath, [KV_CLIENT, `--server=${first.address}`, ...args]);
+  };
   const wait = (): Promise<void> => sleep(quick ? 0 : STEADY_MS);
-  await first.start();
+  await startAndRead(first);
   const kv = new KvClient({ servers: [first.address], timeoutMs: CALL_TIMEOUT_MS });
   progress(`growth, ${keys} keys: loading`);
   await load(kv, keys);
   const afterLoad = await underSteadyLoad(kv, keys, wait);
 
   progress(`growth, ${keys} keys: restart`);
-  await first.kill();
-  const restartSeconds = await secondsFor(() => first.start());
+  await first.kill("SIGKILL");
+  const restartSeconds = await secondsFor(() => startAndRead(first));
   const afterRestart = await underSteadyLoad(kv, keys, wait);
 
   progress(`growth, ${keys} keys: backup and join`);
   const file = join(workspace.directory, "backup");
-  const backup = await underSteadyLoad(kv, keys, () => first.command("snapshot", "save", file));
+  const backup = await underSteadyLoad(kv, keys, () => kvClient("snapshot", "save", file));
   rmSync(file);
-  await first.command("member", "add", "--learner", second.address);
-  const joining = await underSteadyLoad(kv, keys, () => second.start(`--join=${first.address}`));
+  await kvClient("member", "add", "--learner", second.address);
+  const joining = await underSteadyLoad(kv, keys, () => startAndRead(second, `--join=${first.address}`));
 
   await kv.close();
-  await second.remove();
-  await first.remove();
+  for (const server of [second, first]) {
+    await server.kill("SIGKILL");
+    rmSync(server.dataDir, { recursive: true });
+  }
   return { afterLoad, restartSeconds, afterRestart, backup, joining };
 }
 
@@ -145,44 +153,12 @@ async function secondsFor(step: () => Promise<void>): Promise<number> {
   return (performance.now() - beganMs) / 1000;
 }
 
-/** A `kv_server` and its data directory. */
-class Server {
-  readonly address: string;
-  private readonly workspace: Workspace;
-  private readonly name: string;
-  private readonly args: readonly string[];
-  private running: Running | undefined;
-
-  constructor(workspace: Workspace, id: number, port: number) {
-    this.workspace = workspace;
-    this.address = `localhost:${port}`;
-    this.name = `growth-${id}`;
-    const dataDir = workspace.subdirectory(this.name);
-    this.args = [join(ROOT, "bin", "kv_server"), `--id=${id}`, `--port=${port}`, `--data-dir=${dataDir}`];
-  }
-
-  /** Resolves when the server has answered a linearizable read, for which it needs all keys. */
-  async start(...flags: readonly string[]): Promise<void> {
-    this.running = this.workspace.start(this.name, process.execPath, [...this.args, ...flags]);
-    await poll(`the start of ${this.name}`, START_TIMEOUT_MS, async () => {
-      const kv = new KvClient({ servers: [this.address], timeoutMs: PROBE_TIMEOUT_MS });
-      await kv.get(keyOf(0)).finally(() => kv.close());
-      return true;
-    });
-  }
-
-  /** Runs `kv_client` against this server. */
-  async command(...args: readonly string[]): Promise<void> {
-    const client = [join(ROOT, "bin", "kv_client"), `--server=${this.address}`];
-    await runProgram(this.workspace, process.execPath, [...client, ...args]);
-  }
-
-  async kill(): Promise<void> {
-    await this.running?.stop("SIGKILL");
-  }
-
-  async remove(): Promise<void> {
-    await this.kill();
-    this.workspace.removeSubdirectory(this.name);
-  }
+/** Resolves when the server has answered a linearizable read, for which it needs all keys. */
+async function startAndRead(server: RealServer, ...flags: readonly string[]): Promise<void> {
+  server.start(flags);
+  await poll(`the start of ${server.name}`, START_TIMEOUT_MS, async () => {
+    const kv = new KvClient({ servers: [server.address], timeoutMs: PROBE_TIMEOUT_MS });
+    await kv.get(keyOf(0)).finally(() => kv.close());
+    return true;
+  });
 }

@@ -6,9 +6,8 @@ const LOWEST_PORT = 10_081;
 const RANGE_FILE = "/proc/sys/net/ipv4/ip_local_port_range";
 
 /**
- * Ports are not left to the system's choice: it takes them from the range that connections get theirs from, so one
- * could be gone while the server that has it is down. (And a client that tries to reach it meanwhile may, by chance,
- * be given that very port, and be connected to itself.)
+ * Only ports below the ephemeral range are used. An outgoing connection could take an ephemeral port while its server
+ * is down, and a client of that server could even be connected to itself.
  */
 const FIRST_EPHEMERAL_PORT = firstEphemeralPort();
 
@@ -18,7 +17,7 @@ const BLOCKS = Math.floor((FIRST_EPHEMERAL_PORT - LOWEST_PORT) / BLOCK_PORTS);
 
 const unusedPorts: number[] = [];
 
-/** Returns different loopback ports on which nobody listens, and which no other running test has been given. */
+/** Returns different loopback ports on which nobody listens, and which no other running test or benchmark has been given. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {

@@ -10,8 +10,8 @@ import { RealServer, type RealServerOptions } from "./real-server.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 /** Where a server runs. */
-export type Seat = Pick<RealServerOptions, "host" | "port" | "dataDir" | "wrapper" | "flags"> & {
-  /** Default: its place among the seats, counted from 1. */
+export type Seat = Pick<RealServerOptions, "host" | "port" | "dataDir" | "wrapper" | "launch" | "flags"> & {
+  /** Default: the seat's position, counted from 1. */
   readonly id?: number;
 };
 
@@ -20,43 +20,36 @@ export interface RealClusterOptions {
   readonly size?: number;
   /** Where each server runs, instead of on a free port of this machine. */
   readonly seats?: readonly Seat[];
-  /** For every server, besides those that make it a member. */
+  /** Further flags for every server. */
   readonly flags?: readonly string[];
-  /** For the Node of every server. */
+  /** Flags for every server's Node.js. */
   readonly nodeFlags?: readonly string[];
-  /** The `kv_server` that is run. Default: that of this repository. */
+  /** Default: this repository's `kv_server`. */
   readonly executable?: string;
-  /** Where the servers' data lie. Default: a new directory for temporary files; removed at the end. */
+  /** The parent of the data directories, which `stop` removes. Default: a new temporary directory. */
   readonly directory?: string;
 }
 
 const EXIT_CANNOT_LISTEN = 3;
 const ATTEMPTS = 5;
-const SAID_LINES = 30;
+const LOG_LINES = 30;
 
-/** Servers in processes of their own, on free ports of this machine and in a temporary directory. */
+/** A test's cluster of `kv_server` processes, by default on free ports and in a temporary directory. */
 export class RealCluster {
-  /** The longest there first. Also those that were removed, unless others took their places: see `succeed`. */
+  /** The members, oldest first. A removed member stays in the list until `succeed` replaces it. */
   readonly servers: RealServer[];
-  /** They count only when the cluster is stopped: variants of its servers, and those that are no members yet, or any more. */
+  /** Other servers that `stop` must kill: variants, future members and former members. */
   readonly outsiders: RealServer[] = [];
   readonly directory: string;
   private readonly options: RealClusterOptions;
   private readonly clients = new Set<KvClient>();
 
-  /** Makes a cluster of servers that were not started yet. */
+  /** Creates a cluster without starting its servers. */
   static async prepare(options: RealClusterOptions = {}): Promise<RealCluster> {
-    const { size = 3, nodeFlags = [], executable = KV_SERVER } = options;
+    const { size = 3 } = options;
     const directory = options.directory ?? mkdtempSync(join(tmpdir(), "sundial-"));
     const seats = options.seats ?? localSeats(await freePorts(size), directory);
-    const servers = seats.map((seat, i) => {
-      const others = seats.filter((other) => other !== seat);
-      const peers = others.map(({ host = "localhost", port }) => `${host}:${port}`);
-      const named = peers.length === 0 ? [] : [`--peers=${peers.join()}`];
-      const flags = [...named, ...seat.flags, ...(options.flags ?? [])];
-      return new RealServer({ id: i + 1, ...seat, flags, nodeFlags, executable });
-    });
-    return new RealCluster(servers, directory, options);
+    return new RealCluster(clusterServers(seats, options), directory, options);
   }
 
   /** Starts servers without data, and waits until they have formed a cluster and agree on a leader. */
@@ -81,7 +74,7 @@ export class RealCluster {
     this.options = options;
   }
 
-  /** `host:port` each. */
+  /** Each server's `host:port`. */
   get addresses(): string[] {
     return this.servers.map((server) => server.address);
   }
@@ -101,7 +94,7 @@ export class RealCluster {
     return this.servers.filter((other) => other !== server);
   }
 
-  /** A server like one of the cluster but for something; it counts only when the cluster is stopped. */
+  /** Returns a copy of a server with some options changed, and adds it to `outsiders`. */
   variant(server: RealServer, changes: Partial<RealServerOptions>): RealServer {
     const { id, host, port, dataDir, flags, executable } = server;
     const made = new RealServer({ id, host, port, dataDir, flags, executable, ...changes });
@@ -110,8 +103,8 @@ export class RealCluster {
   }
 
   /**
-   * Adds a server as docs/operations/cluster.md says: `kv_client member add`, and then the command that it prints.
-   * @param port  Default: a free one
+   * Adds a server as docs/operations/cluster.md describes: `kv_client member add`, and then the command that it prints.
+   * @param port  Default: a free port
    */
   async add(port?: number): Promise<RealServer> {
     const at = port ?? (await freePorts(1))[0]!;
@@ -124,9 +117,9 @@ export class RealCluster {
   }
 
   /**
-   * The server that `kv_client member add` says how to start.
-   * @param printed  what the command said
-   * @param seat  where it runs; its data are in the directory of the cluster, unless told otherwise
+   * Creates a server from the command line that `kv_client member add` has printed.
+   * @param printed  the output of `member add`
+   * @param seat  where the server runs. By default, its data is in the cluster's directory.
    */
   newcomer(printed: string, seat: Partial<Seat> & Pick<Seat, "port">): RealServer {
     const command = /^ {2}kv_server --id=(\d+) (.*--join=\S+)$/m.exec(printed);
@@ -139,10 +132,7 @@ export class RealCluster {
     return new RealServer({ dataDir, ...seat, id, flags: [...told, ...flags], nodeFlags, executable });
   }
 
-  /**
-   * A server has taken the place of another, which was removed. From now on all are started with the addresses of those
-   * that are members.
-   */
+  /** Replaces a removed member in `servers`, and updates every server's `--peers` or `--join` for its next start. */
   succeed(removed: RealServer, successor: RealServer): void {
     this.servers.splice(this.servers.indexOf(removed), 1);
     this.servers.push(successor);
@@ -170,26 +160,24 @@ export class RealCluster {
     await vote.finally(() => client.close());
   }
 
-  /** Waits until all servers that run follow the same leader, which runs too. */
+  /** Waits until all running servers agree on a running leader. */
   leader(): Promise<RealServer> {
     const { running } = this;
-    return eventually(`${running.length} servers agree on a leader`, async () => {
+    return eventually(`${running.length} servers agree on a leader`, () => {
       requireRunning(running);
-      const leaders = await Promise.all(running.map(async (server) => (await server.status()).status.leader));
-      if (leaders[0] === 0 || leaders.some((leader) => leader !== leaders[0])) return undefined;
-      return running.find((server) => server.id === leaders[0]);
+      return agreedLeader(running);
     });
   }
 
-  /** A server that runs and does not lead. */
+  /** Waits for a leader, and returns another running server. */
   async follower(): Promise<RealServer> {
     const leader = await this.leader();
     return this.running.find((server) => server !== leader)!;
   }
 
   /**
-   * Waits until all servers that run have applied all that any of them has in its log.
-   * @returns what each of them says then
+   * Waits until every running server has applied the longest of their logs.
+   * @returns each running server's status at that time
    */
   settled(): Promise<KvStatusRes[]> {
     const { running } = this;
@@ -202,20 +190,20 @@ export class RealCluster {
     });
   }
 
-  /** A client of all servers; it is closed with the cluster. */
+  /** Returns a client of all servers. It is closed with the cluster. */
   client(options: Partial<KvClientOptions> = {}): KvClient {
     const client = new KvClient({ servers: this.addresses, timeoutMs: 60_000, ...options });
     this.clients.add(client);
     return client;
   }
 
-  /** Runs `kv_client` with the addresses of all servers, unless `args` begins with others. */
+  /** Runs `kv_client` with the addresses of all servers, unless `args` begins with `--server`. */
   kvClient(...args: readonly string[]): Promise<Outcome> {
     const servers = args[0]?.startsWith("--server") === true ? [] : [`--server=${this.addresses.join()}`];
     return run([process.execPath, KV_CLIENT, ...servers, ...args]);
   }
 
-  /** Ends all servers at once and removes their data. */
+  /** Kills all servers, and removes their data. */
   async stop(): Promise<(Outcome | undefined)[]> {
     for (const client of this.clients) client.close();
     const ends = await Promise.all(
@@ -228,10 +216,10 @@ export class RealCluster {
     return ends;
   }
 
-  /** An error of a test, with what the servers said last. */
+  /** Returns a test's error with the end of each server's log appended. */
   explained(error: unknown): Error {
     const said = [...this.servers, ...this.outsiders].map((server) => {
-      const lines = server.stderr.trimEnd().split("\n").slice(-SAID_LINES);
+      const lines = server.stderr.trimEnd().split("\n").slice(-LOG_LINES);
       return lines.map((line) => `  [${server.id}] ${line}`).join("\n");
     });
     const { message, stack, cause } = error instanceof Error ? error : new Error(String(error));
@@ -245,11 +233,32 @@ export class RealCluster {
   }
 }
 
+/** Creates the servers of a new cluster, without starting them. */
+export function clusterServers(
+  seats: readonly Seat[],
+  options: Pick<RealClusterOptions, "flags" | "nodeFlags" | "executable">,
+): RealServer[] {
+  const { nodeFlags = [], executable = KV_SERVER } = options;
+  return seats.map((seat, i) => {
+    const others = seats.filter((other) => other !== seat);
+    const peers = others.map(({ host = "localhost", port }) => `${host}:${port}`);
+    const named = peers.length === 0 ? [] : [`--peers=${peers.join()}`];
+    const flags = [...named, ...seat.flags, ...(options.flags ?? [])];
+    return new RealServer({ id: i + 1, ...seat, flags, nodeFlags, executable });
+  });
+}
+
+/** Asks the servers once, and returns the leader if they agree on one of themselves. */
+export async function agreedLeader(servers: readonly RealServer[]): Promise<RealServer | undefined> {
+  const leaders = await Promise.all(servers.map(async (server) => (await server.status()).status.leader));
+  return servers.find(({ id }) => leaders.every((leader) => leader === id));
+}
+
 function localSeats(ports: readonly number[], directory: string): Seat[] {
   return ports.map((port, i) => ({ port, dataDir: join(directory, `server-${i + 1}`), flags: [] }));
 }
 
-/** For tests that have a network of their own, where the ports can be the user's; the data lie in `directory`. */
+/** Returns seats on the default ports, for tests that have their own network namespace. */
 export function seatsFrom9001(size = 3, directory: string = scratchDirectory()): Seat[] {
   return localSeats(
     Array.from({ length: size }, (_, i) => 9001 + i),
@@ -257,7 +266,7 @@ export function seatsFrom9001(size = 3, directory: string = scratchDirectory()):
   );
 }
 
-/** Runs a test with a cluster, and ends it however the test ends. */
+/** Runs a test with a cluster, and stops the cluster even if the test fails. */
 export async function withCluster(
   options: RealClusterOptions,
   test: (cluster: RealCluster) => Promise<void>,
@@ -265,7 +274,7 @@ export async function withCluster(
   await conduct(await RealCluster.start(options), test);
 }
 
-/** The same, with servers that the test starts itself. */
+/** Like `withCluster`, but the test starts the servers itself. */
 export async function withServers(
   options: RealClusterOptions,
   test: (cluster: RealCluster) => Promise<void>,
@@ -283,7 +292,7 @@ async function conduct(cluster: RealCluster, test: (cluster: RealCluster) => Pro
   }
 }
 
-/** Nothing is to be waited for from a server that has ended. */
+/** Makes `eventually` fail at once if a server has exited. */
 function requireRunning(servers: readonly RealServer[]): void {
   const ended = servers.find((server) => !server.isRunning);
   if (ended !== undefined) throw new HopelessError(`server ${ended.id} has ended`);

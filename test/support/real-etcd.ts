@@ -2,17 +2,16 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { KvClient } from "../../src/kv/client/kv-client.ts";
 import { KvV1Client } from "../../src/kv/gen/kv.ts";
-import { RpcClient } from "../../src/oncrpc/client/client.ts";
-import { tcpTransport } from "../../src/oncrpc/stream/tcp-stream.ts";
 import { KV_CLIENT, KV_SERVER, type Outcome, type RunningProgram, run, start } from "./child-programs.ts";
+import { ETCD, type EtcdServer, etcdServers } from "./etcd-server.ts";
 import { eventually } from "./eventually.ts";
 import { freePorts } from "./free-ports.ts";
 import { lackOf, testThatNeeds } from "./needs.ts";
 import { isInstalled } from "./program.ts";
+import { RealGateway } from "./real-server.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
-/** `SUNDIAL_ETCD=/path/to/etcd` runs the tests against another version. */
-export const ETCD: string = process.env["SUNDIAL_ETCD"] ?? "etcd";
+export { ETCD };
 
 export const ETCD_LACK: string | undefined = lackOf([
   ...(isInstalled(ETCD, ["--version"]) ? [] : ["etcd-server"]),
@@ -23,29 +22,29 @@ export interface RealEtcdOptions {
   /** Default: 1. */
   readonly size?: number;
   readonly flags?: readonly string[];
-  /** For etcdctl. With them, etcd is called by https. */
+  /** etcdctl's TLS flags. If they are given, the client URLs use https. */
   readonly tlsFlags?: readonly string[];
 }
 
 export interface Gateway {
   readonly address: string;
   readonly program: RunningProgram;
-  /** Without retries. */
+  /** A client that does not retry. */
   readonly stub: KvV1Client;
   readonly kv: KvClient;
   kvClient(...args: readonly string[]): Promise<Outcome>;
-  /** Waits until it has said this. */
+  /** Waits until the gateway's log matches. */
   says(pattern: RegExp): Promise<unknown>;
 }
 
-/** Members of etcd on free ports of this machine, and gateways to them. */
+/** A test's etcd cluster on free ports, and the gateways in front of it. */
 export class RealEtcd {
   readonly urls: readonly string[];
   readonly ports: readonly number[];
-  readonly members: RunningProgram[] = [];
   readonly peers: readonly string[];
   private readonly options: RealEtcdOptions;
   private readonly directory = scratchDirectory();
+  private readonly servers: readonly EtcdServer[];
   private readonly gateways: RunningProgram[] = [];
   private readonly clients: { close(): void }[] = [];
 
@@ -61,24 +60,29 @@ export class RealEtcd {
     this.peers = ports.splice(ports.length / 2).map((port) => `http://127.0.0.1:${port}`);
     this.ports = ports;
     this.urls = ports.map((port) => `${options.tlsFlags ? "https" : "http"}://127.0.0.1:${port}`);
+    this.servers = etcdServers(
+      this.urls.map((url, at) => ({
+        name: `m${at}`,
+        url,
+        peerUrl: this.peers[at]!,
+        dataDir: join(this.directory, `m${at}`),
+        flags: ["--bcrypt-cost=4"],
+      })),
+    );
+  }
+
+  /** Each member's latest process. */
+  get members(): RunningProgram[] {
+    return this.servers.map(({ program }) => program);
   }
 
   /** @param flags  override the usual flags */
   startMember(at: number, flags: readonly string[] = []): void {
-    const [url, peer] = [this.urls[at], this.peers[at]];
-    this.members[at] = start([
-      ...[ETCD, `--name=m${at}`, `--data-dir=${join(this.directory, `m${at}`)}`, "--bcrypt-cost=4"],
-      ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
-      `--initial-cluster=${this.initialCluster}`,
-      ...(this.options.flags ?? []),
-      ...flags,
-    ]);
+    this.servers[at]!.start([...(this.options.flags ?? []), ...flags]);
   }
 
   async kill(at: number): Promise<void> {
-    this.members[at]!.process.kill("SIGKILL");
-    await this.members[at]!.ended;
+    await this.servers[at]!.kill("SIGKILL");
   }
 
   /** Saves a snapshot of the first member, and returns its path. */
@@ -91,13 +95,9 @@ export class RealEtcd {
   /** Kills all members, and restores them from a snapshot at the same addresses. Needs etcdctl 3.4 or 3.5. */
   async restore(snapshot: string): Promise<void> {
     await Promise.all(this.urls.map((_, at) => this.kill(at)));
-    for (const [at, peer] of this.peers.entries()) {
-      const data = join(this.directory, `m${at}`);
-      rmSync(data, { recursive: true });
-      await this.ctl(
-        ...["snapshot", "restore", snapshot, `--name=m${at}`, `--data-dir=${data}`],
-        ...[`--initial-cluster=${this.initialCluster}`, `--initial-advertise-peer-urls=${peer}`],
-      );
+    for (const { dataDir, memberFlags } of this.servers) {
+      rmSync(dataDir, { recursive: true });
+      await this.ctl("snapshot", "restore", snapshot, ...memberFlags);
     }
     for (const at of this.urls.keys()) this.startMember(at);
   }
@@ -109,15 +109,11 @@ export class RealEtcd {
     // etcd rejects changes of membership until all members have been connected for a few seconds.
     await eventually("the member is removed", () => this.ctlAt(others, "member", "remove", id!));
     await this.kill(at);
-    rmSync(join(this.directory, `m${at}`), { recursive: true });
+    rmSync(this.servers[at]!.dataDir, { recursive: true });
     await eventually("the member is added", () =>
       this.ctlAt(others, "member", "add", `m${at}`, `--peer-urls=${this.peers[at]}`),
     );
     this.startMember(at, ["--initial-cluster-state=existing"]);
-  }
-
-  private get initialCluster(): string {
-    return this.peers.map((peer, at) => `m${at}=${peer}`).join();
   }
 
   /** The sum of the first member's metrics whose lines match. */
@@ -128,7 +124,7 @@ export class RealEtcd {
     return matching.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
   }
 
-  /** What etcdctl prints. */
+  /** Runs etcdctl, and returns its standard output. */
   ctl(...args: readonly string[]): Promise<string> {
     return this.ctlAt(this.urls, ...args);
   }
@@ -144,17 +140,22 @@ export class RealEtcd {
     return stdout;
   }
 
-  /** Starts a gateway, and waits until it listens or has ended. Later flags win over its own. */
+  /** Starts a gateway, and waits until it listens or has exited. `flags` override the usual flags. */
   async gateway(
     flags: readonly string[] = [],
     env: Record<string, string> = {},
     executable: string = KV_SERVER,
   ): Promise<Gateway> {
     const port = (await freePorts(1))[0]!;
-    const own = ["--engine=etcd", `--etcd=${this.urls.join()}`, `--port=${port}`];
-    const program = start([process.execPath, executable, ...own, ...flags], { env });
-    const address = `localhost:${port}`;
-    const rpc = new RpcClient(tcpTransport({ host: "127.0.0.1", port }), { timeoutMs: 90_000 });
+    const server = new RealGateway(this.urls.join(), {
+      port,
+      flags,
+      executable,
+      launch: (command) => start(command, { env }),
+    });
+    server.start();
+    const { address, program } = server;
+    const rpc = server.connect(90_000);
     const kv = new KvClient({ servers: [address], timeoutMs: 60_000 });
     this.gateways.push(program);
     this.clients.push(rpc, kv);

@@ -2,125 +2,58 @@ import type { KvStatusRes } from "../../src/kv/gen/kv.ts";
 import { KvV1Client } from "../../src/kv/gen/kv.ts";
 import { certificates } from "../../src/kv/index.ts";
 import { RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
-import { KV_SERVER, type Outcome, type RunningProgram, start } from "./child-programs.ts";
-import { eventually } from "./eventually.ts";
+import { KV_SERVER } from "./child-programs.ts";
+import { type ProcessOptions, RestartableServer } from "./restartable-server.ts";
 
-export interface RealServerOptions {
-  readonly id: number;
-  /** Where it is reached. Default: localhost. Another one is for `flags` to say, too. */
+export interface KvServerOptions extends ProcessOptions {
+  /** The host that clients connect to. Any other than the default, localhost, also needs `--host` in `flags`. */
   readonly host?: string;
   readonly port: number;
-  readonly dataDir: string;
-  /** Besides `--id`, `--port` and `--data-dir`. */
+  /** Further flags, which override the flags that the other options set. */
   readonly flags: readonly string[];
-  /** A command that runs the server, such as strace with its flags. Default: it runs by itself. */
-  readonly wrapper?: readonly string[];
-  /** For Node itself. */
+  /** The Node.js program. Default: the program that runs this process. */
+  readonly node?: string;
   readonly nodeFlags?: readonly string[];
-  /** The `kv_server` that is run. Default: that of this repository. */
+  /** Default: this repository's `kv_server`. */
   readonly executable?: string;
+}
+
+export interface RealServerOptions extends KvServerOptions {
+  readonly id: number;
+  readonly dataDir: string;
 }
 
 const STATUS_TIMEOUT_MS = 2_000;
 
-/** A `kv_server` in a process of its own, which can be ended and started again on the same data. */
-export class RealServer {
-  readonly id: number;
+/** A `kv_server` with either engine. */
+abstract class KvServer extends RestartableServer {
   readonly host: string;
   readonly port: number;
-  readonly dataDir: string;
-  /** They count from the next start on. */
+  /** A change takes effect at the next start. */
   flags: readonly string[];
-  /** It counts from the next start on, too: another version goes on with the data. */
+  /** A change takes effect at the next start, so that another version can continue with the data. */
   executable: string;
-  /** The directory of the certificates that it is called with, for one that takes no others. */
+  /** The directory of client certificates for `connect`, if the server requires TLS. */
   certs: string | undefined;
-  private readonly wrapper: readonly string[];
-  private readonly nodeFlags: readonly string[];
-  private program: RunningProgram | undefined;
-  private saidBefore = "";
+  private readonly nodeCommand: readonly string[];
+  private readonly ownFlags: readonly string[];
 
-  constructor(options: RealServerOptions) {
-    const { id, host = "localhost", port, dataDir, flags, wrapper = [], nodeFlags = [] } = options;
-    this.id = id;
-    this.host = host;
-    this.port = port;
-    this.dataDir = dataDir;
-    this.flags = flags;
+  constructor(name: string, ownFlags: readonly string[], options: KvServerOptions) {
+    super(name, options);
+    this.host = options.host ?? "localhost";
+    this.port = options.port;
+    this.flags = options.flags;
     this.executable = options.executable ?? KV_SERVER;
-    this.wrapper = wrapper;
-    this.nodeFlags = nodeFlags;
+    this.nodeCommand = [options.node ?? process.execPath, ...(options.nodeFlags ?? [])];
+    this.ownFlags = ownFlags;
   }
 
   get address(): string {
     return `${this.host}:${this.port}`;
   }
 
-  get command(): string[] {
-    const { id, port, dataDir, flags, wrapper, nodeFlags, executable } = this;
-    const own = [`--id=${id}`, `--port=${port}`, `--data-dir=${dataDir}`, ...flags];
-    return [...wrapper, process.execPath, ...nodeFlags, executable, ...own];
-  }
-
-  get isRunning(): boolean {
-    if (this.program === undefined) return false;
-    const { exitCode, signalCode } = this.program.process;
-    return exitCode === null && signalCode === null;
-  }
-
-  get pid(): number {
-    if (!this.isRunning) throw new Error(`server ${this.id} does not run`);
-    return this.program!.pid;
-  }
-
-  get hasStarted(): boolean {
-    return this.program !== undefined;
-  }
-
-  start(): void {
-    if (this.isRunning) throw new Error(`server ${this.id} runs already`);
-    this.saidBefore = this.allStderr;
-    this.program = start(this.command);
-  }
-
-  /** What it has said since it was started last. */
-  get stderr(): string {
-    return this.program?.stderr() ?? "";
-  }
-
-  /** What it has said since it was made, however often it was started. */
-  get allStderr(): string {
-    return this.saidBefore + this.stderr;
-  }
-
-  /** Waits until it has said a line that matches, since it was started last. */
-  line(pattern: RegExp): Promise<string> {
-    return eventually(`server ${this.id} says ${pattern}`, () =>
-      this.stderr.split("\n").find((line) => pattern.test(line)),
-    );
-  }
-
-  /** From now on nobody reads what it says. */
-  closeStderr(): void {
-    this.program?.process.stderr?.destroy();
-  }
-
-  /** It may have ended by itself a moment ago; then nothing happens. */
-  signal(signal: NodeJS.Signals): void {
-    if (this.program === undefined) throw new Error(`server ${this.id} was never started`);
-    this.program.process.kill(signal);
-  }
-
-  /** Sends a signal and waits for the end. */
-  kill(signal: NodeJS.Signals): Promise<Outcome> {
-    this.signal(signal);
-    return this.ended();
-  }
-
-  /** Waits for the end. */
-  ended(): Promise<Outcome> {
-    if (this.program === undefined) throw new Error(`server ${this.id} was never started`);
-    return this.program.ended;
+  protected get unwrappedCommand(): string[] {
+    return [...this.nodeCommand, this.executable, ...this.ownFlags, ...this.flags];
   }
 
   async status(): Promise<KvStatusRes> {
@@ -132,11 +65,32 @@ export class RealServer {
     }
   }
 
-  /** The caller closes it. */
+  /** Returns a new client, which the caller must close. */
   connect(timeoutMs: number = STATUS_TIMEOUT_MS): RpcClient {
     const host = this.host === "localhost" ? "127.0.0.1" : this.host;
     const at = { host, port: this.port };
     const transport = this.certs === undefined ? tcpTransport(at) : certificates(this.certs)(at);
     return new RpcClient(transport, { timeoutMs });
+  }
+}
+
+/** A member of a Sundial cluster. */
+export class RealServer extends KvServer {
+  readonly id: number;
+  readonly dataDir: string;
+
+  constructor(options: RealServerOptions) {
+    const { id, port, dataDir } = options;
+    super(`server ${id}`, [`--id=${id}`, `--port=${port}`, `--data-dir=${dataDir}`], options);
+    this.id = id;
+    this.dataDir = dataDir;
+  }
+}
+
+/** A gateway in front of etcd. */
+export class RealGateway extends KvServer {
+  /** @param etcd  etcd's endpoints, separated by commas */
+  constructor(etcd: string, options: KvServerOptions) {
+    super("the gateway", ["--engine=etcd", `--etcd=${etcd}`, `--port=${options.port}`], options);
   }
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { freePorts } from "../../harness/free-port.ts";
+import { freePorts } from "../../../test/support/free-ports.ts";
 import { SERVERS } from "../../harness/kv-cluster.ts";
 import { pollServers, type Rival, type Servers, serversOfProcesses } from "../../harness/work-servers.ts";
 import { compiledPath } from "../../harness/workers.ts";

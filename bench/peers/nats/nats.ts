@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../../harness/free-port.ts";
+import { freePorts } from "../../../test/support/free-ports.ts";
 import { buildGo, cachedProgram } from "../../harness/go-program.ts";
 import { SERVERS } from "../../harness/kv-cluster.ts";
 import { runProgram } from "../../harness/run-program.ts";

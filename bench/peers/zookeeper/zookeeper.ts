@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { freePorts } from "../../harness/free-port.ts";
+import { freePorts } from "../../../test/support/free-ports.ts";
 import { SERVERS } from "../../harness/kv-cluster.ts";
 import { runProgram } from "../../harness/run-program.ts";
 import { findTool } from "../../harness/tool.ts";

@@ -3,10 +3,12 @@ import { join } from "node:path";
 import { type KvServerStatus, KvV1Client } from "../../../src/kv/gen/kv.ts";
 import type { TransportFactory } from "../../../src/kv/index.ts";
 import { type ClientTransport, RpcClient } from "../../../src/oncrpc/index.ts";
-import { type End, type RunningProgram, start } from "../../support/child-programs.ts";
+import type { End } from "../../support/child-programs.ts";
 import { eventually, HopelessError } from "../../support/eventually.ts";
 import { MemoryCgroup } from "../../support/memory-cgroup.ts";
 import { anonymousBytes } from "../../support/process-memory.ts";
+import type { KvServerOptions } from "../../support/real-server.ts";
+import type { RestartableServer } from "../../support/restartable-server.ts";
 import { MIB, PeakMemory } from "./peak-memory.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
@@ -23,12 +25,16 @@ export interface Subject {
 
 export type StopSignal = "SIGTERM" | "SIGKILL";
 
+/** Creates a member or a gateway. */
+export type CreateServer = (options: KvServerOptions) => RestartableServer;
+
 export interface LimitedServerOptions {
   readonly name: string;
   readonly subject: Subject;
   readonly port: number;
   readonly httpPort: number;
   readonly flags: readonly string[];
+  readonly create: CreateServer;
   readonly transport: TransportFactory;
   /** Called when the process ends without having been stopped, or fails while it stops. */
   readonly onFailure: (error: Error) => void;
@@ -43,7 +49,7 @@ export class LimitedServer {
   readonly peak: PeakMemory = new PeakMemory();
   private readonly options: LimitedServerOptions;
   private readonly group: MemoryCgroup;
-  private readonly runs: RunningProgram[] = [];
+  private readonly server: RestartableServer;
   private state: "stopped" | "running" | "removed" = "stopped";
 
   constructor(options: LimitedServerOptions) {
@@ -53,6 +59,13 @@ export class LimitedServer {
     this.httpPort = options.httpPort;
     this.transport = options.transport({ host: "127.0.0.1", port: options.port });
     this.group = new MemoryCgroup(options.subject.memoryMib * MIB);
+    this.server = options.create({
+      port: options.port,
+      flags: [`--http=${options.httpPort}`, "--http-data", "--log-format=timed", ...options.flags],
+      wrapper: this.group.wrap([]),
+      node: options.subject.node,
+      executable: join(options.subject.root, "bin", "kv_server"),
+    });
   }
 
   get isRunning(): boolean {
@@ -61,27 +74,23 @@ export class LimitedServer {
 
   /** The standard error of all runs. */
   get log(): string {
-    return this.runs.map((run, at) => `--- start ${at + 1}\n${run.stderr()}`).join("");
+    return this.server.runs.map((run, at) => `--- start ${at + 1}\n${run.stderr()}`).join("");
   }
 
   get anonymousMib(): number {
-    return this.isRunning ? Math.round(anonymousBytes(this.program.pid) / MIB) : 0;
+    return this.isRunning ? Math.round(anonymousBytes(this.server.program.pid) / MIB) : 0;
   }
 
   /** The bytes that the current process has read from sockets and files. */
   get bytesRead(): number {
-    return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${this.program.pid}/io`, "utf8"))![1]);
+    return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${this.server.program.pid}/io`, "utf8"))![1]);
   }
 
   /** Starts the server, and waits until it responds. */
   async start(): Promise<void> {
     if (this.state !== "stopped") throw new Error(`${this.name} cannot start, because it is ${this.state}`);
-    const { subject, port, httpPort, flags } = this.options;
-    const ports = [`--port=${port}`, `--http=${httpPort}`, "--http-data", "--log-format=timed"];
-    const program = start(
-      this.group.wrap([subject.node, join(subject.root, "bin", "kv_server"), ...ports, ...flags]),
-    );
-    this.runs.push(program);
+    this.server.start();
+    const { program } = this.server;
     this.state = "running";
     this.peak.follow(program.pid);
     void program.ended.then((end) => this.onEnd(end));
@@ -90,11 +99,8 @@ export class LimitedServer {
 
   async stop(signal: StopSignal): Promise<void> {
     if (!this.isRunning) return;
-    const { process: child, ended } = this.program;
     this.state = "stopped";
-    child.kill(signal);
-    const timer = setTimeout(() => child.kill("SIGKILL"), STOP_TIMEOUT_MS);
-    const { code } = await ended.finally(() => clearTimeout(timer));
+    const { code } = await this.server.killWithin(STOP_TIMEOUT_MS, signal);
     if (signal === "SIGTERM" && code !== 0) throw new Error(`${this.name} did not stop cleanly on SIGTERM`);
   }
 
@@ -111,20 +117,15 @@ export class LimitedServer {
   /** Kills the server for good, and removes its cgroup. */
   async remove(): Promise<void> {
     this.state = "removed";
-    this.runs.at(-1)?.process.kill("SIGKILL");
-    await this.runs.at(-1)?.ended;
+    if (this.server.hasStarted) await this.server.kill("SIGKILL");
     this.group.remove();
   }
 
   /** Samples the running process until the result is stopped. */
   peakFromNow(): PeakMemory {
     const peak = new PeakMemory();
-    peak.follow(this.program.pid);
+    peak.follow(this.server.program.pid);
     return peak;
-  }
-
-  private get program(): RunningProgram {
-    return this.runs.at(-1)!;
   }
 
   private onEnd({ code, signal }: End): void {

@@ -6,10 +6,11 @@ import { tcpTransport } from "../../../src/oncrpc/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { RealEtcd } from "../../support/real-etcd.ts";
+import { RealGateway, RealServer } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { tenantCerts } from "../../support/tenants.ts";
 import { Clients } from "./clients.ts";
-import { LimitedServer, type Subject } from "./limited-server.ts";
+import { type CreateServer, LimitedServer, type Subject } from "./limited-server.ts";
 import { PeakMemory } from "./peak-memory.ts";
 import { waitAtMost } from "./pool.ts";
 
@@ -59,14 +60,17 @@ export class Site {
     const gatewayPort = ports.pop()!;
     const peers = members > 1 ? [`--peers=${ports.map((port) => `localhost:${port}`).join()}`] : [];
     for (const [at, port] of ports.entries()) {
-      const own = [`--id=${at + 1}`, `--data-dir=${join(this.directory, `server-${at + 1}`)}`];
-      this.members.push(await this.newServer(`server-${at + 1}`, port, [...own, ...peers, ...tlsFlags]));
+      const name = `server-${at + 1}`;
+      const dataDir = join(this.directory, name);
+      const create: CreateServer = (options) => new RealServer({ ...options, id: at + 1, dataDir });
+      this.members.push(await this.newServer(name, port, [...peers, ...tlsFlags], create));
     }
     if (hasGateway) {
       this.etcd = await RealEtcd.start({ flags: [`--data-dir=${join(this.directory, "etcd")}`] });
       this.etcdPeak.follow(this.etcd.members[0]!.pid);
-      const own = ["--engine=etcd", `--etcd=${this.etcd.urls.join()}`];
-      this.gateway = await this.newServer("gateway", gatewayPort, [...own, ...tlsFlags]);
+      const endpoints = this.etcd.urls.join();
+      const create: CreateServer = (options) => new RealGateway(endpoints, options);
+      this.gateway = await this.newServer("gateway", gatewayPort, tlsFlags, create);
     }
     await Promise.all(this.servers.map((server) => server.start()));
     if (members > 0) await this.leader();
@@ -134,9 +138,14 @@ export class Site {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  private async newServer(name: string, port: number, flags: readonly string[]): Promise<LimitedServer> {
+  private async newServer(
+    name: string,
+    port: number,
+    flags: readonly string[],
+    create: CreateServer,
+  ): Promise<LimitedServer> {
     const { subject, transport, onFailure } = this;
     const httpPort = (await freePorts(1))[0]!;
-    return new LimitedServer({ name, subject, port, httpPort, flags, transport, onFailure });
+    return new LimitedServer({ name, subject, port, httpPort, flags, create, transport, onFailure });
   }
 }

@@ -8,6 +8,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { ROOT, type RunningProgram, run, start } from "../../support/child-programs.ts";
+import { EtcdServer } from "../../support/etcd-server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -72,11 +73,14 @@ async function startControlPlane(): Promise<void> {
       "current-context": "it",
     }),
   );
-  const etcd = `http://127.0.0.1:${etcdPort}`;
-  begin(
-    `etcd --data-dir=${directory}/etcd --listen-client-urls=${etcd} --advertise-client-urls=${etcd} --listen-peer-urls=http://127.0.0.1:${peerPort}`,
-  );
-  begin(`kube-apiserver --etcd-servers=${etcd} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=${apiPort}
+  const etcd = new EtcdServer({
+    url: `http://127.0.0.1:${etcdPort}`,
+    peerUrl: `http://127.0.0.1:${peerPort}`,
+    dataDir: join(directory, "etcd"),
+  });
+  etcd.start();
+  programs.push(etcd.program);
+  begin(`kube-apiserver --etcd-servers=${etcd.url} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=${apiPort}
     --endpoint-reconciler-type=none --cert-dir=${directory}/certs --token-auth-file=${tokens} --service-cluster-ip-range=10.0.0.0/24
     --service-account-issuer=it --service-account-key-file=${key} --service-account-signing-key-file=${key}`);
   await eventually(

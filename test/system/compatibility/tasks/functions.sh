@@ -22,11 +22,10 @@ serve() {
   until_ok curl -sf "localhost:$((port + 100))/readyz"
 }
 
-# start_etcd PORT
+# start_etcd PORT starts etcd, and waits until it is healthy. run-tasks.ts defines exec_etcd.
 start_etcd() {
   local url=http://127.0.0.1:$1 peer=http://127.0.0.1:$(($1 + 1))
-  "${SUNDIAL_ETCD:-etcd}" --data-dir="etcd-$1" --bcrypt-cost=4 --listen-client-urls="$url" --advertise-client-urls="$url" \
-    --listen-peer-urls="$peer" --initial-advertise-peer-urls="$peer" --initial-cluster="default=$peer" >>etcd.log 2>&1 &
+  exec_etcd "etcd-$1" "$url" "$peer" >>etcd.log 2>&1 &
   until_ok etcdctl --endpoints="$url" endpoint health
 }
 

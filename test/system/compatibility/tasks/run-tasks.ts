@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../../support/child-programs.ts";
+import { EtcdServer } from "../../../support/etcd-server.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 
 export type Engine = "native" | "etcd";
@@ -26,6 +27,12 @@ function stepsFor(engine: Engine): string[] {
   });
 }
 
+/** Defines the shell function `exec_etcd DATA-DIR URL PEER-URL`. The script has its own network, so it starts etcd itself. */
+function etcdFunction(): string {
+  const { command } = new EtcdServer({ dataDir: "$1", url: "$2", peerUrl: "$3", flags: ["--bcrypt-cost=4"] });
+  return `exec_etcd() { exec ${command.map((word) => `"${word}"`).join(" ")}; }`;
+}
+
 /**
  * The caller must be root, or root of a user namespace.
  * @param build  a package, or a built checkout
@@ -46,6 +53,7 @@ export async function runTasks(
   const steps = stepsFor(engine);
   const script = [
     "ip link set lo up",
+    etcdFunction(),
     ". ./functions.sh",
     ...steps.map((step) => `${step}\necho "<exit $?>"`),
   ];
