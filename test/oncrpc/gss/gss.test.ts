@@ -2,6 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { CallTime } from "../../../src/oncrpc/gss/call-time.ts";
+import type { CallWindow } from "../../../src/oncrpc/gss/call-window.ts";
+import { GssSession } from "../../../src/oncrpc/gss/gss-session.ts";
 import { SequenceWindow } from "../../../src/oncrpc/gss/sequence-window.ts";
 import {
   AuthStat,
@@ -452,5 +455,71 @@ test("an expired context is replaced before a one-way call uses it", () =>
     await caller.call(NULL, undefined);
     assert.is(contexts.length, 1);
   }));
+
+const MAXSEQ = 0x8000_0000;
+
+/** Establishes a context whose next call has this sequence number, without making all the calls before it. */
+async function sessionAt(rpc: RpcClient, seqNum: number): Promise<GssSession> {
+  const session = await GssSession.establish(rpc, { prog, vers }, initiator(), "integrity");
+  const window: CallWindow = Reflect.get(session, "window");
+  window.last = seqNum - 1;
+  return session;
+}
+
+test("RFC 2203 §5.3.3.1: the last sequence number below MAXSEQ is served, and the client then needs a new context", () =>
+  secured(async ({ rpc }) => {
+    const session = await sessionAt(rpc, MAXSEQ - 1);
+    assert.is(session.isFresh, true);
+    const call = session.call(ECHO, SECRET, new CallTime(ECHO.name));
+    assert.is(session.isFresh, false);
+    assert.equal(await call, SECRET);
+    assert.is(session.isFresh, false);
+  }));
+
+test("RFC 2203 §5.3.3.3: a sequence number of MAXSEQ or more is denied with RPCSEC_GSS_CTXPROBLEM", () =>
+  secured(async ({ rpc, contexts }) => {
+    for (const seqNum of [MAXSEQ, MAXSEQ + 1, 0xffff_ffff]) {
+      const session = await sessionAt(rpc, seqNum);
+      const error = await failureOfClass(RpcDeniedError, session.call(ECHO, SECRET, new CallTime(ECHO.name)));
+      assert.is(error.authStat, AuthStat.RPCSEC_GSS_CTXPROBLEM);
+    }
+    assert.equal(contexts, []);
+  }));
+
+test("RFC 2203 §5.2.3.1: the server signs only the last reply of a context's creation", () => {
+  let signatures = 0;
+  class CountingGss extends FakeGss {
+    override getMic(message: Uint8Array): Uint8Array {
+      signatures += 1;
+      return super.getMic(message);
+    }
+  }
+  return secured(
+    async ({ caller }) => {
+      await caller.peer();
+      assert.is(signatures, 1);
+    },
+    { initiate: () => initiator({ rounds: 2 }) },
+    { gss: { accept: () => new CountingGss(false, { name: "server@TEST" }) } },
+  );
+});
+
+test("an evicted context stays open for a running call, and is closed after it", () => {
+  let answer: (() => void) | undefined;
+  const service = echoService((data) => new Promise((resolve) => (answer = () => resolve(data))));
+  return secured(
+    async ({ caller, make, served }) => {
+      const call = caller.call(ECHO, SECRET);
+      await until(() => answer !== undefined, "the handler runs");
+      await make().peer();
+      assert.is(served[0]!.isClosed, false);
+      answer!();
+      assert.equal(await call, SECRET);
+      assert.is(served[0]!.isClosed, true);
+    },
+    {},
+    { services: [service], gss: { contextsLimit: 1 } },
+  );
+});
 
 test.run();
