@@ -227,4 +227,25 @@ test("a leader is elected although a promotion was interrupted and the next lead
   assert.is(all.leader.commitIndex, all.leader.log.lastIndex);
 });
 
+test("two configurations at the same index are rejected at the start", () => {
+  const entry = { index: 1, data: configurationData([1, 2]) };
+  assert.throws(
+    () => new Solo({ terms: [1], configurations: [entry, entry] }),
+    /not in the order of the log/,
+  );
+});
+
+test("the leader sends nothing to a server that it has removed", () => {
+  const solo = leader();
+  change(solo, [1, 2]);
+  solo.tick(2);
+  assert.equal(new Set(solo.work().map(({ to }) => to)), new Set([2]));
+});
+
+test("a snapshot that replaces the log also replaces the configuration", () => {
+  const solo = new Solo({ terms: [1] });
+  solo.raft.restore({ index: 9, term: 2 }, { index: 7, data: configurationData([1, 2, 4], [5]) }, 2);
+  assert.is(configurationText(solo.raft.configuration), "1 2 4 + 5");
+});
+
 test.run();

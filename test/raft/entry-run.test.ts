@@ -72,4 +72,23 @@ test("what a leader encodes in successive turns joins without a copy, and no lon
   );
 });
 
+test("runs in different buffers are copied, even if one starts at the offset where the other ends", () => {
+  const joined = EntryRun.join([entriesOf([1, 1]).slice(1, 1), entriesOf([1, 2]).slice(2)]);
+  assert.equal([...joined], [...entriesOf([1, 2])]);
+});
+
+test("the encoder fills its buffer to the last byte", () => {
+  const encoder = new EntryEncoder();
+  const [, second, third] = [1, 2, 3].map((index) =>
+    encoder.encode(index, 1, EntryKind.COMMAND, [Uint8Array.of(index)]),
+  );
+  assert.is(third!.bytes, second!.bytes);
+  assert.is(third!.startOf(4), third!.bytes.length);
+});
+
+test("entries with a gap make no run, and the error names the missing index", () => {
+  const entries = [...entriesOf([1], 7), ...entriesOf([1], 9)];
+  assert.throws(() => EntryRun.of(entries), /entry 9 found where 8 was expected/);
+});
+
 test.run();

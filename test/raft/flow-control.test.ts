@@ -202,4 +202,12 @@ test("a leader discards nothing that is not committed", () => {
   assert.equal(sentTo2(leader), [[2, 3]]);
 });
 
+test("a leader needs no tick before its next heartbeat, once its followers know the commit index", () => {
+  const leader = leaderWith({ heartbeatTicks: 5 });
+  assert.is(leader.raft.quietTicks, 0);
+  leader.tick(1);
+  leader.work();
+  assert.is(leader.raft.quietTicks, 3);
+});
+
 test.run();

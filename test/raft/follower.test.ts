@@ -192,4 +192,12 @@ test("a message for another server is not taken", () => {
   );
 });
 
+test("the error for a lost commit names the entry, both terms and the leader", () => {
+  const follower = new Solo({ terms: [1], hardState: { commitIndex: 1 } });
+  assert.throws(
+    () => follower.receive(follower.appendRequest(2, { term: 3, prevIndex: 1, prevTerm: 3 })),
+    /entry 1 of term 1 is committed, but the leader, server 2, has an entry of term 3 at 1/,
+  );
+});
+
 test.run();

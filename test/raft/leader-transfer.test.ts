@@ -184,4 +184,16 @@ test("a lost TimeoutNow is made good by asking again", () => {
   assert.is(cluster.leader?.id, 2);
 });
 
+test("a transfer may take an election timeout and two round trips", () => {
+  const roundTripTicks = 3;
+  const leader = leaderOfThree();
+  leader.raft.setRoundTrip(roundTripTicks);
+  leader.raft.transferLeadership(3);
+  leader.tick(ELECTION_TICKS + 2 * roundTripTicks - 1);
+  assert.ok(leader.raft.isTransferring);
+  leader.tick(1);
+  assert.not(leader.raft.isTransferring);
+  assert.is(leader.raft.role, "leader");
+});
+
 test.run();

@@ -46,4 +46,12 @@ test("a leader commits by counting only", () => {
   assert.is(leader.raft.commitIndex, 0);
 });
 
+test("a follower that has entered a later term ignores the commit index of its previous leader", () => {
+  const solo = new Solo();
+  solo.receive(solo.appendRequest(2, { term: 1, entries: entriesOf([1]) }));
+  solo.receive(solo.voteRequest(3, { term: 2, transfer: true }));
+  solo.raft.learnCommit(1, 1);
+  assert.is(solo.raft.commitIndex, 0);
+});
+
 test.run();

@@ -1,3 +1,4 @@
+import { serialize } from "node:v8";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { LogPositions, RaftInvariantError } from "../../src/raft/index.ts";
@@ -177,6 +178,21 @@ test("the terms of a log never go back, nor does it lose what is not there", () 
     (error: unknown) => error instanceof RaftInvariantError,
   );
   assert.is(log.lastIndex, 6);
+});
+
+test("the error for discarding past the end names both indexes", () => {
+  assert.throws(() => new LogPositions(4, 1).discardThrough(5), /up to 5, past the last entry 4/);
+});
+
+test("a long log frees its discarded entries once they are the majority, so that it rarely copies the others", () => {
+  const log = new LogPositions();
+  for (let count = 0; count < 20_000; count++) log.append(1, 1);
+  const fullBytes = serialize(log).length;
+  log.discardThrough(5_000);
+  assert.ok(serialize(log).length > 0.9 * fullBytes);
+  log.discardThrough(15_000);
+  assert.ok(serialize(log).length < fullBytes / 2);
+  assert.is(log.bytesBetween(log.firstIndex, log.lastIndex), 5_000);
 });
 
 test.run();

@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Cluster } from "./support/cluster.ts";
+import { configurationData } from "./support/sim-configuration.ts";
 import { appendsTo, Solo } from "./support/solo.ts";
 
 /** The election time-out of `Cluster` and `Solo`. */
@@ -215,5 +216,21 @@ test("the first round after a tick goes to all followers", () => {
   leader.raft.readIndex(8);
   assert.equal(askedBy(leader), [2, 3, 4, 5]);
 });
+
+for (const [requester, voters, learners, term, isConfirmed] of [
+  ["one of three voters", [1, 2, 3], [], 2, true],
+  ["one of five voters", [1, 2, 3, 4, 5], [], 2, false],
+  ["a learner", [1, 3, 4], [2], 2, false],
+  ["a voter in an earlier term", [1, 2, 3], [], 1, false],
+] as const)
+  test(`a read for ${requester} ${isConfirmed ? "needs no" : "waits for a"} round of heartbeats`, () => {
+    const base = { index: 0, data: configurationData(voters, learners) };
+    const leader = new Solo({ members: voters, base, hardState: { currentTerm: 1 } });
+    leader.becomeLeader();
+    leader.work();
+    for (const from of leader.peers) leader.receive(leader.accept(from, 1));
+    leader.raft.readIndex(7, { server: 2, term });
+    assert.equal(leader.take().confirmedReads, isConfirmed ? [{ id: 7, index: 1 }] : []);
+  });
 
 test.run();

@@ -150,4 +150,16 @@ test("a commit index that was written with entries that were not is taken back t
   assert.is(new Solo({ terms: [1], hardState: { commitIndex: 5 } }).raft.commitIndex, 1);
 });
 
+test("a candidate does not count its own vote when only an earlier batch is on disk", () => {
+  const onlyVoter = new Solo({ members: [1] });
+  onlyVoter.receive(onlyVoter.appendRequest(2, { term: 1, entries: entriesOf([1]) }));
+  const earlier = onlyVoter.take().persist!;
+  onlyVoter.tickUntilCandidate();
+  onlyVoter.take();
+  onlyVoter.raft.persisted(earlier.id);
+  assert.is(onlyVoter.raft.role, "candidate");
+  onlyVoter.persist();
+  assert.is(onlyVoter.raft.role, "leader");
+});
+
 test.run();

@@ -134,4 +134,32 @@ test("decodeXdr: what is no Uint8Array is refused as such", () => {
       assert.throws(() => decodeXdr(int32Codec, input as never, options), /is not of type Uint8Array/);
 });
 
+test("encodeXdr reuses its writer, unless the writer has grown large", () => {
+  const writers: XdrWriter[] = [];
+  const recording: Codec<Uint8Array> = {
+    ...opaqueCodec,
+    encode(writer, value) {
+      writers.push(writer);
+      opaqueCodec.encode(writer, value);
+    },
+  };
+  for (const length of [1, 200 * KIB, 1]) encodeXdr(recording, new Uint8Array(length));
+  assert.is(writers[1], writers[0]);
+  assert.is.not(writers[2], writers[1]);
+});
+
+test("decodeXdr leaves no message in its idle reader", () => {
+  const readAgain = decodeXdr(
+    {
+      encode() {},
+      decode(reader) {
+        reader.int32();
+        return () => reader.viewFrom(0);
+      },
+    },
+    new Uint8Array(4),
+  );
+  assert.is(readAgain().length, 0);
+});
+
 test.run();

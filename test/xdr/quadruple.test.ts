@@ -37,4 +37,10 @@ test("a quadruple beyond the numbers is infinite, one below them is zero or the 
   assert.is(quadruple("3bcc0000000000000000000000000000"), 0);
 });
 
+test("a later conversion does not change an earlier quadruple", () => {
+  const one = quadrupleFromNumber(1);
+  quadrupleFromNumber(-2);
+  assert.is(hex(one), "3fff0000000000000000000000000000");
+});
+
 test.run();

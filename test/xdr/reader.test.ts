@@ -238,4 +238,8 @@ test("errors say which field, what was found and what is allowed", () => {
   assert.throws(() => reader("00").finish("a"), /^a: 1 bytes left over$/);
 });
 
+test("an empty opaque does not keep its message in memory", () => {
+  assert.is(reader("00000000").varOpaque(UNBOUNDED).buffer.byteLength, 0);
+});
+
 test.run();

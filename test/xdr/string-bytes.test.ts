@@ -68,4 +68,13 @@ test("half a surrogate pair that stands for no byte has no bytes", () => {
   assert.equal(stringToBytes("ä€\u{1f600}\0"), bytes("c3a4e282acf09f988000"));
 });
 
+test("the first and last character of each UTF-8 length are converted beside an invalid byte", () => {
+  for (const code of [0, 0x7f, 0x80, 0x7ff, 0x800, 0xffff, 0x1_0000, 0x10_ffff]) {
+    const character = String.fromCodePoint(code);
+    const encoded = Uint8Array.of(0xff, ...Buffer.from(character));
+    assert.is(stringFromBytes(encoded), `\udcff${character}`);
+    assert.equal(stringToBytes(`\udcff${character}`), encoded);
+  }
+});
+
 test.run();

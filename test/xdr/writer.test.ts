@@ -240,4 +240,25 @@ test("errors say which field, what was found and what is allowed", () => {
   assert.throws(() => writer.fixedOpaque(new Uint8Array(3), 4), /^length 3 is not 4$/);
 });
 
+test("a writer fills the capacity that it was given before it allocates another buffer", () => {
+  const writer = new XdrWriter(32);
+  const { buffer } = writer.view();
+  for (let roomBytes = 32; roomBytes > 0; roomBytes -= 4) {
+    assert.is(writer.roomBytes, roomBytes);
+    writer.int32(1);
+  }
+  assert.is(writer.view().buffer, buffer);
+});
+
+test("a plain writer does not allow unknown enum values", () => {
+  assert.is(new XdrWriter().allowsUnknownEnums, false);
+});
+
+test("an error names its class, the field, the value and the expected type", () => {
+  assert.throws(
+    () => new XdrWriter().uhyperNumber(-1, "s.f"),
+    (error: unknown) => String(error) === "XdrError: s.f: -1 is not of type unsigned hyper",
+  );
+});
+
 test.run();

@@ -137,4 +137,8 @@ test("an error shows what was found, and not all of it", () => {
   assert.throws(() => writer.varOpaque("x".repeat(999) as never, 9), /^"x{40}…" is not of type opaque$/);
 });
 
+test("an error does not print the source of a function", () => {
+  assert.throws(() => new XdrWriter().int32((() => 1) as never), /^a function is not of type int$/);
+});
+
 test.run();

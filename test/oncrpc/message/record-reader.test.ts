@@ -213,4 +213,25 @@ test("a web server's response is reported as HTTP", () => {
   );
 });
 
+test("missingBytes counts down from a fragment's header to its last byte", () => {
+  const reader = new RecordReader();
+  const missing = [...bytes("80000002 aabb")].map((byte) => {
+    reader.push(Uint8Array.of(byte));
+    return reader.missingBytes;
+  });
+  assert.equal(missing, [0, 0, 0, 2, 1, 0]);
+});
+
+test("isFragmented is true from a record's first header until the header of its last fragment", () => {
+  class Inspected extends RecordReader {
+    isFragmentedAfter(chunk: string): boolean {
+      this.push(bytes(chunk));
+      return this.isFragmented;
+    }
+  }
+  const reader = new Inspected();
+  const states = ["0000", "0001", "aa", "80000001", "bb"].map((chunk) => reader.isFragmentedAfter(chunk));
+  assert.equal(states, [false, true, true, false, false]);
+});
+
 test.run();
