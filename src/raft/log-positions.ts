@@ -97,8 +97,7 @@ export class LogPositions {
       `cannot truncate the log at ${index}, before its first entry ${this.first}`,
     );
     this.sizes.length = index - this.sizesBase;
-    while (this.starts.length > 1 && this.starts[this.starts.length - 1]!.firstIndex >= index)
-      this.starts.pop();
+    while (this.starts[this.starts.length - 1]!.firstIndex >= index) this.starts.pop();
   }
 
   /** Forgets all entries: the log is empty, and begins after this position. */

@@ -85,7 +85,7 @@ export class Progress {
    * which halves the messages under load. If the leader's disk is slower, entries wait at most one tick.
    */
   isGathering(durableIndex: LogIndex): boolean {
-    const isUnderWay = this.state === "replicate" && this.inflights.length > 0;
+    const isUnderWay = this.inflights.length > 0;
     return isUnderWay && !this.hasWaited && durableIndex + 1 < this.nextIndex;
   }
 
@@ -152,7 +152,6 @@ export class Progress {
    */
   lost(): void {
     this.firstResponseChecks = 0;
-    if (this.state === "stranded") return;
     if (this.state === "replicate") this.becomeProbe(this.matchIndex + 1);
     this.awaits = "signOfLife";
   }

@@ -32,7 +32,7 @@ export class ReadIndexQueue {
   /** The reads that wait for the next round of heartbeats to begin. */
   private waiting: number[] = [];
   private confirmed: ConfirmedRead[] = [];
-  private refused: number[] = [];
+  private readonly refused: number[] = [];
   /** The voters that confirmed the last round, or undefined if no round was confirmed since the last tick. */
   private quickest: readonly ServerId[] | undefined;
 
@@ -122,8 +122,6 @@ export class ReadIndexQueue {
   }
 
   takeRefused(): readonly number[] {
-    const taken = this.refused;
-    if (taken.length > 0) this.refused = [];
-    return taken;
+    return this.refused.splice(0);
   }
 }
