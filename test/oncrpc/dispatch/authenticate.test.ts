@@ -16,6 +16,7 @@ import { bytes, concat, hex, words } from "../../support/bytes.ts";
 import { echoCall, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOf, failureOfClass } from "../../support/failure.ts";
+import { MemoryPeer } from "../../support/memory-peer.ts";
 import { RawPeer, record } from "../../support/raw-peer.ts";
 import { ScriptedServer } from "../../support/scripted-server.ts";
 import { turns } from "../../support/until.ts";
@@ -341,6 +342,28 @@ test("RFC 5531 §9: the verifier stands in every accepted reply, also one that d
   );
   peer.destroy();
   await server.close();
+});
+
+test("after an asynchronous decision, a connection's calls again start as soon as the hook returns", async () => {
+  const events: string[] = [];
+  const service = echoService((data) => {
+    events.push("handler");
+    return data;
+  });
+  const authenticate: Authenticate = () => {
+    events.push("hook");
+    return events.length === 1 ? Promise.resolve(AuthStat.AUTH_OK) : AuthStat.AUTH_OK;
+  };
+  const server = new RpcServer({ services: [service], authenticate });
+  const peer = new MemoryPeer();
+  server.serve(peer.far);
+  peer.send(record(echoCall(1, A)));
+  await peer.receive(1);
+  peer.send(concat(record(echoCall(2, A)), record(echoCall(3, A))));
+  await peer.receive(3);
+  peer.destroy();
+  await server.close();
+  assert.equal(events, ["hook", "handler", "hook", "handler", "hook", "handler"]);
 });
 
 test.run();
