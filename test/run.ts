@@ -76,7 +76,7 @@ async function runFiles(files: readonly TestFile[], reach: Reach, memoryBytes: n
     outcomes.push(outcome);
   };
   await runAll(
-    groups.map((group) => async () => runJob(await jobOf(group, bundles), tell)),
+    groups.map((group) => async () => runJob(await jobOf(group, groups, bundles), tell)),
     thisMachine(memoryBytes),
   );
   return outcomes;

@@ -75,10 +75,9 @@ export class Bundles {
     return this.pathOf(name);
   }
 
-  /** Bundles another file, and returns the bundle's path. */
-  async addFile(file: string): Promise<string> {
-    await this.enqueue(() => this.add([file]));
-    return this.pathOf(file);
+  /** Bundles those of the files that have no bundle yet. */
+  addFiles(files: readonly string[]): Promise<void> {
+    return this.enqueue(() => this.add(files));
   }
 
   /** Additions run one at a time. That bounds esbuild's memory, and completes a program that two of them start. */

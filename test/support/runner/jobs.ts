@@ -4,6 +4,9 @@ import { ROOT } from "../child-programs.ts";
 import { BUNDLE_FLAGS } from "../loader-flags.ts";
 import type { TestFile } from "./test-file.ts";
 
+/** esbuild parses a module once for all files of a batch, which almost halves its time. Larger batches need more memory. */
+const BATCH_FILES = 8;
+
 /** Test files that run in one process, one after the other. */
 export interface Job {
   readonly files: readonly TestFile[];
@@ -39,16 +42,33 @@ export function groupsOf(files: readonly TestFile[], needsOwn: (file: TestFile) 
   return [...waiting.flatMap((group) => [group, ...working.splice(0, 1)]), ...working];
 }
 
-/** Bundles a group, since Node takes longer to compile and load hundreds of modules than most tests take. */
-export async function jobOf(files: readonly TestFile[], bundles: Bundles): Promise<Job> {
+/**
+ * Bundles a group, since Node takes longer to compile and load hundreds of modules than most tests take.
+ * @param groups  all groups of the run, in their order
+ */
+export async function jobOf(
+  files: readonly TestFile[],
+  groups: readonly TestFile[][],
+  bundles: Bundles,
+): Promise<Job> {
   const [{ path, computes, compilesAtRunTime }] = files as [TestFile];
   if (compilesAtRunTime) return { files, command: () => ["--import", "tsx", join(ROOT, path)] };
   if (files.length === 1) {
-    const bundle = await bundles.addFile(path);
+    await bundles.addFiles(batchOf(path, groups));
+    const bundle = bundles.pathOf(path);
     return { files, command: () => [...(computes ? BUNDLE_FLAGS : []), bundle] };
   }
   const bundle = await bundles.addScript(`${path}-and-others.ts`, scriptOf(files));
   return { files, command: (from: number) => [...BUNDLE_FLAGS, bundle, String(from)] };
+}
+
+/** Returns a file that has its own process, and its neighbours that are bundled at the same time. */
+function batchOf(path: string, groups: readonly TestFile[][]): string[] {
+  const paths = groups
+    .filter((group) => group.length === 1 && !group[0]!.compilesAtRunTime)
+    .map(([file]) => file!.path);
+  const first = Math.floor(paths.indexOf(path) / BATCH_FILES) * BATCH_FILES;
+  return paths.slice(first, first + BATCH_FILES);
 }
 
 function scriptOf(files: readonly TestFile[]): string {
