@@ -1,5 +1,5 @@
 /**
- * Runs the release's own tests against today's build: `main.ts [--without-repeated | PART-OF-A-PATH …]`.
+ * Runs the release's own tests against today's build: `main.ts [--without-repeated] [PART-OF-A-PATH …]`.
  *
  * Today's tests change together with the code, so they cannot show that a change breaks a released program. These tests
  * come from git history, and `differences.ts` lists every edit that they need.
@@ -7,6 +7,8 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { ROOT } from "../../../support/child-programs.ts";
+import { VARIANT_FILES } from "../../../support/runner/suites.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { SEED } from "../../../support/seeds.ts";
 import { isolateEnvironment } from "../../../support/user-settings.ts";
@@ -18,6 +20,7 @@ import { TEST_EDITS, type TestEdit } from "../differences.ts";
 import { objectionTo } from "../justification.ts";
 import { alteredSince, extract } from "./git.ts";
 import { buildMixedTree, FROM_RELEASE, LAUNCHERS } from "./mixed-tree.ts";
+import { scenarioFilesOf, withoutRepeatedScenarios } from "./repeated-scenarios.ts";
 import { publicTests, withoutRepeated } from "./selection.ts";
 
 function applyEdit(tree: string, edit: TestEdit): void {
@@ -31,14 +34,24 @@ function applyEdit(tree: string, edit: TestEdit): void {
   console.log(`  edited ${file}: ${cites}`);
 }
 
-function chosenTests(tests: readonly string[], args: readonly string[]): string[] {
-  if (!args.includes("--without-repeated"))
-    return tests.filter((file) => args.length === 0 || args.some((part) => file.includes(part)));
+interface Choice {
+  readonly files: readonly string[];
+  /** The value of `SUNDIAL_SCENARIOS`. */
+  readonly scenarios: string | undefined;
+}
+
+function chosenTests(tests: readonly string[], args: readonly string[]): Choice {
+  const parts = args.filter((arg) => arg !== "--without-repeated");
+  const files = tests.filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
+  if (!args.includes("--without-repeated")) return { files, scenarios: process.env["SUNDIAL_SCENARIOS"] };
   const released = scratchDirectory();
   extract(RELEASE_COMMIT, FROM_RELEASE, released);
   const altered = alteredSince(RELEASE_COMMIT, FROM_RELEASE);
   for (const path of LAUNCHERS) altered.delete(path);
-  return withoutRepeated(tests, altered, released);
+  return {
+    files: withoutRepeated(files, altered, released).filter((file) => !VARIANT_FILES.has(file)),
+    scenarios: withoutRepeatedScenarios(scenarioFilesOf(released), scenarioFilesOf(ROOT)),
+  };
 }
 
 async function main(args: readonly string[]): Promise<number> {
@@ -46,7 +59,7 @@ async function main(args: readonly string[]): Promise<number> {
   // Some tests run a program as another user.
   for (const directory of [dirname(tree), tree]) chmodSync(directory, 0o755);
   const tests = publicTests(await buildMixedTree(tree, RELEASE_COMMIT, BUILD));
-  const chosen = chosenTests(tests, args);
+  const { files: chosen, scenarios } = chosenTests(tests, args);
   if (chosen.length === 0 && !args.includes("--without-repeated"))
     throw new Error(`no public test of ${RELEASE.version} matches ${args.join(" ")}`);
   console.log(
@@ -55,7 +68,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (RELEASE === BASELINE) for (const edit of TEST_EDITS) applyEdit(tree, edit);
   if (chosen.length === 0) return 0;
   // Releases up to 1.0.0 would take their seeds and variants from the date.
-  const env = { ...process.env, SUNDIAL_DAY: String(SEED), SUNDIAL_TURN: "0" };
+  const env = { ...process.env, SUNDIAL_DAY: String(SEED), SUNDIAL_TURN: "0", SUNDIAL_SCENARIOS: scenarios };
   const runner = ["--import", "tsx", "test/run.ts", ...chosen];
   const { status } = spawnSync(process.execPath, runner, { cwd: tree, env, stdio: "inherit" });
   if (status !== 0) {

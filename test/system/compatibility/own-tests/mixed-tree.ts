@@ -44,7 +44,9 @@ export type InternalImports = ReadonlyMap<string, readonly string[]>;
 export async function buildMixedTree(tree: string, commit: string, build: string): Promise<InternalImports> {
   extract(commit, FROM_RELEASE, tree);
   extract(commit, ["src"], join(tree, RELEASED));
-  for (const name of FROM_BUILD) cpSync(join(build, name), join(tree, name), { recursive: true });
+  // The programs ignore a code cache that is older than its script.
+  for (const name of FROM_BUILD)
+    cpSync(join(build, name), join(tree, name), { recursive: true, preserveTimestamps: true });
   for (const path of [...LAUNCHERS, ...SEED_MODULES]) cpSync(join(ROOT, path), join(tree, path));
   // The release's runner can take the copied build for an outdated one, and must not replace it.
   const manifest = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
