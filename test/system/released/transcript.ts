@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
+import { withoutMeasurements } from "../../support/measurements.ts";
 import type { RealCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { withoutAdditions } from "./additions.ts";
@@ -19,9 +20,6 @@ const RUN_COMMANDS = join(ROOT, "test", "system", "released", "run-commands.mjs"
 const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert", "clients"]);
 
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?/g;
-/** A report chooses the unit by the measured value, so a slow machine can print minutes where the recording has seconds. */
-const DURATION = /\b0 ?(?:ms|[smhd])(?: 0[smh])*\b/g;
-const SIZE = /\b0 (?:bytes|B|[kKMGT]i?B)\b/g;
 
 /** `sale.txt`, for `kv_client txn`. Kept transcripts depend on it. */
 const SALE = `
@@ -125,12 +123,7 @@ function comparableExportLine(line: string): string {
 }
 
 function wordsOf(text: string): string[] {
-  return (
-    text
-      .replace(DURATION, "<duration>")
-      .replace(SIZE, "<size>")
-      .match(/\w+|[^\w\s]/g) ?? []
-  );
+  return withoutMeasurements(text).match(/\w+|[^\w\s]/g) ?? [];
 }
 
 /** Without what is always different, or may be: sessions are drawn, and how they are kept is nobody's business. */
