@@ -21,6 +21,7 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { variants } from "../../support/variants.ts";
 import { Release } from "../released/release.ts";
 
 const LACK_OF_GIT = isInstalled("git", ["--version"]) ? undefined : "git is missing";
@@ -106,7 +107,7 @@ testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the ma
   });
 });
 
-for (const python of PYTHONS)
+for (const python of variants(PYTHONS.toReversed()))
   testThatNeeds(lackOfPython(), `${python}: threads, asyncio, signals, fork and garbage collection`, () =>
     withNewAndOldServer((env) =>
       succeed(commandOfPython(python, "-m", "unittest"), {

@@ -31,7 +31,8 @@ export async function compileProject(directory: string, options: CompileOptions 
   writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(config));
   const tsc = join(ROOT, "node_modules", ".bin", "tsc");
-  const { stdout, stderr } = await run([tsc, "-p", directory, "--pretty", "false"]);
+  // Each thread would resolve the same types again.
+  const { stdout, stderr } = await run([tsc, "-p", directory, "--pretty", "false", "--singleThreaded"]);
   return stdout + stderr;
 }
 

@@ -6,11 +6,12 @@ import * as assert from "uvu/assert";
 import { Bundles } from "../../../support/bundle.ts";
 import { run } from "../../../support/child-programs.ts";
 import { BUNDLE_FLAGS } from "../../../support/loader-flags.ts";
-import { drawn, firstSeed } from "../../../support/seeds.ts";
+import { firstSeed } from "../../../support/seeds.ts";
+import { IS_ALL } from "../../../support/variants.ts";
 import { SCALED_DOWN } from "./scaled-down.ts";
 
 const SIMULATOR = "test/faults/simulation/main.ts";
-const SEEDS = drawn(10);
+const SEEDS = IS_ALL ? 40 : 4;
 const FIRST = firstSeed(SEEDS);
 
 test(`${SEEDS} seeds, from ${FIRST}: servers whose sizes are scaled down answer extreme calls as the model does`, async () => {
