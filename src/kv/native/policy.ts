@@ -202,6 +202,9 @@ assertPolicy(
 
 // The measured memory
 
+/** Sessions may exceed the limit on the whole state by this share, so that new clients can delete from a full store. */
+export const SESSION_RESERVE_SHARE: number = 1 / 10;
+export const SESSION_RESERVE_BYTES_MAX: number = 32 << 20;
 /** A server that has exhausted its memory takes new state only while it has this much less than it once had. */
 export const STATE_REFILL_SLACK_BYTES: number = 2 << 20;
 /** The leader asks the voters for their memory whenever the state has changed by this much. */

@@ -165,7 +165,11 @@ function obstacleTo(
   const obstacle =
     lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
   if (obstacle === undefined)
-    return refusalOfLease(name, args, parts) ?? refusalOfGrowth(name, args, need, parts);
+    return (
+      refusalOfLease(name, args, parts) ??
+      refusalOfGrowth(name, args, need, parts) ??
+      refusalOfSession(args, parts)
+    );
   return isApplied(machine, args) ? undefined : obstacle;
 }
 
@@ -182,6 +186,17 @@ function refusalOfGrowth(
     ? hasLease(machine, args as ArgsOf<"leaseGrant">)
     : isWayOut(machine, name, args) || isApplied(machine, args);
   return needsNoMemory ? undefined : growth!.refuse(frozen);
+}
+
+/** Even a write that adds no key needs memory if it opens a session. */
+function refusalOfSession(
+  args: ArgsOf<WriteName>,
+  { machine, growth }: RouteParts,
+): GrowthRefusal | undefined {
+  if (growth === undefined || growth.hasRoomForSessions) return undefined;
+  const opensSession =
+    "session" in args && hasSession(args) && args.sequence === 1 && !isApplied(machine, args);
+  return opensSession ? growth.refuseSession() : undefined;
 }
 
 function hasLease({ leases }: StateMachine, { lease }: ArgsOf<"leaseGrant">): boolean {

@@ -9,7 +9,7 @@ import type { StateMemory } from "./state-memory.ts";
 
 export interface GrowthGateParts {
   readonly self: ServerId;
-  readonly state: Pick<StateMemory, "isFrozen" | "usedBytes">;
+  readonly state: Pick<StateMemory, "isFrozen" | "usedBytes" | "hasRoomForSessions">;
   readonly followers: Pick<FollowerHealth, "frozenVoter" | "askForAlarms">;
   readonly account: Pick<MemoryAccount, "refusals"> | undefined;
   readonly clock: Pick<Clock, "nowMs">;
@@ -46,6 +46,20 @@ export class GrowthGate {
     const server = state.isFrozen ? self : followers.frozenVoter;
     if (server === 0) this.closedSinceMs = undefined;
     return server;
+  }
+
+  get hasRoomForSessions(): boolean {
+    return this.parts.state.hasRoomForSessions;
+  }
+
+  /** Returns and counts the refusal of a new session. Sessions expire, so the shortage does not last. */
+  refuseSession(): GrowthRefusal {
+    const { account } = this.parts;
+    if (account !== undefined) account.refusals += 1;
+    return refusal(
+      KvStatus.KV_BUSY,
+      "the servers' memory for sessions is full; nothing was written, but reads and existing sessions still work; wait up to ten minutes, reuse clients, or give the servers more memory",
+    );
   }
 
   /** Returns and counts a refusal. Clients retry through a short peak of memory, but not through a lasting shortage. */

@@ -1,5 +1,10 @@
 import { type MemoryAccount, UNLIMITED_SHARE } from "../../platform/memory-account.ts";
-import { LEASE_COPY_BYTES, STATE_REFILL_SLACK_BYTES } from "../policy.ts";
+import {
+  LEASE_COPY_BYTES,
+  SESSION_RESERVE_BYTES_MAX,
+  SESSION_RESERVE_SHARE,
+  STATE_REFILL_SLACK_BYTES,
+} from "../policy.ts";
 import { SESSION_IDLE_LIMIT_MS } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { leaseBytesOf } from "./lease-capacity.ts";
@@ -31,6 +36,8 @@ export class StateMemory {
   forLeasesBytes: number;
   /** Whether the state must not grow, because the measured memory is exhausted. It may refill what deletes have freed. */
   isFrozen = false;
+  /** Whether sessions use less than their reserve and the memory that keys and leases leave. */
+  hasRoomForSessions = true;
   private readonly parts: StateMemoryParts;
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
   private readonly limitBytes: number;
@@ -76,9 +83,14 @@ export class StateMemory {
     const leaseBytes = leaseBytesOf(leases);
     this.usedBytes = keyBytes + leaseBytes + sessions.archivedBytes;
     this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
-    const leftBytes = this.limitBytes - this.liveSessionBytes;
+    const { liveSessionBytes } = this;
+    const leftBytes = this.limitBytes - liveSessionBytes;
     this.forKeysBytes = Math.max(0, leftBytes - leaseBytes);
     this.forLeasesBytes = Math.max(0, leftBytes - keyBytes);
+    const reserveBytes = Math.min(SESSION_RESERVE_SHARE * this.limitBytes, SESSION_RESERVE_BYTES_MAX);
+    const forSessionsBytes = Math.max(0, this.limitBytes - keyBytes - leaseBytes) + reserveBytes;
+    // This refusal also stops deletes and locks, so it does not count the copy that only a backup makes.
+    this.hasRoomForSessions = liveSessionBytes - sessions.archiveUse.used < forSessionsBytes;
     const isAtPeak = this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
     this.isFrozen = account.hasOutgrown("state") && (isAtPeak || account.isCritical);
   }
