@@ -7,8 +7,8 @@ import { MIB } from "./peak-memory.ts";
 import { runPool, timeLimit } from "./pool.ts";
 import { Tally } from "./tally.ts";
 
-const TRANSACTIONS_IN_FLIGHT = 4;
-const CALLS_IN_FLIGHT = 1_000;
+export const TRANSACTIONS_IN_FLIGHT = 4;
+export const CALLS_IN_FLIGHT = 1_000;
 const KEYS_LIMIT_MS = 120_000;
 /** On a very slow machine, a seed gets fewer leases and sessions than it has planned. */
 const CALLS_LIMIT_MS = 30_000;
@@ -53,10 +53,18 @@ export function fillLeases(stub: KvV1Client, ledger: Ledger, count: number): Pro
   });
 }
 
-/** Each session deletes a key that does not exist, which costs no memory for keys. */
 export function fillSessions(stub: KvV1Client, count: number): Promise<string> {
-  const deletion = { key: MISSING_KEY, sequence: 1, condition: { when: KvWhen.KV_ALWAYS } };
-  return pipeline(count, KvStatus.KV_NOT_FOUND, () => stub.delete({ ...deletion, session: newId() }));
+  return pipeline(count, KvStatus.KV_NOT_FOUND, () => openSession(stub));
+}
+
+/** The new session deletes a key that does not exist, which costs no memory for keys. */
+export function openSession(stub: KvV1Client): Promise<Response> {
+  return stub.delete({
+    key: MISSING_KEY,
+    session: newId(),
+    sequence: 1,
+    condition: { when: KvWhen.KV_ALWAYS },
+  });
 }
 
 async function pipeline(count: number, success: KvStatus, call: () => Promise<Response>): Promise<string> {

@@ -23,7 +23,7 @@ const USAGE = `npm run memory-limits -- [options]
   --node PROGRAM    the Node.js that runs the servers (default: this one)
   --memory-mib M    each server's memory limit; the load stays the same (default: 512)
   --scenario NAME   print the figures of a fixed load instead: ${Object.keys(SCENARIOS).join(", ")}
-  --count N         the number of the scenario's clients
+  --count N         the number of the scenario's clients or members, or the MiB of its quota
 
 It needs root, a memory cgroup (v1 or v2) and etcd.
 exit codes: 0 passed; 1 failed; 2 invalid usage; 130 interrupted`;

@@ -1,7 +1,19 @@
-/** Fixed loads that print figures. A scenario fails only if a server fails or the load cannot be set up. */
+/**
+ * Fixed loads that print figures. A scenario fails if a server fails or the load cannot be set up. Those named `full-*`
+ * also fail if a size that the manual promises is not reached.
+ */
 import type { KvClient } from "../../../src/kv/index.ts";
 import { newName } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
+import { CONNECTION_ROWS, checkFullConnections } from "./full-connections.ts";
+import { checkFullImport } from "./full-import.ts";
+import {
+  checkFullKeys,
+  checkFullLeases,
+  checkFullQuota,
+  checkFullSessions,
+  checkFullState,
+} from "./full-store.ts";
 import type { LimitedServer, Subject } from "./limited-server.ts";
 import { runPool, timeLimit, waitAtMost } from "./pool.ts";
 import { explain } from "./run.ts";
@@ -17,16 +29,19 @@ const PUT_TIMEOUT_MS = 60_000;
 const GET_TIMEOUT_MS = 240_000;
 const FEW_CLIENTS = 4;
 const MISSED_BYTES = 60e6;
+const ONE_SERVER: Layout = { members: 1, hasGateway: false, hasTls: false };
 
 /** One measurement on new servers. */
 interface Trial {
   readonly title: string;
   readonly layout: Layout;
+  /** The memory that the trial is about, which overrides `--memory-mib`. */
+  readonly memoryMib?: number;
   /** Prints its figures. */
   measure(site: Site, clients: Clients): Promise<void>;
 }
 
-/** Each scenario takes the number of its clients, or undefined for its default. */
+/** Each scenario takes the value of `--count`, or undefined for its default. */
 export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => Trial[]>> = {
   watchers: (count = 3_000) => [
     {
@@ -53,6 +68,54 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
       layout: { members: 3, hasGateway: false, hasTls: true },
       measure: (site, clients) => measureCatchUp(site, clients, count, valueBytes),
     })),
+  "full-keys": () => [
+    { title: "keys of 40 bytes, until the memory is full", layout: ONE_SERVER, measure: checkFullKeys },
+  ],
+  "full-leases": () => [
+    {
+      title: "a million expiring keys, and the reserve for locks",
+      layout: ONE_SERVER,
+      measure: checkFullLeases,
+    },
+  ],
+  "full-sessions": () => [
+    { title: "new sessions, until one is refused", layout: ONE_SERVER, measure: checkFullSessions },
+  ],
+  "full-state": () => [
+    {
+      title: "keys until the memory is full, and then new sessions",
+      layout: ONE_SERVER,
+      measure: checkFullState,
+    },
+  ],
+  "full-quota": (quotaMib) => [
+    {
+      title: "values of 1 MiB, until the history and the quota are full",
+      layout: ONE_SERVER,
+      measure: (site, clients) => checkFullQuota(site, clients, quotaMib),
+    },
+  ],
+  "full-connections": (count) =>
+    CONNECTION_ROWS.filter(({ connections }) => count === undefined || count === connections).map((row) => ({
+      title: `${row.connections} ${row.hasTls ? "TLS" : "plain"} connections in ${row.memoryMib} MiB, beside ${row.leases} leases and up to ${row.keysMib} MiB of keys`,
+      layout: { ...ONE_SERVER, hasTls: row.hasTls },
+      memoryMib: row.memoryMib,
+      measure: (site, clients) => checkFullConnections(site, clients, row),
+    })),
+  "full-import": () => [
+    {
+      title: "configuration files of 8 MiB and 250,000 values",
+      layout: ONE_SERVER,
+      measure: checkFullImport,
+    },
+  ],
+  "full-cluster": (members = 64) => [
+    {
+      title: `${members} members, a put, and a failover`,
+      layout: { ...ONE_SERVER, members },
+      measure: measureFailover,
+    },
+  ],
 };
 
 /** Returns whether all trials passed. */
@@ -61,10 +124,12 @@ export async function runScenario(
   subject: Subject,
   count: number | undefined,
 ): Promise<boolean> {
-  let hasPassed = true;
-  for (const { title, layout, measure } of SCENARIOS[name]!(count)) {
+  const trials = SCENARIOS[name]!(count);
+  if (trials.length === 0) console.log(`${name} has no trial for --count ${count}`);
+  let hasPassed = trials.length > 0;
+  for (const { title, layout, measure, memoryMib = subject.memoryMib } of trials) {
     console.log(title);
-    const site = new Site(subject);
+    const site = new Site({ ...subject, memoryMib });
     try {
       await site.guard(site.start(layout));
       await site.guard(measure(site, site.newClients()));
@@ -179,6 +244,18 @@ async function measureCatchUp(
   await site.startStopped().finally(() => peak.stop());
   const rise = `the leader's memory rose from ${beforeMib} MiB by ${peak.mib - beforeMib} MiB`;
   console.log(`  the follower started and caught up in ${secondsSince(startMs).toFixed(1)} s, and ${rise}`);
+}
+
+async function measureFailover(site: Site, clients: Clients): Promise<void> {
+  const kv = clients.kv(site.members);
+  await kv.put("before", LARGE_VALUE);
+  await (await site.leader()).stop("SIGKILL");
+  const startMs = performance.now();
+  await kv.put("after", "v");
+  console.log(`  a put succeeded ${secondsSince(startMs).toFixed(1)} s after the leader was killed`);
+  await site.startStopped();
+  for (const member of site.members)
+    if ((await clients.kv([member]).count()) !== 2) throw new Error(`${member.name} lacks a key`);
 }
 
 async function connectAll(count: number, newClient: () => KvClient): Promise<KvClient[]> {

@@ -27,7 +27,7 @@ export class Site {
   readonly members: LimitedServer[] = [];
   readonly etcdPeak: PeakMemory = new PeakMemory();
   gateway: LimitedServer | undefined;
-  private readonly subject: Subject;
+  readonly subject: Subject;
   private readonly directory = scratchDirectory();
   private readonly clientGroups: Clients[] = [];
   private readonly failure: Promise<never>;
