@@ -1,0 +1,44 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
+import { SESSION_IDLE_LIMIT_MS } from "../../../../src/kv/native/state/limits.ts";
+import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
+import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
+import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
+
+const { KV_BUSY, KV_NO_SPACE, KV_NOT_FOUND, KV_OK } = KvStatus;
+
+test("a full store has a reserve for new sessions, and then refuses them until others expire", async () => {
+  const sessionLimits = { sessions: 64, many: 4, active: 4, archive: { pages: 1_000, pageBytes: 1_000 } };
+  const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL, sessionLimits });
+  const server = cluster.servers[0]!;
+  const memory = new MemoryAccount({ ...memoryPlan(512 << 20, "native"), commonBytes: 200_000 }, () => 0);
+  server.memory = memory;
+  await cluster.startServer(server);
+  await cluster.elect();
+  const stub = new KvV1Client(cluster.network.host("stub").link(server.address));
+  const remove = async (id: number, sequence: number = 1): Promise<KvStatus> => {
+    memory.check();
+    const session = Buffer.from(String(id).padStart(8));
+    const args = { key: Buffer.from("missing"), session, sequence, condition: { when: KvWhen.KV_ALWAYS } };
+    return (await cluster.complete(stub.delete(args), "a delete")).result.status;
+  };
+  const client = cluster.client();
+  let status: KvStatus = KV_OK;
+  for (let at = 0; at < 1_000 && status === KV_OK; at++)
+    ({ status } = (await cluster.complete(client.callPut(1, String(at).padEnd(4_000), "v"), "a put")).result);
+  assert.is(status, KV_NO_SPACE);
+
+  let sessions = 0;
+  while (sessions < 2_000 && (await remove(sessions)) === KV_NOT_FOUND) sessions += 1;
+  assert.ok(sessions > 100, `the reserve held only ${sessions} sessions`);
+  assert.is(await remove(sessions), KV_BUSY);
+  assert.is(await remove(0), KV_NOT_FOUND, "a retry gets its first result");
+  assert.is(await remove(1, 2), KV_NOT_FOUND, "an existing session continues");
+
+  await cluster.advance(SESSION_IDLE_LIMIT_MS + 1_000);
+  assert.is(await remove(sessions), KV_NOT_FOUND);
+});
+
+test.run();
