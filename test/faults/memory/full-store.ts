@@ -89,7 +89,11 @@ async function openSessionsUntilBusy(site: Site, clients: Clients): Promise<numb
 }
 
 /** @param quotaMib  a quota to set instead of the default, with a history in the same proportion */
-export async function checkFullQuota(site: Site, clients: Clients, quotaMib = QUOTA_MIB): Promise<void> {
+export async function checkFullQuota(
+  site: Site,
+  clients: Clients,
+  quotaMib: number = QUOTA_MIB,
+): Promise<void> {
   const kv = clients.kv(site.members);
   const historyMib = Math.ceil((quotaMib * HISTORY_MIB) / QUOTA_MIB);
   if (quotaMib !== QUOTA_MIB)

@@ -14,7 +14,9 @@ test.before(async () => {
   site = await startHttpCluster(1);
 });
 
-test.after(() => site.cluster.stop());
+test.after(async () => {
+  await site.cluster.stop();
+});
 
 test("headers have 32 KiB", async () => {
   const withCookie = (bytes: number): string => requestHead("GET keys", `cookie: ${"x".repeat(bytes)}`);
