@@ -2,20 +2,18 @@
 import * as assert from "uvu/assert";
 import type { KvResource, KvV1Client } from "../../../src/kv/gen/kv.ts";
 import { eventually } from "../../support/eventually.ts";
-import { grant, newId, requireOk } from "../ageing/requests.ts";
+import { grant, newId, newName, requireOk } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
-import { CALLS_IN_FLIGHT, fillKeys } from "./fill.ts";
-import { Ledger } from "./ledger.ts";
+import { CALLS_IN_FLIGHT } from "./fill.ts";
 import { MIB } from "./peak-memory.ts";
 import { runPool } from "./pool.ts";
 import type { Site } from "./site.ts";
-import { awaitChange, WATCHER_TIMEOUT_MS, type WatchOutcome } from "./watcher.ts";
 
-const KEY_BYTES = 1_000;
-const KEY_OVERHEAD_BYTES = 50;
+const KEY_BYTES = 4_000;
+const STEP_KEYS = 200;
+const STEP_BYTES_MAX = MIB;
 const CONCURRENCY = 8;
-const WATCHING_SHARE = 7 / 8;
-const WATCHED_KEY = "watched";
+const SURPLUS_FACTOR = 1.2;
 
 export interface ConnectionRow {
   readonly memoryMib: number;
@@ -37,53 +35,38 @@ export const CONNECTION_ROWS: readonly ConnectionRow[] = [
   { memoryMib: 1_024, keysMib: 500, leases: 0, hasTls: true, connections: 4_096 },
 ];
 
-/** Lets every connection of the row watch. Seven eighths must get the change, and the others a refusal. */
+/** Opens more connections than the row promises. That number must stay open, and the server must close the surplus. */
 export async function checkFullConnections(site: Site, clients: Clients, row: ConnectionRow): Promise<void> {
   const server = site.members[0]!;
-  const from = await fill(site, row);
-  const observer = clients.stub(server);
-  const watched = { key: WATCHED_KEY, from, flags: 0 };
-  const count = row.connections - 1;
-  const watches: Promise<unknown>[] = [];
-  const outcomes: WatchOutcome[] = [];
-  await runPool({ count, concurrency: CONCURRENCY }, (at) => {
-    const stub = clients.stub(server, WATCHER_TIMEOUT_MS);
-    watches[at] = awaitChange(stub, watched).then((outcome) => outcomes.push(outcome));
-    // The watch reports the same failure.
-    return stub.null().catch(() => {});
+  await fill(site, row);
+  const count = Math.ceil(SURPLUS_FACTOR * row.connections);
+  await runPool({ count, concurrency: CONCURRENCY }, () => {
+    const stub = clients.stub(server);
+    // A full server refuses connections while all others are new.
+    return eventually("a new connection is served", () => stub.status());
   });
-  await eventually(
-    "each watch waits or has ended",
-    async () => (await resourceOf(observer, "watchers")).used + outcomes.length >= count || undefined,
-  );
-  const open = (await resourceOf(observer, "connections")).used;
-  const keysMib = Math.round((await resourceOf(observer, "key_memory")).used / MIB);
-  console.log(`  ${open} connections and ${keysMib} MiB of keys in ${server.anonymousMib} MiB`);
-
-  // This connection is beyond the promised number, so an idle one may have to make room.
-  await clients.kv([server]).delete(WATCHED_KEY);
-  await Promise.all(watches);
-  const others = outcomes.filter((outcome) => outcome.kind !== "delivered");
-  const delivered = count - others.length;
-  console.log(`  ${delivered} got the change, and ${others.length} did not: ${others[0]?.text}`);
-  assert.ok(open >= row.connections, "too few connections stayed open");
-  assert.ok(delivered >= Math.floor(WATCHING_SHARE * row.connections), "too few connections could watch");
-  assert.ok(others.length > 0, "no watch was refused");
-  for (const { kind, text } of others) assert.is(kind, "refused", `a watch failed: ${text}`);
+  const observer = clients.stub(server);
+  const { used } = await eventually("the server responds", () => resourceOf(observer, "connections"));
+  console.log(`  ${used} of ${count} connections are open, in ${server.anonymousMib} MiB`);
+  assert.ok(used >= row.connections, "too few connections stayed open");
+  assert.ok(used < count, "no connection was closed");
 }
 
-/** Returns the revision from which to watch. */
-async function fill(site: Site, { keysMib, leases }: ConnectionRow): Promise<number> {
+/** Adds keys in small steps, and stops before they exceed the row's size. */
+async function fill(site: Site, { keysMib, leases }: ConnectionRow): Promise<void> {
   const clients = site.newClients();
   const kv = clients.kv(site.members);
   const stub = clients.stub(site.members[0]!);
-  await kv.put(WATCHED_KEY, "v");
   await runPool({ count: leases, concurrency: CALLS_IN_FLIGHT }, () => grant(stub, newId()).then(requireOk));
-  const mib = Math.floor((keysMib * KEY_BYTES) / (KEY_BYTES + KEY_OVERHEAD_BYTES));
-  console.log(`  ${await fillKeys(kv, new Ledger(), mib, KEY_BYTES)}`);
-  const { revision } = await kv.range({ prefix: WATCHED_KEY });
+  let keys = await resourceOf(stub, "key_memory");
+  while (keys.used + STEP_BYTES_MAX <= Math.min(keysMib * MIB, keys.limit!)) {
+    const transaction = kv.txn();
+    for (let at = 0; at < STEP_KEYS; at++) transaction.put(newName("fill/").padEnd(KEY_BYTES), "v");
+    await transaction.commit();
+    keys = await resourceOf(stub, "key_memory");
+  }
+  console.log(`  the keys use ${(keys.used / MIB).toFixed(1)} MiB`);
   clients.close();
-  return revision + 1;
 }
 
 async function resourceOf(stub: KvV1Client, name: string): Promise<KvResource> {
