@@ -146,7 +146,14 @@ async function main(): Promise<void> {
   process.exit(report.failed.length > 0 ? 1 : 0);
 }
 
+/** The servers and clients would otherwise take the user's settings instead of their defaults. */
+function removeUserSettings(): void {
+  for (const name of Object.keys(process.env))
+    if (/^(ETCD_|ETCDCTL_|SUNDIAL_(?!ETCD$|PYTHON$))/.test(name)) delete process.env[name];
+}
+
 try {
+  removeUserSettings();
   const [first = "", ...args] = process.argv.slice(2);
   if (SEPARATE_PARTS.has(first)) process.exitCode = await runSeparatePart(first, args);
   else await main();

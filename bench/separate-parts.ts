@@ -4,6 +4,8 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "./harness/workers.ts";
+import { Workspace } from "./harness/workspace.ts";
+import { etcdProgram } from "./peers/etcd/etcd-program.ts";
 
 /** Maps the name of each part to its program in bench/. */
 export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
@@ -18,11 +20,25 @@ export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
   ["gateway-costs", "gateway-costs.ts"],
 ]);
 
+/** These parts run in namespaces without a network, where they cannot build etcd themselves. */
+const PARTS_IN_NAMESPACES: readonly string[] = ["links", "lost-server"];
+
+/** Replaces the version in `SUNDIAL_ETCD`, or its default, by the path of that program. */
+async function provideEtcd(): Promise<void> {
+  const workspace = new Workspace();
+  try {
+    process.env["SUNDIAL_ETCD"] = await etcdProgram(workspace);
+  } finally {
+    workspace.close();
+  }
+}
+
 /**
  * Runs a part in a process of its own, because some parts start their program again in network namespaces.
  * @returns the part's exit code
  */
 export async function runSeparatePart(name: string, args: readonly string[]): Promise<number> {
+  if (PARTS_IN_NAMESPACES.includes(name)) await provideEtcd();
   const program = join(ROOT, "bench", SEPARATE_PARTS.get(name)!);
   const child = spawn(process.execPath, ["--import", import.meta.resolve("tsx"), program, ...args], {
     stdio: "inherit",

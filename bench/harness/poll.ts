@@ -1,3 +1,5 @@
+import { HopelessError } from "../../test/support/eventually.ts";
+
 const INTERVAL_MS = 20;
 
 export function sleep(ms: number): Promise<void> {
@@ -6,6 +8,7 @@ export function sleep(ms: number): Promise<void> {
 
 /**
  * Asks again and again until there is an answer. A rejection counts as no answer yet.
+ * @throws HopelessError if `ask` throws it
  * @throws Error when there is none in time, with the last rejection as its cause
  */
 export async function poll<T>(
@@ -20,6 +23,7 @@ export async function poll<T>(
       const answer = await ask();
       if (answer !== undefined) return answer;
     } catch (error) {
+      if (error instanceof HopelessError) throw error;
       cause = error;
     }
     await sleep(INTERVAL_MS);

@@ -1,4 +1,5 @@
 import { rmSync } from "node:fs";
+import { HopelessError } from "../../test/support/eventually.ts";
 import type { RestartableServer } from "../../test/support/restartable-server.ts";
 import type { EndSignal } from "./kv-cluster.ts";
 import { poll } from "./poll.ts";
@@ -34,7 +35,7 @@ export abstract class ServerGroup<Server extends Member> {
     const leader = await poll(`a leader among ${names}`, timeoutMs, () => {
       const expected = this.servers.filter((_, server) => !this.stopped.has(server));
       const ended = expected.find(({ isRunning }) => !isRunning);
-      if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.stderr}`);
+      if (ended !== undefined) throw new HopelessError(`${ended.name} has ended:\n${ended.stderr}`);
       return this.leaderAmong(expected);
     });
     return this.servers.indexOf(leader);
