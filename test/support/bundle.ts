@@ -64,12 +64,12 @@ export class Bundles {
     return join(this.directory, file.replace(/\.ts$/, ".mjs"));
   }
 
-  /** They also go when this process ends. */
+  /** Deletes the bundles. That also happens when this process exits. */
   remove(): void {
     rmSync(this.directory, { recursive: true });
   }
 
-  /** As `ofScript`, beside the others. */
+  /** Like `ofScript`, but adds the bundle to this set. */
   async addScript(name: string, contents: string, resolveDir: string = ROOT): Promise<string> {
     await this.enqueue(() => this.bundle({ stdin: { contents, resolveDir }, outfile: this.pathOf(name) }));
     return this.pathOf(name);

@@ -1,18 +1,18 @@
-/** So long a condition may take that has to come true, on a machine that is busy with other things. */
+/** How long to wait for a condition. It is generous, because the machine may be busy. */
 const PATIENCE_MS = 60_000;
-/** Pauses grow: asking takes processor time from those who are to bring the answer about. */
+/** The pauses grow, because polling takes CPU time from the programs under test. */
 const PAUSE_MS = 10;
 const PAUSE_MAX_MS = 80;
 
-/** What is asked for will never be: `eventually` asks no more. */
+/** Ends a wait at once, because its condition can no longer become true. */
 export class HopelessError extends Error {
   override readonly name: string = "HopelessError";
 }
 
 /**
- * Asks again and again until there is an answer. A rejection counts as no answer yet.
- * @throws HopelessError as it came
- * @throws Error when none comes, with the last rejection as its cause
+ * Calls `ask` until it returns something other than `undefined` or `false`. It also retries after a rejection.
+ * @throws HopelessError if `ask` throws it
+ * @throws Error if the time runs out, with the last rejection as its cause
  */
 export async function eventually<T>(
   what: string,
@@ -25,7 +25,7 @@ export async function eventually<T>(
   do {
     try {
       const answer = await ask();
-      if (answer !== undefined) return answer;
+      if (answer !== undefined && answer !== false) return answer;
       cause = undefined;
     } catch (error) {
       if (error instanceof HopelessError) throw error;

@@ -35,10 +35,10 @@ export class FakeKvServer {
   readonly store: BackingServer;
   readonly membership: FakeMembers;
   /** A call gets the fault of its procedure, or else the next of `faults`, or else the standing fault. */
-  readonly faultOf: Map<string, Fault> = new Map();
+  readonly faultOf: Map<`KV_${string}`, Fault> = new Map();
   readonly faults: Fault[] = [];
   standingFault: Fault | undefined;
-  /** Whether the server refuses connections. */
+  /** Whether the server refuses new connections. `hangUp` closes the existing ones. */
   isDown = false;
   /** Whether the server responds only to requests for its status and reports. */
   isHung = false;
@@ -136,7 +136,7 @@ export class FakeKvServer {
     if (fault.kind === "throw") throw new Error("a scripted failure");
     if (fault.kind === "deny")
       throw new rpc.CallRefusal("no right", { authStat: fault.authStat ?? rpc.AuthStat.AUTH_TOOWEAK });
-    // A survey requests the status on another connection, which a hang-up would hit or miss by chance.
+    // A client that lists the members requests their status on other connections, which must stay open.
     if (fault.kind === "hang-up") this.hangUp(name === "members" ? context : undefined);
     if (fault.kind !== "answer") return new Promise(() => {});
     if (fault.delayMs) await new Promise((resolve) => setTimeout(resolve, fault.delayMs));
@@ -151,7 +151,7 @@ export class FakeKvServer {
     const { session, sequence = 0 } = (args ?? {}) as Partial<ArgsOf<"put">>;
     if (session) this.writes.push({ session: Buffer.from(session).toString("hex"), sequence });
     const standing = this.isHung ? ({ kind: "silence", isApplied: false } as const) : this.standingFault;
-    return this.faultOf.get(call.name) ?? this.faults.shift() ?? standing;
+    return this.faultOf.get(call.name as `KV_${string}`) ?? this.faults.shift() ?? standing;
   }
 
   private async execute<N extends KvName>(name: N, args: ArgsOf<N>, context: CallContext): Promise<unknown> {

@@ -219,7 +219,7 @@ export class RealCluster {
   /** Returns a test's error with the end of each server's log appended. */
   explained(error: unknown): Error {
     const said = [...this.servers, ...this.outsiders].map((server) => {
-      const lines = server.stderr.trimEnd().split("\n").slice(-LOG_LINES);
+      const lines = server.allStderr.trimEnd().split("\n").slice(-LOG_LINES);
       return lines.map((line) => `  [${server.id}] ${line}`).join("\n");
     });
     const { message, stack, cause } = error instanceof Error ? error : new Error(String(error));
@@ -266,7 +266,7 @@ export function seatsFrom9001(size = 3, directory: string = scratchDirectory()):
   );
 }
 
-/** Runs a test with a cluster, and stops the cluster even if the test fails. */
+/** Runs a test with a cluster, and stops the cluster even if the test fails. An unexpected crash fails the test. */
 export async function withCluster(
   options: RealClusterOptions,
   test: (cluster: RealCluster) => Promise<void>,
@@ -285,6 +285,7 @@ export async function withServers(
 async function conduct(cluster: RealCluster, test: (cluster: RealCluster) => Promise<void>): Promise<void> {
   try {
     await test(cluster);
+    for (const server of [...cluster.servers, ...cluster.outsiders]) server.requireNoCrash();
   } catch (error) {
     throw cluster.explained(error);
   } finally {

@@ -1,6 +1,9 @@
 import { type Outcome, type RunningProgram, start } from "./child-programs.ts";
 import { eventually } from "./eventually.ts";
 
+const EXIT_INTERNAL_ERROR = 1;
+const CRASH_SIGNALS: readonly string[] = ["SIGABRT", "SIGBUS", "SIGILL", "SIGSEGV", "SIGTRAP"];
+
 export type Launch = (command: readonly string[]) => RunningProgram;
 
 export interface ProcessOptions {
@@ -21,6 +24,8 @@ export abstract class RestartableServer {
   readonly runs: RunningProgram[] = [];
   private readonly wrapper: readonly string[];
   private readonly launch: Launch;
+  /** The runs whose exit the caller has waited for, and so has expected. */
+  private readonly awaited = new Set<RunningProgram>();
 
   constructor(name: string, { wrapper = [], launch = start }: ProcessOptions) {
     this.name = name;
@@ -91,7 +96,7 @@ export abstract class RestartableServer {
   /** Sends a signal, and waits for the process to exit. */
   kill(signal: NodeJS.Signals): Promise<Outcome> {
     this.signal(signal);
-    return this.ended();
+    return this.isRunning ? this.ended() : this.program.ended;
   }
 
   /** Like `kill`, but sends SIGKILL if the process is still running after `timeoutMs`. */
@@ -100,7 +105,19 @@ export abstract class RestartableServer {
     return this.kill(signal).finally(() => clearTimeout(timer));
   }
 
+  /** @throws Error if a run has crashed, and the caller has not waited for its exit */
+  requireNoCrash(): void {
+    for (const run of this.runs.filter((one) => !this.awaited.has(one))) {
+      const { exitCode, signalCode } = run.process;
+      if (exitCode === EXIT_INTERNAL_ERROR || CRASH_SIGNALS.includes(signalCode ?? ""))
+        throw new Error(
+          `${this.name} has crashed (${signalCode ?? `exit code ${exitCode}`}):\n${run.stderr()}`,
+        );
+    }
+  }
+
   ended(): Promise<Outcome> {
+    this.awaited.add(this.program);
     return this.program.ended;
   }
 }

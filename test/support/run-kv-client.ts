@@ -21,14 +21,14 @@ export interface RunOptions {
   readonly stdin?: string | Uint8Array | Promise<string>;
   /** Stdout and stderr are a terminal. */
   readonly isTerminal?: boolean;
-  /** It is not told of any server. */
+  /** Whether the command gets no server addresses. */
   readonly isAlone?: boolean;
   /** Sees what is printed, as soon as it is. */
   readonly onOutput?: (text: string) => void;
   /** Replacements for the captured streams. */
   readonly stdout?: Output;
   readonly stderr?: Output;
-  /** The user ends it. Default: never. */
+  /** Interrupts the command when it resolves, as Ctrl-C does. Default: never. */
   readonly interrupt?: Promise<void>;
 }
 

@@ -7,12 +7,15 @@ import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
+const COMMIT = execFileSync("git", ["rev-parse", "HEAD"], { cwd: ROOT, encoding: "utf8" }).trim();
+
 function checksumsOfBuild(directory: string, umask: string, timeZone: string): string {
   const clone = join(scratchDirectory(), directory);
   const script = `
     umask ${umask}
     git clone --quiet "$0" "$1"
     cd "$1"
+    git checkout --quiet ${COMMIT}
     npm ci --no-audit --no-fund
     node --import=tsx tools/release/build.ts release`;
   execFileSync("sh", ["-ec", script, ROOT, clone], { env: { ...process.env, TZ: timeZone } });

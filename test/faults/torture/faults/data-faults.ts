@@ -29,11 +29,11 @@ export const FLIPPED_BIT: FaultKind = {
     flipBit(path, offset, Math.floor(random() * 8));
     victims.startWithChanged(victim);
     return async () => {
-      const isUp = await eventually(`server ${victim.id} starts or ends`, () => {
-        if (!victim.isRunning) return false;
-        return /back in the cluster/.test(victim.stderr) ? true : undefined;
+      const state = await eventually(`server ${victim.id} starts or ends`, () => {
+        if (!victim.isRunning) return "ended";
+        return /back in the cluster/.test(victim.stderr) ? "up" : undefined;
       });
-      if (!isUp) {
+      if (state === "ended") {
         await requireEnd(victim, EXIT_DAMAGED, /\/data\b.*: restore the data directory from a copy/);
         rmSync(victim.dataDir, { recursive: true });
         renameSync(copy, victim.dataDir);
