@@ -54,13 +54,13 @@ function serverDamage(seed: number, number: number, directory: string): Damage {
 
 async function judgeServer(cluster: RealCluster, server: RealServer, damage: Damage): Promise<Finding> {
   server.start();
-  const isUp = await eventually(`server ${server.id} takes part or ends`, async () => {
-    if (!server.isRunning) return false;
+  const state = await eventually(`server ${server.id} takes part or ends`, async () => {
+    if (!server.isRunning) return "ended";
     const { header, status } = await server.status();
     const [healthy] = await Promise.all(cluster.others(server).map((other) => other.status()));
-    return status.leader !== 0 && header.revision === healthy!.header.revision ? true : undefined;
+    return status.leader !== 0 && header.revision === healthy!.header.revision ? "up" : undefined;
   });
-  if (!isUp) return judgeEnd(await server.ended(), damage);
+  if (state === "ended") return judgeEnd(await server.ended(), damage);
   const [ours, theirs] = await Promise.all([server, cluster.others(server)[0]!].map(pairsOf));
   // What is damaged may be found only when it is read.
   if (ours === null) return judgeEnd(await server.ended(), damage);
