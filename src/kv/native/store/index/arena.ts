@@ -20,6 +20,8 @@ export class Arena {
   readonly bytes: Uint8Array[] = [];
   private readonly holes = new Holes(this.words);
   private next = 0;
+  /** The memory of a chunk that has been handed over. */
+  private spare: ArrayBufferLike | undefined;
 
   /** The size in memory, without the freed space that new items can be expected to fill. */
   get takenBytes(): number {
@@ -58,10 +60,14 @@ export class Arena {
     return copy;
   }
 
-  /** Removes a chunk from the arena, and returns it without its unused tail. */
+  /**
+   * Removes a chunk from the arena, and returns it without its unused tail. The result is valid until the next
+   * allocation, which may reuse it: V8 runs a full garbage collection for every 64 MiB of new buffers.
+   */
   handOver(chunk: number): Uint8Array {
     const isLast = chunk === chunkOf(this.next);
     const bytes = this.bytes[chunk]!.subarray(0, isLast ? unitOf(this.next) * UNIT_BYTES : CHUNK_BYTES);
+    this.spare = bytes.buffer;
     this.numbers[chunk] = new Float64Array(0);
     this.words[chunk] = new Uint32Array(0);
     this.bytes[chunk] = new Uint8Array(0);
@@ -76,7 +82,13 @@ export class Arena {
     this.next = this.bytes.length * CHUNK_UNITS;
   }
 
-  private addChunk(buffer: ArrayBufferLike = new ArrayBuffer(CHUNK_BYTES)): void {
+  private takeBuffer(): ArrayBufferLike {
+    const buffer = this.spare ?? new ArrayBuffer(CHUNK_BYTES);
+    this.spare = undefined;
+    return buffer;
+  }
+
+  private addChunk(buffer: ArrayBufferLike = this.takeBuffer()): void {
     const chunk = this.numbers.length;
     if (chunk * CHUNK_UNITS >= REFS_MAX) throw new RangeError("the arena is full");
     this.numbers.push(new Float64Array(buffer));
