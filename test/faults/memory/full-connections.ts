@@ -13,7 +13,8 @@ const KEY_BYTES = 4_000;
 const STEP_KEYS = 200;
 const STEP_BYTES_MAX = MIB;
 const CONCURRENCY = 8;
-const SURPLUS_FACTOR = 1.2;
+/** The fill can end a few MiB below the limit, and each MiB holds 64 plain connections. */
+const SURPLUS = 500;
 
 export interface ConnectionRow {
   readonly memoryMib: number;
@@ -39,7 +40,7 @@ export const CONNECTION_ROWS: readonly ConnectionRow[] = [
 export async function checkFullConnections(site: Site, clients: Clients, row: ConnectionRow): Promise<void> {
   const server = site.members[0]!;
   await fill(site, row);
-  const count = Math.ceil(SURPLUS_FACTOR * row.connections);
+  const count = row.connections + SURPLUS;
   await runPool({ count, concurrency: CONCURRENCY }, () => {
     const stub = clients.stub(server);
     // A full server refuses connections while all others are new.
