@@ -437,7 +437,7 @@ export const SNAPSHOT_IDLE_MS = 30_000;
 /** A receiver that requests no new piece for this long is considered stuck. Its disk may be full. */
 export const SNAPSHOT_STUCK_MS = 60_000;
 /**
- * The maximum number of open snapshots. Each keeps its state items in memory: up to 10 MB, or 24 bytes for each of the
+ * The maximum number of open snapshots. Each keeps its state items in memory: up to 15 MB, or 24 bytes for each of the
  * millions of sessions that may be archived.
  */
 export const OPEN_SNAPSHOTS_MAX = 4;

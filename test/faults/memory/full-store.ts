@@ -1,6 +1,6 @@
 /** Fills one server to a size that the manual promises. Each check requires the refusal beyond it, and a restart. */
 import * as assert from "uvu/assert";
-import { KV_KEY_MAX, KV_OPS_MAX, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { KV_KEY_MAX, KV_OPS_MAX, KvConsistency, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { eventually } from "../../support/eventually.ts";
 import { grant, joinQueue, LONG_TTL_MS, newId, newName, requireOk } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
@@ -85,6 +85,11 @@ async function openSessionsUntilBusy(site: Site, clients: Clients): Promise<numb
   });
   assert.ok(refusal, `none of ${sessions} sessions was refused`);
   requireBusy(`${sessions} sessions`, refusal, /sessions/);
+  requireBusy(
+    "a backup",
+    await stub.snapshotOpen({ revision: 0, consistency: KvConsistency.KV_LINEARIZABLE }),
+    /sessions/,
+  );
   return sessions;
 }
 

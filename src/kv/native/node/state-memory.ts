@@ -38,6 +38,8 @@ export class StateMemory {
   isFrozen = false;
   /** Whether sessions use less than their reserve and the memory that keys and leases leave. */
   hasRoomForSessions = true;
+  /** Whether that memory also holds the copy of the sessions that a backup or a snapshot needs. */
+  hasRoomForCopy = true;
   private readonly parts: StateMemoryParts;
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
   private readonly limitBytes: number;
@@ -91,6 +93,7 @@ export class StateMemory {
     const forSessionsBytes = Math.max(0, this.limitBytes - keyBytes - leaseBytes) + reserveBytes;
     // This refusal also stops deletes and locks, so it does not count the copy that only a backup makes.
     this.hasRoomForSessions = liveSessionBytes - sessions.archiveUse.used < forSessionsBytes;
+    this.hasRoomForCopy = sessions.archivedBytes <= forSessionsBytes;
     const isAtPeak = this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
     this.isFrozen = account.hasOutgrown("state") && (isAtPeak || account.isCritical);
   }

@@ -211,7 +211,8 @@ export class Member implements KnownRights {
     this.waiters = new ChangeWaiters({ store, raft, health, clock, electionTimeoutMs, answerBytes });
     const successor = (): ServerId => this.handover.successor();
     this.changes = new MemberChanges({ raft, membership, peers, successor, clock, wake, electionTimeoutMs });
-    this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, events });
+    const hasRoom = (): boolean => this.stateMemory.hasRoomForCopy;
+    this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, hasRoom, events });
     const { images } = options;
     this.images = images && new ImageKeeper({ ...images, store, memory, clock });
     this.checkpointer = this.makeCheckpointer();
@@ -460,14 +461,14 @@ export class Member implements KnownRights {
   private makeClientSnapshots(): ClientSnapshots {
     const { checkpointer, pieceBytes } = this;
     const { machine, clock, random, requestTimeoutMs } = this.options;
-    const hasRoomForAnother = (): boolean => this.stateMemory.hasRoomForAnotherCopy;
     return new ClientSnapshots({
       machine,
       checkpointer,
       clock,
       random,
       pieceBytes,
-      hasRoomForAnother,
+      hasRoom: () => this.stateMemory.hasRoomForCopy,
+      hasRoomForAnother: () => this.stateMemory.hasRoomForAnotherCopy,
       requestTimeoutMs,
     });
   }

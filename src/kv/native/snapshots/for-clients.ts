@@ -20,6 +20,8 @@ export interface ClientSnapshotsParts {
   readonly random: Random;
   /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
+  /** Whether there is memory for the state items of a first snapshot. Default: there is. */
+  readonly hasRoom?: () => boolean;
   /** Whether there is memory for the state items of a further snapshot. Default: there is. */
   readonly hasRoomForAnother?: () => boolean;
   /** How long an answer may wait for a checkpoint. */
@@ -40,6 +42,11 @@ const NO_MEMORY: NoSnapshot = {
   status: KvStatus.KV_BUSY,
   message:
     "this server has no memory for a further snapshot; wait until the others have been read, or ask another server",
+};
+const TOO_MANY_SESSIONS: NoSnapshot = {
+  status: KvStatus.KV_BUSY,
+  message:
+    "this server has no memory for a snapshot of so many sessions; give it more memory, or try later: writes remove the sessions that have been idle for ten minutes",
 };
 const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
 const FULL: NoSnapshot = {
@@ -82,10 +89,10 @@ export class ClientSnapshots {
   async openNow(isLastGoodEnough: boolean): Promise<KvSnapshotOpenOk | NoSnapshot> {
     this.open.dropIdle();
     for (const id of this.explained) if (!this.open.has(id)) this.explained.delete(id);
-    const count = this.open.size + this.opening;
-    if (count >= OPEN_SNAPSHOTS_MAX || (count > 0 && this.parts.hasRoomForAnother?.() === false)) {
+    const shortage = this.shortage();
+    if (shortage !== undefined) {
       this.refusals += 1;
-      return count >= OPEN_SNAPSHOTS_MAX ? TOO_MANY : NO_MEMORY;
+      return shortage;
     }
     this.opening += 1;
     try {
@@ -148,5 +155,12 @@ export class ClientSnapshots {
     const last = records.at(-1);
     if (last === undefined || revisionOf(last) === snapshot.position.revision) this.open.delete(id);
     return { sessions: [], records };
+  }
+
+  private shortage(): NoSnapshot | undefined {
+    const count = this.open.size + this.opening;
+    if (count >= OPEN_SNAPSHOTS_MAX) return TOO_MANY;
+    if (this.parts.hasRoom?.() === false) return TOO_MANY_SESSIONS;
+    return count > 0 && this.parts.hasRoomForAnother?.() === false ? NO_MEMORY : undefined;
   }
 }

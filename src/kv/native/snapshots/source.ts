@@ -18,6 +18,8 @@ export interface SnapshotSourceParts {
   readonly random: Random;
   /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
+  /** Whether there is memory for the state items of a snapshot. Default: there is. */
+  readonly hasRoom?: () => boolean;
   readonly events: {
     /** A server begins to fetch a snapshot up to this revision. */
     onSending(to: ServerId, revision: number): void;
@@ -26,9 +28,8 @@ export interface SnapshotSourceParts {
 
 /**
  * Serves snapshots to other servers, piece by piece, with at most one open per server. An open snapshot keeps its
- * state items in memory (up to 10 MB, or 24 bytes for each of the millions of sessions that may be archived), and
- * retains the log after its position. It is closed when the receiver has caught up with it, or has made no request for
- * 30 seconds.
+ * state items in memory, and retains the log after its position. It is closed when the receiver has caught up with it,
+ * or has made no request for 30 seconds.
  */
 export class SnapshotSource {
   private readonly parts: SnapshotSourceParts;
@@ -45,10 +46,11 @@ export class SnapshotSource {
 
   /**
    * Opens the last checkpoint as a snapshot for `server`, replacing any that it had open. Returns null if there is no
-   * checkpoint. Rejects with StoreDamagedError if the store is damaged.
+   * checkpoint, or no memory for it. Rejects with StoreDamagedError if the store is damaged.
    */
   async openFor(server: ServerId): Promise<RaftSnapshotOpenOk | null> {
-    const { store, raft, membership, random, events } = this.parts;
+    const { store, raft, membership, random, events, hasRoom } = this.parts;
+    if (hasRoom?.() === false) return null;
     this.opening += 1;
     const snapshot = await store.openSnapshot().finally(() => {
       this.opening -= 1;

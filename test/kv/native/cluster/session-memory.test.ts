@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
+import { KvConsistency, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { SESSION_IDLE_LIMIT_MS } from "../../../../src/kv/native/state/limits.ts";
 import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
@@ -24,6 +24,11 @@ test("a full store has a reserve for new sessions, and then refuses them until o
     const args = { key: Buffer.from("missing"), session, sequence, condition: { when: KvWhen.KV_ALWAYS } };
     return (await cluster.complete(stub.delete(args), "a delete")).result.status;
   };
+  const backUp = async (): Promise<KvStatus> => {
+    memory.check();
+    const opening = stub.snapshotOpen({ revision: 0, consistency: KvConsistency.KV_LINEARIZABLE });
+    return (await cluster.complete(opening, "a backup")).result.status;
+  };
   const client = cluster.client();
   let status: KvStatus = KV_OK;
   for (let at = 0; at < 1_000 && status === KV_OK; at++)
@@ -36,9 +41,12 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   assert.is(await remove(sessions), KV_BUSY);
   assert.is(await remove(0), KV_NOT_FOUND, "a retry gets its first result");
   assert.is(await remove(1, 2), KV_NOT_FOUND, "an existing session continues");
+  assert.is(await backUp(), KV_BUSY, "a copy of the sessions does not fit");
 
   await cluster.advance(SESSION_IDLE_LIMIT_MS + 1_000);
   assert.is(await remove(sessions), KV_NOT_FOUND);
+  for (let sequence = 2; sequence < 30; sequence++) await remove(sessions, sequence);
+  assert.is(await backUp(), KV_OK, "writes have removed the expired sessions");
 });
 
 test.run();
