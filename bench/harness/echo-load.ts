@@ -77,6 +77,8 @@ export async function interleave(
 
 export async function buildCPrograms(workspace: Workspace): Promise<{ server: string; load: string }> {
   const peers = join(ROOT, "bench", "peers");
+  // An earlier part may have built them, and rpcgen does not overwrite a file.
+  workspace.removeSubdirectory("rpc");
   const directory = workspace.subdirectory("rpc");
   const generated = rpcgen(join(peers, "libtirpc-echo", "echo.x"), directory);
   const objects = compileGenerated([generated.xdr, generated.dispatch], directory, "-O2");
