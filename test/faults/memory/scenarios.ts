@@ -6,6 +6,7 @@ import type { KvClient } from "../../../src/kv/index.ts";
 import { newName } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
 import { CONNECTION_ROWS, checkFullConnections } from "./full-connections.ts";
+import { checkFullHttp } from "./full-http.ts";
 import { checkFullImport } from "./full-import.ts";
 import {
   checkFullKeys,
@@ -102,6 +103,9 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
       memoryMib: row.memoryMib,
       measure: (site, clients) => checkFullConnections(site, clients, row),
     })),
+  "full-http": () => [
+    { title: "4,096 HTTP connections, and their timeouts", layout: ONE_SERVER, measure: checkFullHttp },
+  ],
   "full-import": () => [
     {
       title: "configuration files of 8 MiB and 250,000 values",

@@ -1,0 +1,58 @@
+/** Checks the number of HTTP connections in docs/reference/limits.md, and prints the times after which they end. */
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import * as assert from "uvu/assert";
+import { eventually } from "../../support/eventually.ts";
+import { requestHead, statusesIn } from "../../support/http-api.ts";
+import { runPool } from "./pool.ts";
+import type { Site } from "./site.ts";
+
+const CONNECTIONS = 4_096;
+const SURPLUS = 500;
+const CONCURRENCY = 8;
+const TRANSACTIONS = 2 * 256;
+const GET = requestHead("GET keys/missing");
+const BODY = '{"then": [{"op": "put", "key": "k", "value": "v"}]}';
+const POST_HEAD = requestHead("POST txn", `content-length: ${BODY.length}`);
+
+export async function checkFullHttp({ members }: Site): Promise<void> {
+  const { httpPort } = members[0]!;
+  await checkConnections(httpPort);
+  await Promise.all([
+    requireEnd(httpPort, "unfinished headers", GET.trimEnd(), 408),
+    requireEnd(httpPort, "an unfinished body", POST_HEAD, 408),
+    requireEnd(httpPort, "an idle connection", GET, 404),
+  ]);
+}
+
+async function checkConnections(port: number): Promise<void> {
+  const open = new Set<Socket>();
+  await runPool({ count: CONNECTIONS + SURPLUS, concurrency: CONCURRENCY }, async () => {
+    const socket = connect(port, "127.0.0.1");
+    open.add(socket.on("close", () => open.delete(socket)));
+    assert.equal(await statusesOf(socket, GET), [404]);
+  });
+  await eventually("the surplus is closed", () => open.size <= CONNECTIONS);
+  console.log(`  ${open.size} of ${CONNECTIONS + SURPLUS} connections are open`);
+  assert.is(open.size, CONNECTIONS, "too few connections stayed open");
+  const writers = [...open].slice(-TRANSACTIONS);
+  const statuses = await Promise.all(writers.map((socket) => statusesOf(socket, POST_HEAD + BODY)));
+  assert.equal(statuses.flat(), Array(TRANSACTIONS).fill(200), "surplus transactions wait for their turn");
+  for (const socket of open) socket.destroy();
+}
+
+async function statusesOf(socket: Socket, request: string): Promise<number[]> {
+  socket.write(request);
+  const [chunk] = await once(socket, "data");
+  return statusesIn(String(chunk));
+}
+
+async function requireEnd(port: number, name: string, sent: string, status: number): Promise<void> {
+  const startMs = performance.now();
+  const socket = connect(port, "127.0.0.1");
+  socket.write(sent);
+  const statuses = statusesIn(await text(socket));
+  console.log(`  ${name}: closed after ${Math.round((performance.now() - startMs) / 1000)} s`);
+  assert.equal(statuses, [status]);
+}
