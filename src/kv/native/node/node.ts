@@ -62,7 +62,7 @@ export interface NodeEvents {
   onRoleChange(role: Role, leader: ServerId, term: Term): void;
   /** This server has asked another server to lead. The cause is "none" unless its health is the reason. */
   onHandOver(to: ServerId, cause: HealthCause): void;
-  /** A voter does not keep up with this leader. */
+  /** A member does not keep up with this leader. */
   onLag(message: string): void;
   /**
    * Called after a disk failure, data corruption or an internal error. The process must exit at once, without sending

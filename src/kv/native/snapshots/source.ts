@@ -23,6 +23,8 @@ export interface SnapshotSourceParts {
   readonly events: {
     /** A server begins to fetch a snapshot up to this revision. */
     onSending(to: ServerId, revision: number): void;
+    /** A server cannot catch up, for the reason in the message. */
+    onLag(message: string): void;
   };
 }
 
@@ -36,6 +38,8 @@ export class SnapshotSource {
   private readonly open: OpenSnapshots<ServerId>;
   /** For each receiver, the furthest position that it has requested, and when it did so. */
   private readonly progress = new Map<ServerId, { readonly asked: number; readonly atMs: number }>();
+  /** The servers that wait for memory, and about which a warning has been given. */
+  private readonly waiting = new Set<ServerId>();
   /** The number of snapshots that are being opened. */
   private opening = 0;
 
@@ -50,7 +54,11 @@ export class SnapshotSource {
    */
   async openFor(server: ServerId): Promise<RaftSnapshotOpenOk | null> {
     const { store, raft, membership, random, events, hasRoom } = this.parts;
-    if (hasRoom?.() === false) return null;
+    if (hasRoom?.() === false) {
+      this.warnOfWait(server);
+      return null;
+    }
+    this.waiting.clear();
     this.opening += 1;
     const snapshot = await store.openSnapshot().finally(() => {
       this.opening -= 1;
@@ -104,6 +112,15 @@ export class SnapshotSource {
   /** Frees the snapshots that are no longer being read. */
   closeIdle(): void {
     this.open.dropIdle();
+  }
+
+  private warnOfWait(server: ServerId): void {
+    if (this.waiting.has(server)) return;
+    this.waiting.add(server);
+    this.parts.events.onLag(
+      `server ${server} needs a snapshot, but there is no memory for a copy of the sessions; ` +
+        "it waits until writes have removed expired sessions, or until this server is restarted with more memory",
+    );
   }
 
   /** @param asked  the requested position, which grows as long as the receiver makes progress */

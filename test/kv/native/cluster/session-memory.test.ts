@@ -8,10 +8,11 @@ import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
 const { KV_BUSY, KV_NO_SPACE, KV_NOT_FOUND, KV_OK } = KvStatus;
+const SHORT_LOG = { log: { segmentBytes: 1 << 14 }, logRetainBytes: 1 << 14 };
 
 test("a full store has a reserve for new sessions, and then refuses them until others expire", async () => {
   const sessionLimits = { sessions: 64, many: 4, active: 4, archive: { pages: 1_000, pageBytes: 1_000 } };
-  const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL, sessionLimits });
+  const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL, sessionLimits, ...SHORT_LOG });
   const server = cluster.servers[0]!;
   const memory = new MemoryAccount({ ...memoryPlan(512 << 20, "native"), commonBytes: 200_000 }, () => 0);
   server.memory = memory;
@@ -42,11 +43,18 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   assert.is(await remove(0), KV_NOT_FOUND, "a retry gets its first result");
   assert.is(await remove(1, 2), KV_NOT_FOUND, "an existing session continues");
   assert.is(await backUp(), KV_BUSY, "a copy of the sessions does not fit");
+  const learner = await cluster.add(true);
+  await cluster.advance(10_000);
+  assert.is(learner.machine.store.revision, 0, "a snapshot needs such a copy too");
+  learner.crash();
 
   await cluster.advance(SESSION_IDLE_LIMIT_MS + 1_000);
   assert.is(await remove(sessions), KV_NOT_FOUND);
   for (let sequence = 2; sequence < 30; sequence++) await remove(sessions, sequence);
   assert.is(await backUp(), KV_OK, "writes have removed the expired sessions");
+  await cluster.startServer(learner);
+  await cluster.converge();
+  assert.ok(learner.snapshotLines.some((line) => line.startsWith("received")));
 });
 
 test.run();

@@ -20,7 +20,9 @@ class Bench {
   readonly store = MvccStore.open(new MemoryRecordStore());
   readonly sent: string[] = [];
   readonly matches = new Map<number, number>();
+  readonly warnings: string[] = [];
   readonly source: SnapshotSource;
+  hasRoom = true;
 
   constructor() {
     this.source = new SnapshotSource({
@@ -30,7 +32,11 @@ class Bench {
       clock: new ProcessClock(this.clock, 55),
       random: randomPort(seededRandom(1)),
       pieceBytes: 1000,
-      events: { onSending: (to, revision) => this.sent.push(`${to}: ${revision}`) },
+      hasRoom: () => this.hasRoom,
+      events: {
+        onSending: (to, revision) => this.sent.push(`${to}: ${revision}`),
+        onLag: (message) => this.warnings.push(message),
+      },
     });
   }
 
@@ -145,6 +151,19 @@ test("an unused snapshot is closed after a while", async () => {
   await bench.clock.advance(IDLE_LIMIT_MS);
   assert.is(bench.source.retainedIndex(), NOBODY);
   assert.is(bench.source.read(2, id, 1, 0), null);
+});
+
+test("each wait for memory causes one warning", async () => {
+  const bench = new Bench();
+  await bench.checkpoint(40, 5);
+  for (const waits of [1, 2]) {
+    bench.hasRoom = false;
+    for (let attempt = 0; attempt < 3; attempt++) assert.is(await bench.source.openFor(2), null);
+    assert.is(bench.warnings.length, waits);
+    bench.hasRoom = true;
+    await bench.open(2);
+  }
+  assert.match(bench.warnings[0]!, /^server 2 needs a snapshot, but there is no memory/);
 });
 
 test.run();
