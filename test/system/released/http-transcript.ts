@@ -1,7 +1,7 @@
 /** Sends a list of requests to the HTTP API, and returns the responses in a form that can be compared between versions. */
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
 
-/** `{id}`, `{url}`, `{cursor}` and `{position}` in a path stand for the latest response field of that name. */
+/** `{id}`, `{url}`, `{waitUrl}`, `{cursor}` and `{position}` in a path stand for the latest response field of that name. */
 export type HttpRequest = readonly [
   methodAndPath: string,
   body?: string | null,
@@ -23,6 +23,7 @@ const VARYING_BODIES = /\/(metrics|cluster\.json|clients\.json)$/;
 const VARYING_FIELDS = new Set([
   "id",
   "url",
+  "waitUrl",
   "cursor",
   "position",
   "leftMs",

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SERVER, ROOT } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import { goCommand, lackOfGo, lackOfPython, PYTHON } from "../../support/languages.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
@@ -71,6 +72,13 @@ async function requireLimitAndHook(client: Driver): Promise<void> {
   await client.says("stopping → false", "lock-with-limit pool 2 no-wait → error CONFLICT");
 }
 
+/** Uses the option that 1.2.0 added. Both places of the lock are taken. */
+async function requireLockWaits(client: Driver): Promise<void> {
+  await client.says("report-calls-and-lock-waits → -", "start lock pool 600000 me → -");
+  await eventually("the wait is reported", async () => (await client.ask("waits-begun")) === "1");
+  await client.says("cancel → -", "result → error ABORTED");
+}
+
 async function requireWorking(
   release: Release,
   command: readonly string[],
@@ -94,6 +102,8 @@ async function requireWorking(
       await cluster.client().compact(3);
       await client.says("get a 1 → error COMPACTED");
       if (release.has(join("drivers", "call_recorder.py"))) await requireLimitAndHook(client);
+      if (release.version.localeCompare("1.2.0", "en", { numeric: true }) >= 0)
+        await requireLockWaits(client);
       if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client, release);
     } finally {
       client.signal("SIGKILL");

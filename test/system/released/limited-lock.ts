@@ -4,9 +4,11 @@ import { KV_LEASE_MAX_MS } from "../../../src/kv/gen/kv.ts";
 import { type KvClient, KvRefusedError } from "../../../src/kv/index.ts";
 import { failureOfClass } from "../../support/failure.ts";
 
-/** Returns the lock's name. */
+/** Takes a lock twice, with different limits, and returns its name. */
 export async function holdLimitedLock(kv: KvClient): Promise<string> {
-  return String((await kv.lock("limited", { limit: 2, ttlMs: KV_LEASE_MAX_MS })).name);
+  const name = "limited";
+  for (const limit of [2, 3]) await kv.lock(name, { limit, ttlMs: KV_LEASE_MAX_MS });
+  return name;
 }
 
 export async function requireLimit(kv: KvClient, name: string): Promise<void> {

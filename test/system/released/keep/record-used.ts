@@ -19,7 +19,7 @@ import {
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
-import { LOCK_LIMIT_LEVEL, SECRET_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { MIXED_LIMITS_LEVEL, SECRET_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
@@ -92,7 +92,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     server.start();
     await saveSnapshot(cluster, release, join(into, "restored.sundial"));
   });
-  const features = { level: LOCK_LIMIT_LEVEL, hasSecret: true, hasStamps: true };
+  const features = { level: MIXED_LIMITS_LEVEL, hasSecret: true, hasStamps: true };
   await requireStored(release, "used", { ...features, isSplit: true });
   await requireStored(release, "restored", { ...features, isSplit: false });
 }
