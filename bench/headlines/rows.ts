@@ -78,6 +78,24 @@ const GROUPS: readonly Group<Source>[] = [
       ["A backup", "scale", comparison("2,000,000 keys: backup time")],
     ],
   },
+  {
+    title: "Reads from the disk",
+    unit: "per second",
+    isHigherBetter: true,
+    rows: [
+      ["Gets, 16 at a time", "large", comparison("gets")],
+      ["Transactions, 4 at a time", "large", comparison("transactions")],
+    ],
+  },
+  {
+    title: "A read from the disk",
+    unit: "in ms",
+    isHigherBetter: false,
+    rows: [
+      ["A range of 1,000 keys", "large", comparison("ranges")],
+      ["A value of 1 MiB", "large", comparison("large-gets")],
+    ],
+  },
 ];
 
 /** @param page  the text of bench/store-figures.md */
