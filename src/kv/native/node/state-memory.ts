@@ -36,9 +36,12 @@ export class StateMemory {
   forLeasesBytes: number;
   /** Whether the state must not grow, because the measured memory is exhausted. It may refill what deletes have freed. */
   isFrozen = false;
-  /** Whether sessions use less than their reserve and the memory that keys and leases leave. */
+  /**
+   * Whether sessions use less than their reserve and the memory that keys and leases leave. While the measured memory is
+   * exhausted, they get only the reserve.
+   */
   hasRoomForSessions = true;
-  /** Whether that memory also holds the copy of the sessions that a backup or a snapshot needs. */
+  /** Whether the budget for sessions also holds the copy that a backup or a snapshot needs. */
   hasRoomForCopy = true;
   private readonly parts: StateMemoryParts;
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
@@ -91,11 +94,14 @@ export class StateMemory {
     this.forLeasesBytes = Math.max(0, leftBytes - keyBytes);
     const reserveBytes = Math.min(SESSION_RESERVE_SHARE * this.limitBytes, SESSION_RESERVE_BYTES_MAX);
     const forSessionsBytes = Math.max(0, this.limitBytes - keyBytes - leaseBytes) + reserveBytes;
-    // This refusal also stops deletes and locks, so it does not count the copy that only a backup makes.
-    this.hasRoomForSessions = liveSessionBytes - sessions.archiveUse.used < forSessionsBytes;
     this.hasRoomForCopy = sessions.archivedBytes <= forSessionsBytes;
     const isAtPeak = this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
-    this.isFrozen = account.hasOutgrown("state") && (isAtPeak || account.isCritical);
+    const cannotRefill = isAtPeak || account.isCritical;
+    this.isFrozen = account.hasOutgrown("state") && cannotRefill;
+    // This refusal also stops deletes and locks, so it does not count the copy that only a backup makes.
+    const hasOnlyReserve = account.measuredBytes >= account.plan.exhaustedBytes && cannotRefill;
+    this.hasRoomForSessions =
+      liveSessionBytes - sessions.archiveUse.used < (hasOnlyReserve ? reserveBytes : forSessionsBytes);
   }
 
   /** Only a write removes expired sessions, so they must not be the reason why writes are refused. */

@@ -10,8 +10,8 @@ import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
 const MIB = 1 << 20;
 const PLAN = memoryPlan(512 * MIB, "native");
 
-function bench() {
-  const archive = new SessionArchive({ pages: 100, pageBytes: 100 });
+function bench(pageBytes: number = 100) {
+  const archive = new SessionArchive({ pages: 100, pageBytes });
   const sessions = {
     get archivedBytes() {
       return archive.bytesSince(Number.NEGATIVE_INFINITY);
@@ -69,6 +69,23 @@ test("with exhausted memory, the state may refill what deletes have freed, unles
     [isFrozenAt(200, 440), isFrozenAt(210, 450), isFrozenAt(150, 450), isFrozenAt(150, 480)],
     [false, true, false, true],
   );
+});
+
+test("with exhausted memory, sessions may use their reserve, and refill what has been freed", () => {
+  const hasRoom = (budgetMib: number, measuredMib: number, freedMib: number = 0): boolean => {
+    // A page counts twice.
+    const { archive, machine, process, account, state } = bench((budgetMib / 2) * MIB);
+    archive.add("session1", { sequence: 1, last: new Uint8Array(4) }, { lastUsedMs: 0, lastUsedIndex: 1 });
+    process.bytes = measuredMib * MIB;
+    for (const keysMib of [freedMib, 0]) {
+      machine.store.indexBytes = keysMib * MIB;
+      account.check();
+    }
+    return state.hasRoomForSessions;
+  };
+  assert.equal([hasRoom(40, 439), hasRoom(40, 440)], [true, false]);
+  assert.equal([hasRoom(40, 450, 50), hasRoom(40, 480, 50)], [true, false]);
+  assert.ok(hasRoom(20, 480));
 });
 
 test("a limit on keys that is set above the state's share can be reached", () => {
