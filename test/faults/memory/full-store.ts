@@ -52,7 +52,7 @@ export async function checkFullLeases(site: Site, clients: Clients): Promise<voi
   await requireRecovery(site, clients, LEASES);
 }
 
-/** Sessions expire, so this fails on a machine that cannot open 37,000 of them a second. */
+/** Sessions expire, so this fails on a machine that cannot open about 25,000 of them a second. */
 export async function checkFullSessions(site: Site, clients: Clients): Promise<void> {
   await clients.kv(site.members).put(keyOf(0), "v");
   const sessions = await openSessionsUntilBusy(site, clients);
