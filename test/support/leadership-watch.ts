@@ -37,6 +37,8 @@ const BACKLOG_MAX = 3;
 
 /** What was seen of a server, in its present process. */
 interface Sight {
+  /** Its commit index at the last look while it was the leader. */
+  commitIndex?: number;
   /** When it was last seen to hear a majority, or not to run. */
   heardMs: number;
   /** The term that it was last seen to lead, and since when. */
@@ -133,6 +135,9 @@ export class LeadershipWatch {
       sight.heardMs = nowMs;
       return;
     }
+    // Delayed responses can arrive although no round trip is possible. A commit shows that they have.
+    if (commitIndex > (sight.commitIndex ?? commitIndex)) sight.heardMs = nowMs;
+    sight.commitIndex = commitIndex;
     const timeoutMs = this.electionTimeoutMs + 2 * server.raft["state"].roundTripTicks * TICK_MS;
     const patienceMs = NOTICED_AFTER_TIMEOUTS * timeoutMs + 2 * LOOK_EVERY_MS;
     if (sight.led?.term !== term) sight.led = { term, sinceMs: nowMs };

@@ -131,7 +131,7 @@ export class ModelWitness {
     const expected = model.apply(command, commandArgs(run.dataAt(index)), { result: result, wasCarriedOut });
     const stepsMax = wasCarriedOut
       ? STEPS_MAX + (spanDeletionsIn(command) * KV_OPS_MAX) / 2
-      : AGAIN_STEPS_MAX;
+      : retryStepsMax(command);
     if (steps > stepsMax) complain(`(${name}) takes ${Math.round(steps)} steps, and may take ${stepsMax}`);
     const state = model.states[index]!;
     const timeMs = machine.stamps.clock.latestMs;
@@ -186,6 +186,11 @@ export class ModelWitness {
 
 function ownCopy(run: EntryRun, index: number): EntryRun {
   return EntryRun.of([run.entryAt(index)]);
+}
+
+/** A retried lock request that is within its own limit reads the limits of the entries ahead (ADR 58). */
+function retryStepsMax({ args }: Command): number {
+  return "limit" in args ? Math.max(AGAIN_STEPS_MAX, Number(args.limit)) : AGAIN_STEPS_MAX;
 }
 
 /** Each may pass over the keys that earlier ones have deleted. */
