@@ -79,7 +79,7 @@ const GROUPS: readonly Group<Source>[] = [
     ],
   },
   {
-    title: "Reads from the disk",
+    title: "Throughput from disk",
     unit: "per second",
     isHigherBetter: true,
     rows: [
@@ -88,7 +88,7 @@ const GROUPS: readonly Group<Source>[] = [
     ],
   },
   {
-    title: "A read from the disk",
+    title: "Latency from disk",
     unit: "in ms",
     isHigherBetter: false,
     rows: [
