@@ -176,7 +176,11 @@ async function changesFrom(
     const search = new ChangeSearch(store, { from, candidates, isSought, limitBytes: limits.rangeBytes });
     const scanning = store.cold.read(reader, () => search.advance(FIRST_SCAN_CHANGES));
     if (scanning instanceof Promise) await scanning;
-    const isWhole = search.isDone || (await searches.complete(search, reader));
+    let isWhole = search.isDone || (await searches.complete(search, reader));
+    // Finish the first transaction even after the timeout, or every later call would stop at the same position. While
+    // a snapshot is being installed, the store may lack the transaction's end.
+    while (!isWhole && search.next === from && !machine.isInstalling)
+      isWhole = await searches.complete(search, reader);
     const { revisions, next } = search;
     if (revisions.length > 0) return finds.keep(interest, from, { revisions, next });
     const obstacle = obstacleTo(store, next);

@@ -242,4 +242,24 @@ test("the gauge shows requests that keep waiting for the disk, and returns to 0"
   await cluster.until(() => waits() === 0, "the gauge is 0", 10_000);
 });
 
+test("a watch passes a transaction that takes longer to read than the request timeout", async () => {
+  const cluster = await SimulatedCluster.start({
+    servers: 1,
+    level: FEATURE_LEVEL,
+    log: { segmentBytes: 1 << 22 },
+    coldStore: { loadMs: TIMES.requestTimeoutMs / 2, switchChance: 0 },
+  });
+  const leader = await cluster.elect();
+  const kv = cluster.kvClient(cluster.random, { servers: [leader.address] });
+  const keys = ["a", "b", "c"].flatMap(keysOf);
+  await cluster.complete(keys.reduce((txn, key) => txn.put(key, "v"), kv.txn()).commit(), "a transaction");
+  await cluster.advance(UNTIL_CHECKPOINT_MS);
+  leader.pageCache!.evict();
+
+  const spans = [{ start: new Uint8Array(0), end: Buffer.from("z") }];
+  const args = { cluster: 0, from: 1, spans, flags: 0, waitMs: 0, gatherMs: 0 };
+  const { result } = await cluster.complete(callHandler(leader.node.kv, "watch", args), "a watch");
+  assert.is("ok" in result && result.ok.events.length, keys.length);
+});
+
 test.run();
