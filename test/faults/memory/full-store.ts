@@ -1,4 +1,4 @@
-/** Fills one server to a size that the manual promises. Each check requires the refusal beyond it, and a restart. */
+/** Fills the store to a size that the manual promises. Each check requires the refusal beyond it, and a restart. */
 import * as assert from "uvu/assert";
 import { KV_KEY_MAX, KV_OPS_MAX, KvConsistency, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -72,7 +72,7 @@ export async function checkFullState(site: Site, clients: Clients): Promise<void
 
 /** Returns the number of accepted sessions. */
 async function openSessionsUntilBusy(site: Site, clients: Clients): Promise<number> {
-  const server = site.members[0]!;
+  const server = await site.leader();
   const stub = clients.stub(server);
   let sessions = 0;
   let refusal: Response | undefined;

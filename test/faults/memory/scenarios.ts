@@ -79,13 +79,17 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
       measure: checkFullLeases,
     },
   ],
-  "full-sessions": () => [
-    { title: "new sessions, until one is refused", layout: ONE_SERVER, measure: checkFullSessions },
+  "full-sessions": (members = 1) => [
+    {
+      title: "new sessions, until one is refused",
+      layout: { ...ONE_SERVER, members },
+      measure: checkFullSessions,
+    },
   ],
-  "full-state": () => [
+  "full-state": (members = 1) => [
     {
       title: "keys until the memory is full, and then new sessions",
-      layout: ONE_SERVER,
+      layout: { ...ONE_SERVER, members },
       measure: checkFullState,
     },
   ],
