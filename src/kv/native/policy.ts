@@ -348,6 +348,10 @@ export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
 export const CLEANING_PACE = 1.25;
 /** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
 export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
+/** The least history that throttled writers may add for each step of the removal. A step may find nothing to remove. */
+export const THROTTLE_STEP_BYTES_MIN: number = 4 << 10;
+/** The most further steps for which writers wait after a write that has added more history than they were allowed. */
+export const THROTTLE_OWED_STEPS_MAX = 8;
 /** The memory that is budgeted for a lease: its row, its index entries, and its copies in a checkpoint or snapshot. */
 export const LEASE_MEMORY_BYTES = 110;
 /** The part of that memory for a lease's copy in a snapshot. */
@@ -412,6 +416,9 @@ export const COLD_CALLS_MAX = 4_096;
 export const COLD_UNCLAIMED_MS = 250;
 /** The records that one transaction removes from a cold store. Checkpoints wait while their pages are loaded. */
 export const COLD_REMOVED_RECORDS = 128;
+/** While the removal is behind, its transactions grow up to this many records, as long as each takes less than this time. */
+export const COLD_REMOVED_RECORDS_MAX = 1_000;
+export const COLD_REMOVAL_MS = 250;
 
 assertPolicy(COLD_BULK_READS_EACH < COLD_BULK_READS, "one connection cannot delay the ranges of all others");
 

@@ -450,6 +450,7 @@ export class Member implements KnownRights {
       backlogLimitBytes,
       room: this.room,
       ...keeping,
+      wake: this.wake,
       closeIdleSnapshots: () => {
         source.closeIdle();
         this.snapshots.closeIdle();
@@ -487,6 +488,7 @@ export class Member implements KnownRights {
       storeShortage: () => this.checkpointer.shortage ?? this.fetcher.shortage,
       isFetchingSnapshot: () => this.fetcher.isRunning,
       backlogLimitBytes,
+      historyRoomBytes: () => this.checkpointer.reclaiming.writableBytes,
       electionTimeoutMs,
       onChange: events.onHealthChange,
     });

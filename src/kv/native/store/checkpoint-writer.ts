@@ -102,9 +102,12 @@ export class CheckpointWriter {
     return this.savedMeta.origin !== null;
   }
 
-  /** About how many records one call of `clean` should remove at most. */
-  get removalsMax(): number {
-    return this.cold.isCold ? COLD_REMOVED_RECORDS : Number.POSITIVE_INFINITY;
+  /**
+   * Returns about how many records one call of `clean` should remove at most.
+   * @param coldRemovals the limit in a cold store
+   */
+  removalsMax(coldRemovals: number = COLD_REMOVED_RECORDS): number {
+    return this.cold.isCold ? coldRemovals : Number.POSITIVE_INFINITY;
   }
 
   /** The progress of compaction, as of the last durable checkpoint. */
@@ -189,11 +192,7 @@ export class CheckpointWriter {
     this.others += 1;
     return this.exclusively(async () => {
       const { history } = this;
-      const { removed, removedXor, removedBytes } = await prepareRemoval(
-        this.cold,
-        [...revisions],
-        missingUntil,
-      );
+      const { removed, removedXor, removedBytes } = await prepareRemoval(this.cold, revisions, missingUntil);
       const count = this.counted(-removed.length, removedXor);
       const recordBytes = history.recordBytes - removedBytes;
       const meta = { ...this.savedMeta, history: { ...history, ...progress, recordBytes, ...count } };

@@ -62,15 +62,16 @@ export class DeletionPurger {
 
   /**
    * Purges the next batch of deleted keys, atomically and durably. Rejects with StoreDamagedError or CheckpointError.
+   * @param coldRemovals see `CheckpointWriter.removalsMax`
    * @returns the size of the removed records
    */
-  async step(known: number): Promise<number> {
+  async step(known: number, coldRemovals?: number): Promise<number> {
     const { checkpoints, index } = this;
     if (this.next === null) {
       this.end = this.endFor(known);
       this.next = FIRST_KEY;
     }
-    const { deletions, next } = this.nextSlice(this.next);
+    const { deletions, next } = this.nextSlice(this.next, checkpoints.removalsMax(coldRemovals));
     const { purgedUntil, cleaned } = checkpoints.history;
     if (this.end > cleaned)
       violated("a deletion is purged only after the values before it", { end: this.end, cleaned });
@@ -87,7 +88,10 @@ export class DeletionPurger {
   }
 
   /** Returns the next batch to purge, as a map from key ref to deletion revision, and the key to continue from. */
-  private nextSlice(from: Uint8Array): {
+  private nextSlice(
+    from: Uint8Array,
+    removalsMax: number,
+  ): {
     readonly deletions: ReadonlyMap<number, number>;
     readonly next: Uint8Array | null;
   } {
@@ -96,7 +100,7 @@ export class DeletionPurger {
     let next: Uint8Array | null = null;
     let looked = 0;
     index.walkDeleted(from, (ref) => {
-      if (looked === SLICE_KEYS || deletions.size >= this.checkpoints.removalsMax) {
+      if (looked === SLICE_KEYS || deletions.size >= removalsMax) {
         next = index.entries.key(ref).slice();
         return false;
       }

@@ -47,10 +47,17 @@ export class HistoryCleaner {
    * StoreDamagedError or CheckpointError.
    * @param records the maximum number of records to scan
    * @param mayRemove returns whether records may still be removed, after the scan has waited for the disk
+   * @param coldRemovals see `CheckpointWriter.removalsMax`
    * @returns the size of the removed records
    */
-  async step(records: number = SLICE_RECORDS, mayRemove: () => boolean = () => true): Promise<number> {
-    let slice = this.records.read(BACKGROUND, () => this.nextSlice(Math.min(records, SLICE_RECORDS)));
+  async step(
+    records: number = SLICE_RECORDS,
+    mayRemove: () => boolean = () => true,
+    coldRemovals?: number,
+  ): Promise<number> {
+    let slice = this.records.read(BACKGROUND, () =>
+      this.nextSlice(Math.min(records, SLICE_RECORDS), this.checkpoints.removalsMax(coldRemovals)),
+    );
     if (slice instanceof Promise) {
       slice = await slice;
       if (!mayRemove()) return 0;
@@ -73,9 +80,9 @@ export class HistoryCleaner {
     return Math.min(history.compacted, saved.revision);
   }
 
-  private nextSlice(limit: number): Slice {
+  private nextSlice(limit: number, removalsMax: number): Slice {
     const { records, end } = this;
-    const { history, removalsMax } = this.checkpoints;
+    const { history } = this.checkpoints;
     const successors = new Map<number, number>();
     const chain = new RecordChain(history, history.gapsUntil, StoreHash.of(history));
     let cleaned = history.cleaned;

@@ -18,10 +18,13 @@ export interface Removal {
  */
 export async function prepareRemoval(
   records: ColdReads,
-  revisions: readonly number[],
+  obsolete: Iterable<number>,
   missingUntil: number,
 ): Promise<Removal> {
   const removal: Removal = { removed: [], removedXor: 0, removedBytes: 0 };
+  const revisions = [...obsolete];
+  // In this order, the records of one page are loaded together.
+  if (records.isCold) revisions.sort((a, b) => a - b);
   let next = 0;
   const readUntil = (limitBytes: number): void => {
     records.expect(() => revisions);

@@ -61,10 +61,11 @@ export class SpaceReclaimer {
    * Removes a batch of compacted history, scanning at most `records` records. Rejects with StoreDamagedError or
    * CheckpointError.
    * @param mayRemove see `HistoryCleaner.step`
+   * @param coldRemovals see `CheckpointWriter.removalsMax`
    */
-  async clean(records?: number, mayRemove?: () => boolean): Promise<void> {
+  async clean(records?: number, mayRemove?: () => boolean, coldRemovals?: number): Promise<void> {
     const strays = [...this.check.strays];
-    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records, mayRemove));
+    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records, mayRemove, coldRemovals));
     this.onRemoved(await this.checkpoints.clean(strays, Number.POSITIVE_INFINITY, {}));
     for (const stray of strays) this.check.strays.delete(stray);
     this.straysRemoved += strays.length;
@@ -94,8 +95,8 @@ export class SpaceReclaimer {
   }
 
   /** Purges a batch of deleted keys. Rejects with StoreDamagedError or CheckpointError. */
-  async purge(known: number): Promise<void> {
-    this.onRemoved(await this.purger.step(known));
+  async purge(known: number, coldRemovals?: number): Promise<void> {
+    this.onRemoved(await this.purger.step(known, coldRemovals));
   }
 
   /** The file is much larger than its contents need. */

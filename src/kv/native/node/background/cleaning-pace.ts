@@ -1,5 +1,11 @@
 import type { Clock } from "../../../platform/ports.ts";
-import { CLEANING_OWED_BYTES_MAX, CLEANING_PACE } from "../../policy.ts";
+import {
+  CLEANING_OWED_BYTES_MAX,
+  CLEANING_PACE,
+  COLD_REMOVAL_MS,
+  COLD_REMOVED_RECORDS,
+  COLD_REMOVED_RECORDS_MAX,
+} from "../../policy.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 
 /** Extra records to remove per millisecond, which make up for the time when checkpoints block the removal. */
@@ -19,6 +25,8 @@ type Store = Pick<MvccStore, "revision" | "historyBytes" | "historyBytesEver"> &
  * time from writes, so it runs only a little faster than they do, as long as that is enough.
  */
 export class CleaningPace {
+  /** How many records the next step may remove from a cold store. */
+  coldRemovals: number = COLD_REMOVED_RECORDS;
   private readonly store: Store;
   private readonly clock: Pick<Clock, "nowMs">;
   private readonly isUrgent: () => boolean;
@@ -37,14 +45,17 @@ export class CleaningPace {
     this.isUrgent = isUrgent;
   }
 
-  /** Updates the measurements of write load and backlog. Call whenever the store may have changed. */
-  poll(): void {
+  /**
+   * Updates the measurements of write load and backlog. Call whenever the store may have changed.
+   * @param isToBePurged  whether there are tombstones to remove
+   */
+  poll(isToBePurged: boolean = false): void {
     const { store } = this;
     const { historyBytesEver } = store;
     const removedBytes = historyBytesEver - store.historyBytes;
     const balance = CLEANING_PACE * historyBytesEver - removedBytes;
-    const { isToBeCleaned } = store.reclaimer;
-    this.owedBytes = isToBeCleaned ? Math.max(0, this.owedBytes + balance - (this.balance ?? balance)) : 0;
+    const hasWork = store.reclaimer.isToBeCleaned || isToBePurged;
+    this.owedBytes = hasWork ? Math.max(0, this.owedBytes + balance - (this.balance ?? balance)) : 0;
     this.balance = balance;
     if (store.revision < this.countedRevision + BUSY_CHANGES) return;
     const nowMs = this.clock.nowMs();
@@ -53,14 +64,25 @@ export class CleaningPace {
     this.countedMs = nowMs;
   }
 
+  /** Whether history has been added faster than it was removed, for more than a moment. */
+  get isBehind(): boolean {
+    return this.owedBytes > CLEANING_OWED_BYTES_MAX;
+  }
+
   /** How many records may be removed now, or 0 if the removal has to wait. */
   get allowed(): number {
     const nowMs = this.clock.nowMs();
-    if (this.owedBytes > CLEANING_OWED_BYTES_MAX || nowMs >= this.busyUntilMs || this.isUrgent())
-      return Number.POSITIVE_INFINITY;
+    if (this.isBehind || nowMs >= this.busyUntilMs || this.isUrgent()) return Number.POSITIVE_INFINITY;
     const earned =
       CLEANING_PACE * (this.store.revision - this.slicedRevision) + (nowMs - this.slicedMs) * FOR_EACH_MS;
     return earned < RECORDS_MIN ? 0 : earned;
+  }
+
+  /** Adapts `coldRemovals` to the disk. Larger steps cost less for each record, but checkpoints wait for them. */
+  noteStep(tookMs: number): void {
+    const fitting = Math.floor(this.coldRemovals * Math.min(2, COLD_REMOVAL_MS / tookMs));
+    const most = this.isBehind ? COLD_REMOVED_RECORDS_MAX : COLD_REMOVED_RECORDS;
+    this.coldRemovals = Math.max(COLD_REMOVED_RECORDS, Math.min(fitting, most));
   }
 
   /** Returns how many records may be removed now, and resets that allowance. */

@@ -1,9 +1,12 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import { shortageOf } from "../../../../base/shortage.ts";
+import { KV_HISTORY_BYTES } from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { sleep } from "../../../platform/sleep.ts";
+import { limitOf } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import { CleaningPace } from "./cleaning-pace.ts";
+import { HistoryThrottle } from "./history-throttle.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 
 const debug = logFor("kv:checkpointer");
@@ -26,6 +29,8 @@ export interface ReclaimScheduleParts {
   readonly lacksRoom?: () => boolean;
   /** Whether a snapshot is being read, in which case no record may be removed. */
   readonly isBeingRead: () => boolean;
+  /** Called when throttled writes may be able to continue. */
+  readonly wake?: () => void;
   /** The disk failed for another reason than being full. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -42,6 +47,7 @@ export class ReclaimSchedule {
   private readonly mustStop: () => boolean;
   private readonly isCheckpointDue: () => boolean;
   private readonly pace: CleaningPace;
+  private readonly throttle: HistoryThrottle;
   private cleaning: Promise<void> | null = null;
   /** The earliest time at which to retry cleaning, after it failed on a full disk. */
   private cleanFromMs = 0;
@@ -57,6 +63,7 @@ export class ReclaimSchedule {
     this.mustStop = mustStop;
     this.isCheckpointDue = isCheckpointDue;
     this.pace = new CleaningPace(parts.machine.store, parts.clock, () => parts.lacksRoom?.() ?? false);
+    this.throttle = new HistoryThrottle(parts.machine.store);
   }
 
   /** Whether records are being removed. No checkpoint may begin meanwhile. */
@@ -64,9 +71,15 @@ export class ReclaimSchedule {
     return this.cleaning !== null;
   }
 
+  /** How many bytes of writes a leader may have in progress. A checkpoint can take long, so single writes pass it. */
+  get writableBytes(): number {
+    const { roomBytes } = this.throttle;
+    return this.isCleaning ? roomBytes : Math.max(1, roomBytes);
+  }
+
   /** Updates the rate limit for cleaning. Call whenever the store may have changed. */
   updatePace(): void {
-    this.pace.poll();
+    this.pace.poll(this.isToBePurged);
   }
 
   /** Starts cleaning or shrinking if either is due. Must not be called during cleaning or a checkpoint. */
@@ -75,7 +88,10 @@ export class ReclaimSchedule {
       this.cleaning = this.clean().finally(() => {
         this.cleaning = null;
       });
-    } else if (this.mayShrink()) {
+      return;
+    }
+    this.throttle.release();
+    if (this.mayShrink()) {
       this.shrinking = this.shrink().finally(() => {
         this.shrinking = null;
         this.shrinkFromMs = this.parts.clock.nowMs() + SHRINK_RETRY_MS;
@@ -91,8 +107,12 @@ export class ReclaimSchedule {
 
   /** Whether the disk holds compacted history or tombstones that can be removed. */
   get hasWork(): boolean {
+    return this.parts.machine.store.reclaimer.isToBeCleaned || this.isToBePurged;
+  }
+
+  private get isToBePurged(): boolean {
     const { reclaimer } = this.parts.machine.store;
-    return reclaimer.isToBeCleaned || (reclaimer.hasDeleted && reclaimer.isToBePurged(this.knownRevision));
+    return reclaimer.hasDeleted && reclaimer.isToBePurged(this.knownRevision);
   }
 
   /**
@@ -130,17 +150,36 @@ export class ReclaimSchedule {
     }
   }
 
+  /**
+   * Throttling starts only in a cold store. In a warm store, the removal takes its time from the event loop, which slows
+   * writers down enough. It continues in either, because a store can alternate between them within one step.
+   */
+  private updateThrottle(): void {
+    const { machine, wake } = this.parts;
+    const { store } = machine;
+    const { isActive } = this.throttle;
+    const isOverdue = this.pace.isBehind && store.historyBytes > limitOf(machine, KV_HISTORY_BYTES);
+    this.throttle.noteStep(isOverdue && (isActive || store.cold.isCold));
+    if (isActive) wake?.();
+  }
+
   private async clean(): Promise<void> {
-    const { reclaimer } = this.parts.machine.store;
+    const { pace } = this;
+    const { machine, clock, isBeingRead } = this.parts;
+    const { reclaimer } = machine.store;
+    const mayRemove = (): boolean => !this.mustStop() && !isBeingRead();
     try {
-      while (this.hasWork && this.isIdle)
-        await (reclaimer.isToBeCleaned
-          ? reclaimer.clean(this.pace.take(), () => !this.mustStop() && !this.parts.isBeingRead())
-          : reclaimer.purge(this.knownRevision));
+      while (this.hasWork && this.isIdle) {
+        const beganMs = clock.nowMs();
+        if (reclaimer.isToBeCleaned) await reclaimer.clean(pace.take(), mayRemove, pace.coldRemovals);
+        else await reclaimer.purge(this.knownRevision, pace.coldRemovals);
+        pace.noteStep(clock.nowMs() - beganMs);
+        this.updateThrottle();
+      }
       this.mayBeLoose = true;
     } catch (error) {
       if (shortageOf(error) === undefined) this.parts.onFailure(error);
-      else this.cleanFromMs = this.parts.clock.nowMs() + CLEAN_RETRY_MS;
+      else this.cleanFromMs = clock.nowMs() + CLEAN_RETRY_MS;
     }
   }
 }

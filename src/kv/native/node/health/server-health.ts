@@ -59,6 +59,8 @@ export interface ServerHealthParts {
   readonly storeShortage: () => Shortage | null;
   readonly isFetchingSnapshot: () => boolean;
   readonly backlogLimitBytes: () => number;
+  /** Returns the size of the writes that the removal of history can keep up with. */
+  readonly historyRoomBytes: () => number;
   readonly electionTimeoutMs: number;
   /** Called for the operator's log. Reactions must not depend on it, because they have to be continuous. */
   readonly onChange: (health: Health, shortage: Shortage | null) => void;
@@ -126,7 +128,9 @@ export class ServerHealth {
 
   /** How many bytes of writes a leader may have in progress. Pacing is of no use while checkpoints fail. */
   get writableBytes(): number {
-    return this.parts.storeShortage() === null ? this.backlog.roomBytes : Number.POSITIVE_INFINITY;
+    const { storeShortage, historyRoomBytes } = this.parts;
+    if (storeShortage() !== null) return Number.POSITIVE_INFINITY;
+    return Math.min(this.backlog.roomBytes, historyRoomBytes());
   }
 
   /**

@@ -59,4 +59,25 @@ test("neither a trickle of writes slows it, nor many when memory or disk is full
   assert.is(busy(true).after(1, 1), ALL);
 });
 
+test("tombstones that wait to be purged keep the removal behind", () => {
+  const { store, pace, after } = busy();
+  after(1, 1, 80);
+  store.reclaimer.isToBeCleaned = false;
+  pace.poll(true);
+  assert.is(pace.isBehind, true);
+  pace.poll(false);
+  assert.is(pace.isBehind, false);
+});
+
+test("the steps in a cold store grow only while the removal is behind and the disk is quick", () => {
+  const { pace, after } = busy();
+  const sizeAfter = (tookMs: number) => {
+    pace.noteStep(tookMs);
+    return pace.coldRemovals;
+  };
+  assert.is(sizeAfter(10), 128);
+  after(1, 1, 80);
+  assert.equal([0, 10, 10, 10, 500, 5_000].map(sizeAfter), [256, 512, 1_000, 1_000, 500, 128]);
+});
+
 test.run();
