@@ -13,6 +13,8 @@ import { MIB, PeakMemory } from "./peak-memory.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 30_000;
+/** A server with 20 million keys needs about a minute on an idle machine. */
+const START_TIMEOUT_MS = 300_000;
 
 /** The build that is tested, and what it runs on. */
 export interface Subject {
@@ -94,7 +96,7 @@ export class LimitedServer {
     this.state = "running";
     this.peak.follow(program.pid);
     void program.ended.then((end) => this.onEnd(end));
-    await eventually(`${this.name} responds after its start`, () => this.status());
+    await eventually(`${this.name} responds after its start`, () => this.status(), START_TIMEOUT_MS);
   }
 
   async stop(signal: StopSignal): Promise<void> {
