@@ -6,7 +6,7 @@ import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
 import { HolderReads } from "./holder-reads.ts";
 import { keepAlive } from "./leases.ts";
-import { pairOf } from "./pair.ts";
+import { pairOf, pairsIn } from "./pair.ts";
 import { ALIGNMENT_MS, FRESH_LEASE_MS, FRESH_LEASE_SHARE, MANY_WAITERS, RENEWAL_BATCH_MS } from "./policy.ts";
 import { WATCH } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -147,14 +147,17 @@ export class LockWaiters {
 
   /** Whether a read shows that the waiter must still wait for the same reason. Rejects with `Refused`. */
   private async isBlocked({ standing, holders }: LockWaiter): Promise<boolean> {
-    if (holders !== undefined) return !(await holders.read()).has(toLatin1(standing.place));
+    const { place, behind } = standing;
+    if ((await holders?.read())?.has(toLatin1(place))) return false;
+    const keys = holders === undefined ? [place, behind] : [place];
     const reader = new EtcdReader(this.parts, this.parts.etcd.newCall());
-    return (await reader.head(standing.behind)) !== undefined;
+    const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
+    return responses.every((response) => pairsIn(response).length > 0);
   }
 
   /**
-   * Polls the keys ahead of the waiter until the queue's watch exists, because the watch misses earlier deletions. Starting
-   * the watch at a past revision would take up to 100 ms, unlike a read.
+   * Polls the waiter's key and those ahead of it until the queue's watch exists, because the watch misses earlier
+   * deletions. Starting the watch at a past revision would take up to 100 ms, unlike a read.
    */
   private async pollUntilWatched(queue: WatchedQueue, waiter: LockWaiter): Promise<void> {
     const { etcd } = this.parts;

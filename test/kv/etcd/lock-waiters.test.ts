@@ -33,4 +33,19 @@ test("a waiter that has no watch yet is woken once its predecessor cannot be rea
   assert.ok(outdated.signal.aborted);
 });
 
+for (const limit of [1, 2])
+  test(`a waiter with a limit of ${limit} that has no watch yet is woken when its own entry is deleted`, async () => {
+    let isDeleted = false;
+    const parts = scriptedEtcd(({ key }) => {
+      if (!Buffer.from(key!).equals(place)) return rangeOf([keyValue(AHEAD)]);
+      return rangeOf(isDeleted ? [] : [keyValue(String(place))]);
+    });
+    const { outdated } = new LockWaiters(parts).add(STANDING, "1", limit);
+    await parts.time.advance(1_000);
+    assert.not.ok(outdated.signal.aborted);
+    isDeleted = true;
+    await parts.time.advance(1_000);
+    assert.ok(outdated.signal.aborted);
+  });
+
 test.run();
