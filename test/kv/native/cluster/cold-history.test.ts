@@ -19,8 +19,6 @@ test("a writer is slowed down while a cold store is behind with its history, and
   });
   const leader = await cluster.elect();
   const { store } = leader.machine;
-  // Shrinking would pause the removal. It does not happen in a file that is mostly live data.
-  Object.defineProperty(leader.records, "isLoose", { value: false });
   const kv = cluster.kvClient(cluster.random, { servers: [leader.address] });
   await cluster.complete(kv.changeSettings({ historyBytes: 8 * MIB }), "the limit is set");
 

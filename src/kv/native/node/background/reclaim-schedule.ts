@@ -15,7 +15,7 @@ const debug = logFor("kv:checkpointer");
 const CLEAN_RETRY_MS = 1_000;
 /** The pause between two slices of a copy that makes the store's file smaller: others need the disk, too. */
 const SHRINK_PAUSE_MS = 5;
-/** How long to wait between two attempts to shrink the store's file. */
+/** How long shrinking waits after an earlier attempt, and after the removal of history was overdue. */
 const SHRINK_RETRY_MS = 10_000;
 
 export interface ReclaimScheduleParts {
@@ -35,7 +35,7 @@ export interface ReclaimScheduleParts {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Aborts the shrinking of the store's file, because the server is stopping or installing a snapshot. */
+/** Aborts the shrinking of the store's file. It is tried again later. */
 class ShrinkingEndedError extends Error {}
 
 /**
@@ -126,10 +126,14 @@ export class ReclaimSchedule {
 
   /** Whether cleaning may run now. All other work has priority over it. */
   private get isIdle(): boolean {
-    const { clock, isBeingRead } = this.parts;
-    if (this.mustStop() || this.shrinking !== null) return false;
-    if (this.pace.allowed === 0) return false;
-    return clock.nowMs() >= this.cleanFromMs && !this.isCheckpointDue() && !isBeingRead();
+    if (this.shrinking !== null || this.pace.allowed === 0) return false;
+    return this.parts.clock.nowMs() >= this.cleanFromMs && !this.isCheckpointDue() && this.mayRemove;
+  }
+
+  /** Unlike the other conditions of `isIdle`, this must still hold when a step has loaded its records. */
+  private get mayRemove(): boolean {
+    const { isBeingRead } = this.parts;
+    return !this.mustStop() && !isBeingRead();
   }
 
   private mayShrink(): boolean {
@@ -139,11 +143,20 @@ export class ReclaimSchedule {
     return this.mayBeLoose;
   }
 
+  /**
+   * No history is removed during the copy, which must also catch up with the writers. It is given up once they have added
+   * as much history as the compacted store may hold in all, because it might never end.
+   */
   private async shrink(): Promise<void> {
-    const pause = (): Promise<void> =>
-      this.mustStop() ? Promise.reject(new ShrinkingEndedError()) : sleep(this.parts.clock, SHRINK_PAUSE_MS);
+    const { machine, clock } = this.parts;
+    const { store } = machine;
+    const historyBytesMax = store.historyBytes + store.liveBytes + limitOf(machine, KV_HISTORY_BYTES);
+    const pause = async (): Promise<void> => {
+      if (this.mustStop() || store.historyBytes > historyBytesMax) throw new ShrinkingEndedError();
+      await sleep(clock, SHRINK_PAUSE_MS);
+    };
     try {
-      if (await this.parts.machine.store.reclaimer.shrink(pause)) debug("the store's file was made smaller");
+      if (await store.reclaimer.shrink(pause)) debug("the store's file was made smaller");
     } catch (error) {
       const isHarmless = error instanceof ShrinkingEndedError || shortageOf(error) !== undefined;
       if (!isHarmless) this.parts.onFailure(error);
@@ -155,19 +168,20 @@ export class ReclaimSchedule {
    * writers down enough. It continues in either, because a store can alternate between them within one step.
    */
   private updateThrottle(): void {
-    const { machine, wake } = this.parts;
+    const { machine, clock, wake } = this.parts;
     const { store } = machine;
     const { isActive } = this.throttle;
     const isOverdue = this.pace.isBehind && store.historyBytes > limitOf(machine, KV_HISTORY_BYTES);
+    if (isOverdue) this.shrinkFromMs = clock.nowMs() + SHRINK_RETRY_MS;
     this.throttle.noteStep(isOverdue && (isActive || store.cold.isCold));
     if (isActive) wake?.();
   }
 
   private async clean(): Promise<void> {
     const { pace } = this;
-    const { machine, clock, isBeingRead } = this.parts;
+    const { machine, clock } = this.parts;
     const { reclaimer } = machine.store;
-    const mayRemove = (): boolean => !this.mustStop() && !isBeingRead();
+    const mayRemove = (): boolean => this.mayRemove;
     try {
       while (this.hasWork && this.isIdle) {
         const beganMs = clock.nowMs();

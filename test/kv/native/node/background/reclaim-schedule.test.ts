@@ -6,6 +6,9 @@ import { openStateMachine } from "../../../../../src/kv/native/state/open-state-
 import { MemoryRecordStore } from "../../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../../support/simulated/clock.ts";
 
+const GIB = 2 ** 30;
+const never = (): boolean => false;
+
 for (const name of ["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "EIO"] as const) {
   const isFatal = name === "EIO";
   test(`${name} from LMDB while shrinking ${isFatal ? "stops" : "does not stop"} the server`, async () => {
@@ -14,7 +17,6 @@ for (const name of ["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "EIO"] as const) {
     Object.defineProperty(records, "isLoose", { value: true });
     records.beginCopy = () => Promise.reject(error);
     const failures: unknown[] = [];
-    const never = (): boolean => false;
     const parts = {
       machine: openStateMachine(records),
       clock: new ProcessClock(new SimulatedClock(), 0),
@@ -27,5 +29,65 @@ for (const name of ["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "EIO"] as const) {
     assert.equal(failures, isFatal ? [error] : []);
   });
 }
+
+/** A schedule for a loose file, whose copy never ends. The test sets the store's sizes and its compacted history. */
+function withEndlessCopy() {
+  const time = new SimulatedClock();
+  const machine = openStateMachine(new MemoryRecordStore());
+  const { store } = machine;
+  const state = { historyBytes: 0, isToBeCleaned: false, isCopying: false };
+  Object.defineProperties(store, {
+    liveBytes: { value: GIB },
+    historyBytes: { get: () => state.historyBytes },
+    historyBytesEver: { get: () => state.historyBytes },
+  });
+  Object.defineProperties(store.reclaimer, {
+    isLoose: { value: true },
+    isToBeCleaned: { get: () => state.isToBeCleaned },
+  });
+  store.reclaimer.clean = async () => {
+    state.isToBeCleaned = false;
+  };
+  store.reclaimer.shrink = async (pause) => {
+    state.isCopying = true;
+    try {
+      for (;;) await pause();
+    } finally {
+      state.isCopying = false;
+    }
+  };
+  const onFailure = (error: unknown) => assert.unreachable(String(error));
+  const parts = { machine, clock: new ProcessClock(time, 0), isBeingRead: never, onFailure };
+  const schedule = new ReclaimSchedule(parts, never, never);
+  const pollAndWait = (waitMs: number) => {
+    schedule.updatePace();
+    schedule.poll();
+    return time.advance(waitMs);
+  };
+  return { schedule, state, pollAndWait };
+}
+
+test("shrinking gives way to the removal when writers have added more than the data and the history's limit", async () => {
+  const { state, pollAndWait } = withEndlessCopy();
+  await pollAndWait(100);
+  Object.assign(state, { historyBytes: 2 * GIB, isToBeCleaned: true });
+  await pollAndWait(100);
+  assert.equal([state.isCopying, state.isToBeCleaned], [true, true]);
+  state.historyBytes += 1;
+  await pollAndWait(100);
+  await pollAndWait(100);
+  assert.equal([state.isCopying, state.isToBeCleaned], [false, false]);
+});
+
+test("shrinking does not start in the gap between two compactions whose removal is overdue", async () => {
+  const { schedule, state, pollAndWait } = withEndlessCopy();
+  schedule.updatePace();
+  Object.assign(state, { historyBytes: 2 * GIB, isToBeCleaned: true });
+  await pollAndWait(1_000);
+  await pollAndWait(60_000);
+  assert.equal([state.isCopying, state.isToBeCleaned], [false, false]);
+  await pollAndWait(100);
+  assert.ok(state.isCopying);
+});
 
 test.run();
