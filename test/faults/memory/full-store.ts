@@ -1,10 +1,11 @@
 /** Fills the store to a size that the manual promises. Each check requires the refusal beyond it, and a restart. */
 import * as assert from "uvu/assert";
-import { KV_KEY_MAX, KV_OPS_MAX, KvConsistency, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { KV_KEY_MAX, KV_OPS_MAX, KvConsistency, KvStatus, type KvV1Client } from "../../../src/kv/gen/kv.ts";
 import { eventually } from "../../support/eventually.ts";
 import { grant, joinQueue, LONG_TTL_MS, newId, newName, requireOk } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
 import { CALLS_IN_FLIGHT, isNoSpace, openSession, statusName, TRANSACTIONS_IN_FLIGHT } from "./fill.ts";
+import type { LimitedServer } from "./limited-server.ts";
 import { MIB } from "./peak-memory.ts";
 import { runPool } from "./pool.ts";
 import { restartAll } from "./recovery.ts";
@@ -78,19 +79,36 @@ async function openSessionsUntilBusy(site: Site, clients: Clients): Promise<numb
   let refusal: Response | undefined;
   const shouldStop = (): boolean => refusal !== undefined;
   await runPool({ count: 2 * SESSIONS, concurrency: CALLS_IN_FLIGHT, shouldStop }, async () => {
-    const response = await openSession(stub);
+    const response = await openSessionPatiently(stub);
     if (response.result.status !== KvStatus.KV_NOT_FOUND) refusal ??= response;
     else if (++sessions % PROGRESS_SESSIONS === 0)
       console.log(`  ${sessions} sessions in ${server.anonymousMib} MiB`);
   });
   assert.ok(refusal, `none of ${sessions} sessions was refused`);
   requireBusy(`${sessions} sessions`, refusal, /sessions/);
-  requireBusy(
-    "a backup",
-    await stub.snapshotOpen({ revision: 0, consistency: KvConsistency.KV_LINEARIZABLE }),
-    /sessions/,
-  );
+  await requireBackupOrRefusal(server, clients);
   return sessions;
+}
+
+/** The measured memory can stop new sessions while their copy still fits. The server must then complete a backup. */
+async function requireBackupOrRefusal(server: LimitedServer, clients: Clients): Promise<void> {
+  const stub = clients.stub(server);
+  const opened = await stub.snapshotOpen({ revision: 0, consistency: KvConsistency.KV_LINEARIZABLE });
+  if (!("ok" in opened.result)) return requireBusy("a backup", opened, /sessions/);
+  const { id, sessions, revision } = opened.result.ok;
+  // Reading the last record closes this snapshot.
+  await stub.snapshotRead({ id, fromSession: sessions, fromRevision: revision });
+  let bytes = 0;
+  for await (const chunk of await clients.kv([server]).snapshot()) bytes += chunk.length;
+  console.log(`  a backup of ${Math.round(bytes / MIB)} MiB completed`);
+}
+
+/** The room for requests shrinks as the memory fills. A refusal for that reason says nothing about sessions. */
+function openSessionPatiently(stub: KvV1Client): Promise<Response> {
+  return eventually("the server has room for the request", async () => {
+    const response: Response = await openSession(stub);
+    return response.result.message?.includes("send fewer at a time") ? undefined : response;
+  });
 }
 
 /** @param quotaMib  a quota to set instead of the default, with a history in the same proportion */
