@@ -75,45 +75,7 @@ const OTHER_LIMITS = [
   },
 ];
 
-export const TEST_EDITS: readonly TestEdit[] = [
-  ...OTHER_LIMITS.map((edit) => ({ cites: "another-limit-waits", ...edit })),
-  {
-    cites: "queues-keep-their-order",
-    file: "test/system/clients/python/test_overload.py",
-    released: "yields_at -= 30",
-    today: "deadline -= 30",
-  },
-  {
-    cites: "queues-keep-their-order",
-    file: "test/system/clients/python/test_overload.py",
-    released: "[await young, await old]",
-    today: "[await old, await young]",
-  },
-  {
-    cites: "queues-keep-their-order",
-    file: "test/kv/client/recipes/update-backlog.test.ts",
-    released: '2);\n    assert.equal(warnings, ["SUNDIAL_UPDATE_STALLED"]);',
-    today: '3);\n    assert.equal(warnings, ["SUNDIAL_UPDATE_STALLED"]);',
-  },
-  ...Object.entries(NEW_RESOURCES).map(([next, rows]) => ({
-    cites: "addition",
-    file: "released/src/kv/protocol/resources.ts",
-    released: next,
-    today: rows + next,
-  })),
-  ...OLDER_STATUS_ROWS.map((row) => ({
-    cites: "status-shows-own-memory",
-    file: "test/cli/kv-client/status.test.ts",
-    released: row,
-    today: `${row}    MEMORY includes mapped files`,
-  })),
-  {
-    cites: "status-shows-own-memory",
-    file: "test/cli/kv-client/status.test.ts",
-    released: "than that of server 2, 3$/",
-    today: "than that of server 2, 3; MEMORY includes mapped files$/",
-  },
-];
+export const TEST_EDITS: readonly TestEdit[] = [];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
 
