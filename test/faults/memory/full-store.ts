@@ -1,7 +1,7 @@
 /** Fills the store to a size that the manual promises. Each check requires the refusal beyond it, and a restart. */
 import * as assert from "uvu/assert";
 import { KV_KEY_MAX, KV_OPS_MAX, KvConsistency, KvStatus, type KvV1Client } from "../../../src/kv/gen/kv.ts";
-import { eventually } from "../../support/eventually.ts";
+import { eventually, HopelessError } from "../../support/eventually.ts";
 import { grant, joinQueue, LONG_TTL_MS, newId, newName, requireOk } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
 import { CALLS_IN_FLIGHT, isNoSpace, openSession, statusName, TRANSACTIONS_IN_FLIGHT } from "./fill.ts";
@@ -106,7 +106,9 @@ async function requireBackupOrRefusal(server: LimitedServer, clients: Clients): 
 /** The room for requests shrinks as the memory fills. A refusal for that reason says nothing about sessions. */
 function openSessionPatiently(stub: KvV1Client): Promise<Response> {
   return eventually("the server has room for the request", async () => {
-    const response: Response = await openSession(stub);
+    const response: Response = await openSession(stub).catch((cause: unknown) => {
+      throw new HopelessError("a request for a new session failed", { cause });
+    });
     return response.result.message?.includes("send fewer at a time") ? undefined : response;
   });
 }
