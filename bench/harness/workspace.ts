@@ -111,3 +111,8 @@ export class Workspace {
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 50 });
   }
 }
+
+export function closedAtExit<T extends Workspace>(workspace: T): T {
+  process.on("exit", () => workspace.close());
+  return workspace;
+}

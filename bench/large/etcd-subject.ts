@@ -57,7 +57,7 @@ export async function etcdSubject(tools: Workspace, memoryMib: number, firstPort
 }
 
 /** Calls etcd's JSON gateway. */
-async function post<T>(
+export async function post<T>(
   address: string,
   path: string,
   body: object,

@@ -5,13 +5,12 @@
  */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { lackOfMemoryCgroup } from "../../test/support/memory-cgroup.ts";
 import { describeMachine, diskReads, ownMemoryBytes } from "../harness/machine.ts";
 import { runProgram } from "../harness/run-program.ts";
 import { formatNumber } from "../harness/table.ts";
 import { findTool } from "../harness/tool.ts";
 import { buildWorkers } from "../harness/workers.ts";
-import { Workspace } from "../harness/workspace.ts";
+import { closedAtExit, Workspace } from "../harness/workspace.ts";
 import { otherBuild } from "../sundial/other-build.ts";
 import { etcdSubject } from "./etcd-subject.ts";
 import { type Measurement, measure } from "./measure.ts";
@@ -23,15 +22,10 @@ import { cachedBytes, diskBytes, evict, loadStore, storeIn } from "./stored-data
 import type { Subject } from "./subject.ts";
 import { Summary } from "./summary.ts";
 import { sundialSubject } from "./sundial-subject.ts";
-import { BLKIO_ROOT, ThrottledWorkspace } from "./throttled-workspace.ts";
+import { requireThrottling, ThrottledWorkspace } from "./throttled-workspace.ts";
 import { runTranscript } from "./transcript.ts";
 
 const QUIET = rest("quiet", "an empty store");
-
-function closedAtExit<T extends Workspace>(workspace: T): T {
-  process.on("exit", () => workspace.close());
-  return workspace;
-}
 
 /** The quiet latency comes from an empty store, because a large store checks its records for minutes after a start. */
 async function measureQuiet(
@@ -130,7 +124,9 @@ async function runSubject(
   summary.add("memory of a server, without files", { value: ownBytes / MIB, unit: "MiB" });
   await attempt(run, "memory", async () => printResult("memory", await describeMemory(run)));
   if (isSundial && options.phases.includes("transcript"))
-    await attempt(run, "transcript", async () => printResult("transcript", await runTranscript(run)));
+    await attempt(run, "transcript", async () =>
+      printResult("transcript", await runTranscript(workspace, cluster.servers)),
+    );
   if (workspace.kills() > 0) throw new Error("a server was killed for lack of memory");
 }
 
@@ -147,9 +143,7 @@ async function subjectNamed(tools: Workspace, name: string, options: Options): P
 }
 
 function requireMachine(): void {
-  const lack = lackOfMemoryCgroup();
-  if (lack !== undefined) throw new Error(lack);
-  if (!existsSync(BLKIO_ROOT)) throw new Error(`limiting reads needs cgroup v1; ${BLKIO_ROOT} is missing`);
+  requireThrottling();
   if (findTool("fincore") === undefined) throw new Error("fincore is missing; install util-linux-extra");
 }
 
@@ -171,7 +165,7 @@ async function main(): Promise<void> {
     await buildWorkers(tools);
     const subject = await subjectNamed(tools, name, options);
     const workspace = closedAtExit(new ThrottledWorkspace(subject.memoryMib * MIB, keep));
-    const summary = new Summary(subject);
+    const summary = new Summary("large", subject);
     summaries.push(summary);
     await runSubject(tools, workspace, subject, options, summary).catch(reportFailure);
     if (keep !== undefined)
@@ -179,10 +173,7 @@ async function main(): Promise<void> {
     await workspace.remove();
     tools.close();
   }
-  if (options.json === undefined) return;
-  const results = summaries[0]!.comparedWith(summaries[1]);
-  const measured = summaries.map(({ settings }) => settings);
-  writeFileSync(options.json, JSON.stringify({ results, measured, missing: [] }, null, 2));
+  if (options.json !== undefined) writeFileSync(options.json, Summary.toJson(summaries));
 }
 
 await main().catch(reportFailure);

@@ -1,13 +1,21 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { lackOfMemoryCgroup } from "../../test/support/memory-cgroup.ts";
 import type { Running } from "../harness/workspace.ts";
 import { LimitedWorkspace } from "../size/limited-workspace.ts";
 
-export const BLKIO_ROOT = "/sys/fs/cgroup/blkio";
+const BLKIO_ROOT = "/sys/fs/cgroup/blkio";
 /** The speed of a cloud's standard volume. */
 const READ_BYTES_PER_SECOND = 125_000_000;
 const READS_PER_SECOND = 3_000;
+
+/** @throws Error if this machine cannot limit a server's memory and reads */
+export function requireThrottling(): void {
+  const lack = lackOfMemoryCgroup();
+  if (lack !== undefined) throw new Error(lack);
+  if (!existsSync(BLKIO_ROOT)) throw new Error(`limiting reads needs cgroup v1; ${BLKIO_ROOT} is missing`);
+}
 
 /** A workspace in which each server has its own limits on memory and on disk reads. It needs cgroup v1. */
 export class ThrottledWorkspace extends LimitedWorkspace {

@@ -1,8 +1,10 @@
 import { join } from "node:path";
+import type { KvCluster } from "../harness/kv-cluster.ts";
 import { runProgram } from "../harness/run-program.ts";
 import { formatNumber } from "../harness/table.ts";
 import { ROOT } from "../harness/workers.ts";
-import { type Run, secondsSince } from "./phases.ts";
+import type { Workspace } from "../harness/workspace.ts";
+import { secondsSince } from "./phases.ts";
 
 const EXPECTED = "OK (replicated to 3 nodes)\nHello World\nHello World\n";
 
@@ -10,7 +12,7 @@ const EXPECTED = "OK (replicated to 3 nodes)\nHello World\nHello World\n";
  * Runs the README's failover, with the leader in the place of server 1. That server stays down.
  * @throws Error if a command fails, or prints something else than the README shows
  */
-export async function runTranscript({ workspace, cluster: { servers } }: Run): Promise<string> {
+export async function runTranscript(workspace: Workspace, servers: KvCluster): Promise<string> {
   const leader = await servers.leader();
   const addresses = servers.addresses.split(",");
   const kvClient = (offset: number, ...args: string[]): Promise<string> => {

@@ -15,6 +15,7 @@ import {
   VALUE_BYTES,
 } from "../harness/kv-cluster.ts";
 import { cpuSeconds, ownMemoryBytes } from "../harness/machine.ts";
+import { poll } from "../harness/poll.ts";
 import { ServerGroup } from "../harness/server-group.ts";
 import { ROOT } from "../harness/workers.ts";
 import type { Workspace } from "../harness/workspace.ts";
@@ -74,6 +75,18 @@ export class SundialCluster extends ServerGroup<RealServer> implements KvCluster
 
   get addresses(): string {
     return this.servers.map(({ port }) => `127.0.0.1:${port}`).join();
+  }
+
+  /** Restarts a server with another build, and waits until it has applied the writes that it has missed. */
+  async upgrade(server: number, root: string, timeoutMs: number): Promise<void> {
+    const member = this.servers[server]!;
+    await this.end(server, "SIGTERM");
+    member.executable = join(root, "bin", "kv_server");
+    this.restart(server);
+    const { header } = await this.servers[await this.leader(timeoutMs)]!.status();
+    await poll(`${member.name} catches up`, timeoutMs, async () =>
+      (await member.status()).header.revision >= header.revision ? true : undefined,
+    );
   }
 
   /** @throws Error when a call fails */

@@ -9,8 +9,9 @@
 //	etcd-load jobs   --endpoints=… JSON
 //	etcd-load leases --endpoints=… JSON
 //	etcd-load large  --endpoints=… JSON
+//	etcd-load aged   --endpoints=… JSON
 //
-// All but probe, work, fairness and large print one JSON value.
+// All but probe, work, fairness, large and aged print one JSON value.
 package main
 
 import (
@@ -43,6 +44,7 @@ var commands = map[string]command{
 	"jobs":     runJobs,
 	"leases":   runLeases,
 	"large":    runLarge,
+	"aged":     runAged,
 }
 
 func parse(name string, args []string) (settings, error) {
@@ -61,7 +63,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be check, leader, backup, probe, work, fairness, jobs, leases or large")
+		return fmt.Errorf("the first argument must be check, leader, backup, probe, work, fairness, jobs, leases, large or aged")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {

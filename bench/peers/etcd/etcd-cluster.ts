@@ -59,7 +59,10 @@ export class EtcdCluster extends ServerGroup<EtcdServer> implements KvCluster {
   }
 
   /** The client for `runWork`, `prepareClient`, a `JobsPlan` or a `LeasesPlan`. */
-  worker(address: string, command: "work" | "fairness" | "jobs" | "leases" | "large" = "work"): string[] {
+  worker(
+    address: string,
+    command: "work" | "fairness" | "jobs" | "leases" | "large" | "aged" = "work",
+  ): string[] {
     return [this.loadProgram, command, `--endpoints=${address}`];
   }
 
