@@ -43,14 +43,14 @@ export class Arena {
     return ref;
   }
 
-  /** Frees a ref. */
+  /** Frees an item, or its end. */
   release(ref: number, units: number): void {
     this.holes.add(ref, units);
   }
 
-  /** Copies an item to `target`, and returns its ref there. */
-  copyTo(target: Arena, ref: number, units: number): number {
-    const copy = target.allocate(units);
+  /** Copies an item to `target`, and returns its ref there. The copy can be given more room. */
+  copyTo(target: Arena, ref: number, units: number, allocatedUnits: number = units): number {
+    const copy = target.allocate(allocatedUnits);
     const source = this.words[chunkOf(ref)]!;
     const destination = target.words[chunkOf(copy)]!;
     const from = 2 * unitOf(ref);

@@ -1,8 +1,16 @@
 import type { Arena } from "./arena.ts";
 import { chunkOf, unitOf } from "./ref.ts";
 
-/** The maximum number of revisions in a block. Capacities double from 1, since most keys change at most once. */
+/** The maximum number of revisions in a block. */
 const CAPACITY_MAX = 1024;
+
+/**
+ * Returns the capacity of a block for this many revisions. With its header, the block has an even number of units, because
+ * the arena cannot reuse a single unit.
+ */
+function capacityFor(count: number): number {
+  return Math.min(CAPACITY_MAX, (count + (count >>> 2)) | 1);
+}
 
 /**
  * The earlier revisions of keys, in blocks outside V8's heap. A chain is addressed by the ref of its newest
@@ -10,6 +18,8 @@ const CAPACITY_MAX = 1024;
  *
  * A block has an eight-byte header: the ref of the previous block, a 16-bit capacity and a 16-bit count.
  * The revisions follow as doubles, oldest first. A negative revision is a deletion.
+ *
+ * Blocks grow and shrink with their contents, so a key's memory depends on its retained history, and not on its age.
  */
 export class ChangeChains {
   private readonly arena: Arena;
@@ -20,12 +30,10 @@ export class ChangeChains {
 
   /** Appends a revision, and returns the new chain. */
   push(chain: number, revision: number): number {
-    const count = chain === 0 ? 0 : this.countOf(chain);
-    const capacity = chain === 0 ? 0 : this.capacityOf(chain);
-    const block = count < capacity ? chain : this.newBlock(chain, Math.min(CAPACITY_MAX, capacity * 2 || 1));
-    const filled = block === chain ? count : 0;
-    this.arena.numbers[chunkOf(block)]![unitOf(block) + 1 + filled] = revision;
-    this.setCount(block, filled + 1);
+    const block = this.withRoom(chain);
+    const count = this.countOf(block);
+    this.arena.numbers[chunkOf(block)]![unitOf(block) + 1 + count] = revision;
+    this.setSize(block, this.capacityOf(block), count + 1);
     return block;
   }
 
@@ -76,7 +84,7 @@ export class ChangeChains {
     return replaced;
   }
 
-  /** Frees the blocks that hold only revisions before `revision`, and returns the remaining chain. */
+  /** Drops the revisions before `revision`, and returns the remaining chain. */
   forgetBefore(chain: number, revision: number): number {
     let newer = 0;
     for (let block = chain; block !== 0; block = this.before(block)) {
@@ -87,6 +95,7 @@ export class ChangeChains {
         this.arena.words[chunkOf(newer)]![unitOf(newer) * 2] = 0;
         return chain;
       }
+      this.trim(block, revision);
       newer = block;
     }
     return chain;
@@ -110,6 +119,34 @@ export class ChangeChains {
       copy = ref;
     }
     return copy;
+  }
+
+  /** Returns the chain with room for another revision in its newest block. */
+  private withRoom(chain: number): number {
+    if (chain === 0) return this.newBlock(0, 1);
+    const count = this.countOf(chain);
+    if (count < this.capacityOf(chain)) return chain;
+    if (count >= CAPACITY_MAX) return this.newBlock(chain, CAPACITY_MAX);
+    const capacity = capacityFor(count + 1);
+    const block = this.arena.copyTo(this.arena, chain, 1 + count, 1 + capacity);
+    this.arena.release(chain, 1 + count);
+    this.setSize(block, capacity, count);
+    return block;
+  }
+
+  /** Drops a block's revisions before `revision`, and frees the room that it no longer needs. At least one must remain. */
+  private trim(block: number, revision: number): void {
+    const numbers = this.arena.numbers[chunkOf(block)]!;
+    const first = unitOf(block) + 1;
+    let dropped = 0;
+    while (Math.abs(numbers[first + dropped]!) < revision) dropped += 1;
+    if (dropped === 0) return;
+    const count = this.countOf(block) - dropped;
+    for (let at = first; at < first + count; at++) numbers[at] = numbers[at + dropped]!;
+    const oldCapacity = this.capacityOf(block);
+    const capacity = Math.min(oldCapacity, capacityFor(count));
+    if (capacity < oldCapacity) this.arena.release(block + 1 + capacity, oldCapacity - capacity);
+    this.setSize(block, capacity, count);
   }
 
   private releaseFrom(chain: number): void {
@@ -144,9 +181,7 @@ export class ChangeChains {
     return this.arena.words[chunkOf(block)]![unitOf(block) * 2 + 1]! & 0xffff;
   }
 
-  private setCount(block: number, count: number): void {
-    const words = this.arena.words[chunkOf(block)]!;
-    const at = unitOf(block) * 2 + 1;
-    words[at] = (words[at]! & 0xffff_0000) | count;
+  private setSize(block: number, capacity: number, count: number): void {
+    this.arena.words[chunkOf(block)]![unitOf(block) * 2 + 1] = (capacity << 16) | count;
   }
 }

@@ -111,6 +111,24 @@ test("of a key that changed often each revision is found, and those are told tha
   assert.is(index.valueAt(ref, 17_999), 17_998);
 });
 
+test("the memory of keys that keep changing depends on their retained history, and not on their age", () => {
+  const index = new KeyIndex();
+  const keys = Array.from({ length: 2_000 }, (_, at) => keyOf(at));
+  let revision = 0;
+  const bytesAfter = (rounds: number): number => {
+    for (let round = 0; round < rounds; round++) {
+      for (const key of keys) change(index, key, ++revision, 2);
+      index.forgetReplacedUpTo(revision - 10 * keys.length);
+    }
+    return index.bytes;
+  };
+  const young = bytesAfter(15);
+  const old = bytesAfter(150);
+  assert.ok(old < 1.2 * young, `${old} bytes after ${young}`);
+  const oldest = revision - 10 * keys.length;
+  assert.is(index.valueAt(index.find(keys.at(-1)!), oldest), oldest);
+});
+
 test("the index takes as much memory as it says, and what was forgotten is used again", () => {
   const before = arrayBytes();
   const index = new KeyIndex();
