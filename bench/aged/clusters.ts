@@ -26,6 +26,8 @@ export interface History {
 
 export interface AgedCluster {
   readonly servers: LargeCluster["servers"];
+  /** The most bytes of values in one transaction of the bulk load. */
+  readonly batchBytes: number;
   /** Returns the command line of the client for an `AgedJob`. */
   client(): Promise<string[]>;
   /** Returns the state of the history. Call it often while `job` runs, and once afterwards. */
@@ -36,6 +38,7 @@ export function agedSundial(servers: SundialCluster): AgedCluster {
   const addresses = servers.addresses.split(",");
   return {
     servers,
+    batchBytes: 1 << 20,
     async client() {
       const leaderFirst = new Set([addresses[await servers.leader()], ...addresses]);
       return [process.execPath, ...workerArgs("aged-client", [[...leaderFirst].join()])];
@@ -69,6 +72,8 @@ export async function agedEtcd(cluster: LargeCluster): Promise<AgedCluster> {
   const polls = [{ revision: 1, bytes: 0 }];
   return {
     servers,
+    // etcd keeps thousands of log entries in memory, whatever their size.
+    batchBytes: 10_000,
     client: async () => servers.worker(await leaderOf(cluster), "aged"),
     async pollHistory({ kind, batchKeys, valueBytes }) {
       const revision = await cluster.revision(address);

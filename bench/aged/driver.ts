@@ -1,18 +1,19 @@
 import { prepareClient } from "../harness/fairness-client.ts";
 import { sleep } from "../harness/poll.ts";
 import type { Workspace } from "../harness/workspace.ts";
-import { MIB } from "../large/plan.ts";
 import type { AgedCluster } from "./clusters.ts";
 import type { AgedJob, AgedResult, Shape } from "./plan.ts";
 
 const POLL_MS = 500;
 const BATCH_KEYS_MAX = 100;
-const STEADY_MS = 20_000;
+/** The warm-up lets the servers compile their reads, and brings the values into the page cache. */
+const STEADY_TIMES = { warmUpMs: 45_000, steadyMs: 20_000 };
 
 /** Runs the jobs of one shape against a cluster, and follows its history. */
 export class Driver {
   /** The number of compactions so far. */
   compactions = 0;
+  historyBytes = 0;
   /** The largest history since the last job began. */
   peakHistoryBytes = 0;
   private readonly workspace: Workspace;
@@ -41,8 +42,8 @@ export class Driver {
   /** Runs a job until it ends by itself, or else for as long as `meanwhile` takes. */
   async run(kind: AgedJob["kind"], meanwhile?: (job: AgedJob) => Promise<void>): Promise<AgedResult> {
     const { shape } = this;
-    const batchKeys = Math.min(BATCH_KEYS_MAX, Math.floor(MIB / shape.valueBytes));
-    const job: AgedJob = { ...shape, kind, batchKeys, firstNumber: this.nextNumber, steadyMs: STEADY_MS };
+    const batchKeys = Math.min(BATCH_KEYS_MAX, Math.ceil(this.cluster.batchBytes / shape.valueBytes));
+    const job: AgedJob = { ...shape, kind, batchKeys, firstNumber: this.nextNumber, ...STEADY_TIMES };
     const client = await prepareClient<AgedResult>(this.workspace, await this.cluster.client(), job);
     this.peakHistoryBytes = 0;
     client.start();
@@ -58,6 +59,7 @@ export class Driver {
 
   private async poll(job: AgedJob): Promise<void> {
     const { bytes, oldestRevision } = await this.cluster.pollHistory(job);
+    this.historyBytes = bytes;
     this.peakHistoryBytes = Math.max(this.peakHistoryBytes, bytes);
     if (oldestRevision <= this.oldestRevision) return;
     this.oldestRevision = oldestRevision;

@@ -45,6 +45,7 @@ export async function measureAged(run: Run, limitSeconds: number, report: Report
   report("compactions measured", driver.compactions - before, "count");
   report("largest history", driver.peakHistoryBytes / MIB, "MiB");
   await measureSteady(run, report);
+  report("history at the end", driver.historyBytes / MIB, "MiB");
   const sizes = await Promise.all(cluster.servers.dataDirs.map((path) => diskBytes(workspace, path)));
   report("data directory", Math.max(...sizes) / MIB, "MiB");
   return rate;

@@ -35,6 +35,8 @@ export interface AgedJob extends Shape {
   readonly batchKeys: number;
   /** The number of puts that earlier jobs have started. New keys are numbered from here. */
   readonly firstNumber: number;
+  /** `steady` makes calls for `warmUpMs`, and then measures them for `steadyMs`. */
+  readonly warmUpMs: number;
   readonly steadyMs: number;
 }
 

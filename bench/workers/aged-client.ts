@@ -81,8 +81,10 @@ const JOBS: Record<AgedJob["kind"], () => Promise<void>> = {
   bulk: () => inLoops(BULK_WRITERS, hasInput, putBatch),
   writers: () => inLoops(WRITERS, hasInput, put),
   async steady() {
-    const calls = await runOpenLoop(job.steadyMs, (number) => attempt(number % 2 === 0 ? put : get));
-    for (const { finishedMs } of calls) noteLatency(finishedMs);
+    const calls = await runOpenLoop(job.warmUpMs + job.steadyMs, (number) =>
+      attempt(number % 2 === 0 ? put : get),
+    );
+    for (const { finishedMs } of calls.slice(job.warmUpMs)) noteLatency(finishedMs);
   },
 };
 

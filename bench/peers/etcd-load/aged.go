@@ -20,8 +20,8 @@ const (
 
 // agedJob is the AgedJob of aged/plan.ts, with its progress. Its pattern is always "overwrite".
 type agedJob struct {
-	Kind                                  string
-	Keys, ValueBytes, BatchKeys, SteadyMs int
+	Kind                                            string
+	Keys, ValueBytes, BatchKeys, WarmUpMs, SteadyMs int
 
 	etcd        *client
 	value       string
@@ -65,10 +65,10 @@ func (j *agedJob) attempt(ctx context.Context, due time.Time, call op) {
 	}
 }
 
-func (j *agedJob) callSteadily(ctx context.Context) {
+func (j *agedJob) callSteadily(ctx context.Context, ms int) {
 	var running sync.WaitGroup
 	first := time.Now()
-	for number := 0; number < j.SteadyMs; number++ {
+	for number := 0; number < ms; number++ {
 		due := first.Add(time.Duration(number) * time.Millisecond)
 		call := opGet(agedKey(rand.Intn(j.Keys)))
 		if number%2 == 0 {
@@ -110,7 +110,9 @@ func runAged(ctx context.Context, s settings) (any, error) {
 			j.attempt(ctx, time.Now(), opPut(agedKey(rand.Intn(j.Keys)), j.value))
 		})
 	case "steady":
-		j.callSteadily(ctx)
+		j.callSteadily(ctx, j.WarmUpMs)
+		j.latenciesMs = nil
+		j.callSteadily(ctx, j.SteadyMs)
 	}
 	seconds := time.Since(start).Seconds()
 	calls := len(j.latenciesMs)
