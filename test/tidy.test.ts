@@ -71,6 +71,7 @@ const STORE = [
   "native/store/format",
   "native/store/index",
   "native/store/lmdb",
+  "native/store/removal",
 ];
 const NODE = [
   "native/node",
@@ -118,6 +119,14 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "native/store/cold": ["protocol/model", "record-format", "native/store/format"],
     "native/store/index": ["platform", "protocol", "record-format", "native/store/format"],
     "native/store/lmdb": ["platform", ...PROTOCOL, "record-format", "native/store/format"],
+    "native/store/removal": [
+      "platform",
+      "record-format",
+      "native/store",
+      "native/store/cold",
+      "native/store/format",
+      "native/store/index",
+    ],
     "native/store": [
       "platform",
       ...PROTOCOL,
@@ -126,6 +135,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
       "native/store/cold",
       "native/store/format",
       "native/store/index",
+      "native/store/removal",
     ],
     "native/state": [
       "platform",

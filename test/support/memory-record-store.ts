@@ -22,6 +22,8 @@ export class MemoryRecordStore implements RecordStore {
   readonly path = "memory";
   /** Called when a write has taken effect, and nobody has heard of it yet: a moment to crash. */
   onWritten: () => void = () => {};
+  /** Called after a commit of cleaning or purging, with the records that it has removed. */
+  onRemoved: (items: readonly Uint8Array[]) => void = () => {};
   /** The free space of the volume. A write of more bytes of records fails. */
   freeBytes: () => number = () => Number.POSITIVE_INFINITY;
   private readonly durable: Durable = { records: new Map(), stateItems: new Map(), meta: undefined };
@@ -216,11 +218,13 @@ export class MemoryRecordStore implements RecordStore {
     for (let revision = writes.firstRevision; revision <= writes.lastRevision; revision++) {
       this.set(revision, writes.recordAt(revision));
     }
+    const items = writes.removed?.flatMap((revision) => records.get(revision) ?? []);
     for (const revision of writes.removed ?? []) if (records.delete(revision)) this.removed += 1;
     for (const [id, state] of writes.stateItems) {
       if (state === null) stateItems.delete(id);
       else stateItems.set(id, state.slice());
     }
     this.durable.meta = writes.meta;
+    if (items !== undefined) this.onRemoved(items);
   }
 }

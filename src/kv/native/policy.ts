@@ -253,7 +253,7 @@ assertPolicy(
 /** A checkpoint is due after this many bytes of changes. It is also due if an oversized log cannot be trimmed. */
 export const CHECKPOINT_DUE_BYTES: number = 16 << 20;
 /**
- * A checkpoint is always due at this share of the backlog's limit. While compacted history awaits removal, it replaces
+ * A checkpoint is always due at this share of the backlog's limit. While the removal of history is behind, it replaces
  * `CHECKPOINT_DUE_BYTES`. Back-to-back checkpoints would leave no time for the removal, and the disk would fill up.
  */
 export const CHECKPOINT_BACKLOG_SHARE: number = 1 / 2;
@@ -288,6 +288,8 @@ assertPolicy(
 
 // Disk space
 
+/** The page size of a new store. Records of 1 kB would leave a fifth of each 4 KiB page empty. */
+export const STORE_PAGE_BYTES: number = 8 << 10;
 /** How often a server measures the room on its disk. */
 export const ROOM_MEASURE_MS = 1_000;
 /** The shortest time between two requests of the leader for its voters' room. */
@@ -344,14 +346,19 @@ export const HISTORY_KEPT_SHARE: number = 3 / 4;
 export const HISTORY_SPARED_SHARE: number = 1 / 4;
 /** The fraction by which the number of changes may exceed its limit, so that history is compacted in few steps. */
 export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
-/** How many old records are removed for each new change. It is more than one, so that history shrinks. */
-export const CLEANING_PACE = 1.25;
-/** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
-export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
-/** The least history that throttled writers may add for each step of the removal. A step may find nothing to remove. */
-export const THROTTLE_STEP_BYTES_MIN: number = 4 << 10;
-/** The most further steps for which writers wait after a write that has added more history than they were allowed. */
-export const THROTTLE_OWED_STEPS_MAX = 8;
+/** The most records that one pass removes. Their list takes 4 MiB. Shorter passes would rewrite a page more often. */
+export const REMOVAL_LIST_RECORDS: number = 1 << 19;
+/** The most records, and about the most bytes, that one commit removes. Checking them takes a few milliseconds. */
+export const REMOVAL_STEP_RECORDS = 1_000;
+export const REMOVAL_STEP_BYTES: number = 4 << 20;
+/** The share of the time that the removal takes beside clients, while it has no debt. */
+export const REMOVAL_TIME_SHARE_MIN: number = 1 / 32;
+/** The limit of the removal's debt, as a share of the history's limit. It is clamped between the next two values. */
+export const DEBT_LIMIT_SHARE: number = 1 / 4;
+/** Writers can add this much between a compaction and the checkpoint from which its history can be removed. */
+export const DEBT_BYTES_MIN: number = 32 << 20;
+/** The limit of the debt if the history has a large limit, or none. */
+export const DEBT_BYTES_MAX: number = 256 << 20;
 /** The memory that is budgeted for a lease: its row, its index entries, and its copies in a checkpoint or snapshot. */
 export const LEASE_MEMORY_BYTES = 110;
 /** The part of that memory for a lease's copy in a snapshot. */
@@ -363,7 +370,6 @@ assertPolicy(
   HISTORY_SPARED_SHARE < HISTORY_KEPT_SHARE && HISTORY_KEPT_SHARE < 1,
   "a compaction makes room below the limit",
 );
-assertPolicy(CLEANING_PACE > 1, "compacted history is removed faster than it grows");
 assertPolicy(HOUSEKEEPING_MS < KV_LEASE_MIN_MS, "the log time is recorded within the shortest TTL");
 
 // Searches of the history by key
@@ -414,11 +420,6 @@ export const COLD_CALLS_EACH = 8;
 export const COLD_CALLS_MAX = 4_096;
 /** How long loaded records are kept for a connection that cannot take its response. */
 export const COLD_UNCLAIMED_MS = 250;
-/** The records that one transaction removes from a cold store. Checkpoints wait while their pages are loaded. */
-export const COLD_REMOVED_RECORDS = 128;
-/** While the removal is behind, its transactions grow up to this many records, as long as each takes less than this time. */
-export const COLD_REMOVED_RECORDS_MAX = 1_000;
-export const COLD_REMOVAL_MS = 250;
 
 assertPolicy(COLD_BULK_READS_EACH < COLD_BULK_READS, "one connection cannot delay the ranges of all others");
 

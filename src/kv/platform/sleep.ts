@@ -24,3 +24,8 @@ export function sleep(
     const stopListening = signal && onAbort(signal, wake);
   });
 }
+
+/** Resolves when the event loop has handled the input that is pending. */
+export function endOfTurn(clock: Pick<Clock, "endOfTurn">): Promise<void> {
+  return new Promise((resolve) => clock.endOfTurn(resolve));
+}

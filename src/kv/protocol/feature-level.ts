@@ -6,7 +6,7 @@ import { KvStatus } from "../gen/kv.ts";
  *
  *     1   release 0.1.0
  *     2   the longest-idle sessions are archived, which allows many more sessions (`native/state/sessions.ts`)
- *     3   history is compacted (`native/store/history-cleaner.ts`)
+ *     3   history is compacted (`native/store/removal/history-cleaner.ts`)
  *     4   transactions, which change several keys at once (`native/state/transactions.ts`)
  *     5   leases and locks (`native/state/leases.ts`, `native/state/locks.ts`)
  *     6   release 0.2.0: permissions; a write records which version of them authorized it (`model/access.ts`)

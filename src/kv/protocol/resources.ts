@@ -34,6 +34,7 @@ export type ResourceName =
   | "key_memory"
   | "held_key_memory"
   | "history"
+  | "history_debt"
   | "stamps"
   | "leases"
   | "lease_memory"
@@ -172,6 +173,11 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
     isSlowToRead: true,
   },
   history: { title: "history", unit: "bytes", isShared: true, isNormallyFull: true },
+  history_debt: {
+    title: "history that it is late in removing",
+    unit: "bytes",
+    advice: "if this lasts while no backup is being saved, give the server a faster disk, or write less",
+  },
   stamps: { title: "times and authors of changes", unit: "bytes", isShared: true, isSlowToRead: true },
   leases: { title: "leases", unit: "count", advice: FEWER_LEASES, isShared: true },
   lease_memory: {

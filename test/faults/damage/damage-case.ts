@@ -1,5 +1,6 @@
 import { readdirSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import { STORE_PAGE_BYTES as PAGE_BYTES } from "../../../src/kv/native/policy.ts";
 import { flipBit } from "../../support/files.ts";
 import { readSegment } from "../../support/log-files.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
@@ -24,7 +25,6 @@ export interface Damage {
 type Chance = () => number;
 
 /** Of LMDB's file. */
-const PAGE_BYTES = 4096;
 const META_BYTES = 200;
 const PAGE_HEADER_BYTES = 24;
 const SEGMENT_HEADER_BYTES = 80;

@@ -149,9 +149,10 @@ export class RareWatch {
     const receiveSnapshot = store.receiveSnapshot.bind(store);
     const { reclaimer } = store;
     const clean = reclaimer.clean.bind(reclaimer);
-    reclaimer.clean = async () => {
-      await clean();
+    reclaimer.clean = async (mayRemove) => {
+      const removedBytes = await clean(mayRemove);
       this.sightings.saw("what was compacted gives its room back");
+      return removedBytes;
     };
     const housekeeper = node["housekeeper"];
     const write = housekeeper["write"].bind(housekeeper);

@@ -7,6 +7,7 @@ import { endOfPrefix } from "../../../src/kv/protocol/key-prefix.ts";
 import { checkLinearizability } from "../../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../../support/histories/check-revisions.ts";
 import { LeadershipWatch } from "../../support/leadership-watch.ts";
+import { removalViolation } from "../../support/removal-rules.ts";
 import { SimulatedCluster, TIMES } from "../../support/simulated/cluster.ts";
 import { SimulatedHistory } from "../../support/simulated/history.ts";
 import { CALM } from "../../support/simulated/network.ts";
@@ -155,6 +156,10 @@ export class Simulation {
     new RareWatch(server, node, state, this.sightings);
     const { machine } = state;
     addCostlyAssertions(machine);
+    server.records.onRemoved = (items) => {
+      const violation = removalViolation(server.records, items);
+      if (violation !== undefined) this.violations.add(`server ${server.id}: ${violation}`);
+    };
     this.watchCheckpoints(server, machine);
     this.model.watch(server.id, machine, () => this.operator.isWhole(server));
     server.onFinding = (message) => {

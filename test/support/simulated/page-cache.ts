@@ -84,8 +84,14 @@ export class SimulatedPageCache implements RecordLoader {
     return through;
   }
 
-  loadForRemoval(revisions: readonly number[], turn: DiskTurn): Promise<void> {
-    return this.loadRecords(revisions, turn);
+  async loadForRemoval(revisions: readonly number[], limitBytes: number, turn: DiskTurn): Promise<number> {
+    let count = 0;
+    for (let bytes = 0; count < revisions.length && bytes < limitBytes; count++)
+      bytes += this.records.view(revisions[count]!)?.length ?? 0;
+    // As on a real disk, scattered records can end the batch earlier.
+    count = Math.max(1, Math.ceil(count * this.parts.random()));
+    await this.loadRecords(revisions.slice(0, count), turn);
+    return count;
   }
 
   loadStateItems(turn: DiskTurn): Promise<void> {

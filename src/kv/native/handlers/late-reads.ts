@@ -49,6 +49,8 @@ export function readerOf({ budget, peer }: KvContext): Reader {
  * client that does not read its responses costs neither memory nor disk reads.
  */
 export class LateReads {
+  /** The number of reads since the start. */
+  count = 0;
   /** The number of calls that were refused because the queue was full, or too slow. */
   private refusals = 0;
   private readonly parts: LateReadsParts;
@@ -75,6 +77,7 @@ export class LateReads {
     read: () => Result | EncodedResult,
     diskReader?: Reader,
   ): LateResult<Result | BusyAnswer> {
+    this.count += 1;
     let call: ColdCall | undefined;
     return new LateResult<Result | BusyAnswer>(() => {
       try {

@@ -1,4 +1,11 @@
-import { KvConsistency, type KvSnapshotOpenRes, type KvSnapshotReadRes, KvStatus } from "../../gen/kv.ts";
+import type { LateResult } from "../../../oncrpc/late-result.ts";
+import {
+  KvConsistency,
+  type KvSnapshotOpenRes,
+  type KvSnapshotReadArgs,
+  type KvSnapshotReadRes,
+  KvStatus,
+} from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
@@ -10,7 +17,7 @@ import type { LateReads } from "./late-reads.ts";
 export interface SnapshotAnswerParts extends AnswerHeaderParts {
   readonly machine: Pick<StateMachine, "revision">;
   readonly late: LateReads;
-  readonly snapshots: Pick<ClientSnapshots, "openNow" | "read" | "history">;
+  readonly snapshots: Pick<ClientSnapshots, "openNow" | "seek" | "read" | "history">;
 }
 
 const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
@@ -24,6 +31,11 @@ export function snapshotAnswers(
   parts: SnapshotAnswerParts,
 ): Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> {
   const { machine, snapshots } = parts;
+  const read = (args: KvSnapshotReadArgs): KvSnapshotReadRes => {
+    const ok = snapshots.read(args);
+    if (ok === "unexplained") return { header: answerHeader(parts), result: CLIENT_TOO_OLD };
+    return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
+  };
   return {
     snapshotOpen: async ({ revision, consistency }): Promise<KvSnapshotOpenRes> => {
       // Return a retryable status: another server has the revision, or this one soon will.
@@ -39,18 +51,10 @@ export function snapshotAnswers(
       const ok = snapshots.history(id);
       return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
     },
-    snapshotRead: (args, context) =>
-      parts.late.answer(
-        context,
-        (): KvSnapshotReadRes => {
-          const ok = snapshots.read(args);
-          if (ok === "unexplained") return { header: answerHeader(parts), result: CLIENT_TOO_OLD };
-          return {
-            header: answerHeader(parts),
-            result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok },
-          };
-        },
-        BACKGROUND,
-      ),
+    snapshotRead: (args, context) => {
+      const answer = (from: KvSnapshotReadArgs): LateResult<KvSnapshotReadRes> =>
+        parts.late.answer(context, () => read(from), BACKGROUND);
+      return snapshots.seek(args)?.then(answer) ?? answer(args);
+    },
   };
 }

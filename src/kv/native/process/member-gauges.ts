@@ -4,6 +4,7 @@ import { withinMemory } from "../../protocol/limit-sources.ts";
 import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import type { LateReads } from "../handlers/late-reads.ts";
 import type { Log } from "../log/log.ts";
+import type { HistoryDebt } from "../node/background/history-debt.ts";
 import type { LeaseCapacity } from "../node/lease-capacity.ts";
 import type { WriteQueue } from "../node/write-queue.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
@@ -16,6 +17,7 @@ export interface MemberGaugeParts {
   readonly log: Log;
   readonly writes: WriteQueue;
   readonly snapshots: ClientSnapshots;
+  readonly debt: HistoryDebt;
   readonly late: LateReads;
   readonly diskWaits: DiskWaits;
   readonly leaseCapacity: LeaseCapacity;
@@ -41,6 +43,7 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
     }),
     held_key_memory: () => useOfHeldKeys(parts.heldKeys()),
     history: () => ({ used: machine.store.historyBytes, limit: limitOf(machine, KV_HISTORY_BYTES) }),
+    history_debt: () => ({ used: parts.debt.bytes, limit: parts.debt.limitBytes }),
     stamps: () => ({ used: machine.stamps.table.closedBytes }),
     leases: () => leaseCapacity.leases,
     lease_memory: () => leaseCapacity.memory,

@@ -258,6 +258,7 @@ export class Member implements KnownRights {
     return memberGauges({
       ...this.options,
       keyLimitBytes,
+      debt: this.checkpointer.reclaiming.debt,
       writes,
       snapshots,
       leaseCapacity,
@@ -450,6 +451,7 @@ export class Member implements KnownRights {
       backlogLimitBytes,
       room: this.room,
       ...keeping,
+      readCount: () => this.late.count,
       wake: this.wake,
       closeIdleSnapshots: () => {
         source.closeIdle();

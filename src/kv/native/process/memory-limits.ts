@@ -39,16 +39,19 @@ export function leaseLimitBytes(
 }
 
 /**
- * Charges a store's record cache and its backlog to the account.
+ * Charges a store's record cache and its backlog to the account. The backlog's share includes the lists of records to remove.
  * @returns a function that returns the backlog's limit as of the account's last check
  */
 export function chargeStore(
   account: MemoryAccount,
-  store: { readonly uncheckpointedBytes: number },
+  store: { readonly uncheckpointedBytes: number; readonly reclaimer: { readonly memoryBytes: number } },
   { cacheBytes, backlogBytes }: MemoryLimits,
 ): () => number {
   account.open("recordCache", () => cacheBytes);
-  const share = account.open("backlog", () => BACKLOG_COPIES * store.uncheckpointedBytes);
+  const share = account.open(
+    "backlog",
+    () => BACKLOG_COPIES * store.uncheckpointedBytes + store.reclaimer.memoryBytes,
+  );
   const currentLimit = (): number => Math.min(Math.floor(share.limitBytes / BACKLOG_COPIES), backlogBytes);
   let limitBytes = currentLimit();
   account.onCheck(() => {

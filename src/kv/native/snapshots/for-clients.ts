@@ -5,6 +5,7 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
+import { endOfTurn } from "../../platform/sleep.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
 import { revisionOf } from "../../record-format/record-codec.ts";
@@ -54,10 +55,9 @@ const FULL: NoSnapshot = {
   message:
     "the disk is full, so the latest writes cannot be checkpointed; kv_client snapshot save --serializable saves an earlier state",
 };
-const UNCLEAN: NoSnapshot = {
+const LOADING: NoSnapshot = {
   status: KvStatus.KV_BUSY,
-  message:
-    "this server is still removing history that was compacted before it arrived; try again, or ask another server",
+  message: "this server is still loading a snapshot from another server; try again, or ask another server",
 };
 const NOTHING: NoSnapshot = { status: KvStatus.KV_UNAVAILABLE, message: "the store has no checkpoint yet" };
 
@@ -66,7 +66,8 @@ const NOTHING: NoSnapshot = { status: KvStatus.KV_UNAVAILABLE, message: "the sto
  * KV_SNAPSHOT_OPEN).
  *
  * What they get is a checkpoint. Records never change, so nothing has to be retained on the disk for them,
- * neither a read transaction of LMDB nor the log.
+ * neither a read transaction of LMDB nor the log. Clients count the keys on the assumption that compacted history has
+ * one record for each, so the records that an unfinished pass of cleaning will remove are left out.
  */
 export class ClientSnapshots {
   private readonly parts: ClientSnapshotsParts;
@@ -102,7 +103,7 @@ export class ClientSnapshots {
       if (reached === "full" && !isLastGoodEnough) return FULL;
       const snapshot = await machine.store.openSnapshot();
       if (snapshot === null) return NOTHING;
-      if (snapshot.isBeingCleaned) return UNCLEAN;
+      if (machine.store.revision < snapshot.missing.gapsUntil) return LOADING;
       const id = random.identifier();
       const { stateItems, stateItemsSum, ...position } = snapshot.position;
       // An empty snapshot is not kept open, because the client has nothing to read.
@@ -137,6 +138,22 @@ export class ClientSnapshots {
   }
 
   /**
+   * Moves a request past the records that are left out, because clients take an empty piece for a lost snapshot. Returns
+   * undefined if the request can be passed to `read` as it is. Rejects with StoreDamagedError.
+   */
+  seek(args: KvSnapshotReadArgs): Promise<KvSnapshotReadArgs> | undefined {
+    const { id, fromSession, fromRevision } = args;
+    const snapshot = this.open.use(id, id);
+    if (snapshot?.kept === undefined) return undefined;
+    if (fromSession < snapshot.position.stateItems || fromRevision >= snapshot.missing.gapsUntil)
+      return undefined;
+    const pause = (): Promise<void> => endOfTurn(this.parts.clock);
+    return snapshot.kept
+      .seek(Math.max(1, fromRevision), pause)
+      .then((next) => ({ ...args, fromRevision: next }));
+  }
+
+  /**
    * Returns the next piece of a snapshot, or null if it is closed, as it is after its last record. Returns
    * "unexplained" if the snapshot lacks some history and the client has not called `history`.
    * @throws StoreDamagedError
@@ -150,7 +167,7 @@ export class ClientSnapshots {
     const { compacted, gapsUntil } = snapshot.missing;
     if ((compacted > 0 || gapsUntil > 0) && !this.explained.has(id)) return "unexplained";
     const first = Math.max(1, fromRevision);
-    const records = snapshot.recordsFrom(first, PIECE_ITEMS, pieceBytes);
+    const records = snapshot.recordsFrom(first, PIECE_ITEMS, pieceBytes, snapshot.kept?.filter());
     // Close the snapshot after its last record. If this response is lost, the client opens another for the rest.
     const last = records.at(-1);
     if (last === undefined || revisionOf(last) === snapshot.position.revision) this.open.delete(id);

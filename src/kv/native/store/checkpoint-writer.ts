@@ -5,14 +5,12 @@ import { mayBeLeap } from "../../record-format/leap.ts";
 import type { Gaps } from "../../record-format/record-chain.ts";
 import { revisionOf, seal } from "../../record-format/record-codec.ts";
 import type { StoreHash } from "../../record-format/store-hash.ts";
-import { COLD_REMOVED_RECORDS } from "../policy.ts";
 import type { ColdReads } from "./cold/cold-reads.ts";
 import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
 import type { CheckpointContent, CheckpointWrites, RecordStore } from "./format/record-store.ts";
 import type { SealedStateItems, StateItemSum } from "./format/state-item-sum.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecoveredStore } from "./recover-store.ts";
-import { prepareRemoval } from "./removal.ts";
 
 /** The position in the Raft log up to which a checkpoint contains the applied entries. */
 export interface CheckpointPosition {
@@ -50,6 +48,13 @@ export interface StorePoint extends HashedRevision {
   readonly recordBytes: number;
   /** The XOR of the checksums of the records that are not yet in a checkpoint. */
   readonly recentXor: number;
+}
+
+/** The records that a commit removes, with the XOR of their checksums and their total size. */
+export interface Removal {
+  readonly removed: readonly number[];
+  readonly removedXor: number;
+  readonly removedBytes: number;
 }
 
 /** The progress markers to update in the checkpoint's metadata when obsolete records are removed. */
@@ -100,14 +105,6 @@ export class CheckpointWriter {
   /** Whether the last checkpoint was installed from another server's snapshot. */
   get isForeign(): boolean {
     return this.savedMeta.origin !== null;
-  }
-
-  /**
-   * Returns about how many records one call of `clean` should remove at most.
-   * @param coldRemovals the limit in a cold store
-   */
-  removalsMax(coldRemovals: number = COLD_REMOVED_RECORDS): number {
-    return this.cold.isCold ? coldRemovals : Number.POSITIVE_INFINITY;
   }
 
   /** The progress of compaction, as of the last durable checkpoint. */
@@ -183,16 +180,11 @@ export class CheckpointWriter {
     return this.exclusively(() => this.records.unstage(this.savedPoint.revision));
   }
 
-  /**
-   * Removes obsolete records, atomically and durably. Rejects with StoreDamagedError or CheckpointError.
-   * @param missingUntil records up to this revision may already have been removed
-   * @returns the total size of the removed records
-   */
-  clean(revisions: Iterable<number>, missingUntil: number, progress: Cleaning): Promise<number> {
+  /** Removes obsolete records, atomically and durably. Rejects with CheckpointError. */
+  remove({ removed, removedXor, removedBytes }: Removal, progress: Cleaning): Promise<void> {
     this.others += 1;
     return this.exclusively(async () => {
       const { history } = this;
-      const { removed, removedXor, removedBytes } = await prepareRemoval(this.cold, revisions, missingUntil);
       const count = this.counted(-removed.length, removedXor);
       const recordBytes = history.recordBytes - removedBytes;
       const meta = { ...this.savedMeta, history: { ...history, ...progress, recordBytes, ...count } };
@@ -202,7 +194,6 @@ export class CheckpointWriter {
       };
       await this.records.commit({ ...writes, removed, meta: seal(metaItemCodec, meta) });
       this.savedMeta = meta;
-      return removedBytes;
     });
   }
 

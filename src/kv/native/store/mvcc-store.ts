@@ -384,6 +384,7 @@ export class MvccStore {
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
     await this.checkpoints.save(position, point, recent, stateItems);
     this.ownRevision = revision;
+    this.reclaimer.marks.note({ revision, hash });
     recent.dropThrough(revision, recentXor);
   }
 
@@ -416,7 +417,7 @@ export class MvccStore {
    */
   async openSnapshot(): Promise<OutgoingSnapshot | null> {
     const content = await this.checkpoints.read();
-    return content === undefined ? null : new OutgoingSnapshot(this.cold, content);
+    return content === undefined ? null : new OutgoingSnapshot(this.cold, this.index, content);
   }
 
   /**
@@ -443,6 +444,7 @@ export class MvccStore {
     await snapshot.stageLocalRecords(this.recent, this.currentRevision);
     await snapshot.switchTo(position, origin, pause);
     this.hashes.forget();
+    this.reclaimer.abandonPasses();
     const { saved, history } = this.checkpoints;
     this.recent = new RecentRecords(saved.revision + 1);
     this.snapshotChain = new RecordChain(history, this.currentRevision, this.rollingHash);

@@ -8,7 +8,9 @@ import type { ColdReads } from "./cold/cold-reads.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { metaItemCodec } from "./format/meta-item.ts";
 import type { CheckpointContent } from "./format/record-store.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
+import { KeptRecords, type RecordFilter } from "./removal/kept-records.ts";
 
 /** The initial size of the buffer for a piece, which is enough for a thousand small records. */
 const EXPECTED_PIECE_BYTES = 256 << 10;
@@ -33,20 +35,22 @@ export class OutgoingSnapshot {
   /** If this checkpoint was itself received as a snapshot, the term of the server that sent it. Otherwise 0. */
   readonly originTerm: number;
   readonly missing: MissingHistory;
-  /** Compaction has removed some records, but not yet all obsolete records of the same keys. */
-  readonly isBeingCleaned: boolean;
+  /**
+   * Selects the last record of each key up to `missing.gapsUntil`. It is undefined if cleaning has removed all others.
+   */
+  readonly kept: KeptRecords | undefined;
   private readonly records: ColdReads;
   private readonly stateItems: readonly Uint8Array[];
 
   /** @throws StoreDamagedError */
-  constructor(records: ColdReads, { meta, stateItems }: CheckpointContent) {
+  constructor(records: ColdReads, index: KeyIndex, { meta, stateItems }: CheckpointContent) {
     const found = unsealOrDamaged(metaItemCodec, meta, records.path, META_ITEM);
     const { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, stateItemsSum, origin } = found;
     const about = { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, stateItemsSum };
     this.position = { ...about, stateItems: stateItems.length };
     this.originTerm = origin?.term ?? 0;
     const { compacted, gapsUntil, purgedUntil, hashLow, hashHigh } = found.history;
-    this.isBeingCleaned = found.history.cleaned < gapsUntil;
+    this.kept = found.history.cleaned < gapsUntil ? new KeptRecords(records, index, gapsUntil) : undefined;
     this.missing = { compacted, gapsUntil, purgedUntil, hashLow, hashHigh };
     this.records = records;
     this.stateItems = stateItems;
@@ -54,20 +58,28 @@ export class OutgoingSnapshot {
 
   /**
    * The records from `firstRevision` on, as many as fit both limits, at least one unless there is none.
+   * @param isWanted must accept the first record. Those that it rejects count towards the limits.
    * @throws StoreDamagedError
    */
-  recordsFrom(firstRevision: number, limitRecords: number, limitBytes: number): Uint8Array[] {
+  recordsFrom(
+    firstRevision: number,
+    limitRecords: number,
+    limitBytes: number,
+    isWanted?: RecordFilter,
+  ): Uint8Array[] {
     const run = new ItemRun(Math.min(limitBytes, EXPECTED_PIECE_BYTES));
     const revisions: number[] = [];
+    let count = 0;
     let bytes = 0;
     const { revision: last } = this.position;
     let next = firstRevision;
     this.records.scan(firstRevision, last, (revision, item) => {
-      if (run.count === limitRecords) return false;
+      if (count++ === limitRecords) return false;
       if (revision !== next && revision > this.missing.gapsUntil + 1 && !mayBeLeap(revision)) return false;
       next = revision + 1;
       bytes += item.length;
       if (run.count > 0 && bytes > limitBytes) return false;
+      if (isWanted?.(revision, item) === false) return true;
       // Only damage makes a record too long for a run.
       if (item.length > SNAPSHOT_ITEM_MAX) this.requireWhole(item, revision);
       run.add(item);

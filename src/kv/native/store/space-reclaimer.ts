@@ -1,11 +1,15 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { ColdReads } from "./cold/cold-reads.ts";
-import { DeletionPurger } from "./deletion-purger.ts";
 import { FileShrinker } from "./file-shrinker.ts";
 import type { RecordStore } from "./format/record-store.ts";
-import { HistoryCleaner } from "./history-cleaner.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { RecordCheck } from "./record-check.ts";
+import { DeletionPurger } from "./removal/deletion-purger.ts";
+import { HashMarks } from "./removal/hash-marks.ts";
+import { HistoryCleaner } from "./removal/history-cleaner.ts";
+import { RemovalList } from "./removal/removal-list.ts";
+
+const ALWAYS = (): boolean => true;
 
 /**
  * Frees the space of data that is no longer visible. Each step is atomic, and durable when it resolves. Steps
@@ -16,6 +20,10 @@ export class SpaceReclaimer {
   readonly check: RecordCheck;
   /** The number of records removed since startup that earlier cleaning had missed (see `RecordCheck`). */
   straysRemoved = 0;
+  /** The number of steps of cleaning and purging since startup. */
+  steps = 0;
+  readonly marks: HashMarks = new HashMarks();
+  private readonly cold: ColdReads;
   private readonly checkpoints: CheckpointWriter;
   private readonly cleaner: HistoryCleaner;
   private readonly purger: DeletionPurger;
@@ -35,16 +43,28 @@ export class SpaceReclaimer {
     purgedMin?: number,
   ) {
     this.check = new RecordCheck(cold, checkpoints, index);
+    this.cold = cold;
     this.checkpoints = checkpoints;
-    this.cleaner = new HistoryCleaner(cold, checkpoints, index);
-    this.purger = new DeletionPurger(checkpoints, index, purgedMin);
+    this.cleaner = new HistoryCleaner({ records: cold, index, marks: this.marks }, checkpoints);
+    this.purger = new DeletionPurger(cold, checkpoints, index, purgedMin);
     this.shrinker = new FileShrinker(records, cold, checkpoints);
     this.onRemoved = onRemoved;
   }
 
-  /** A counter that increases with every step of cleaning or purging, and with every write of a received snapshot. */
-  get steps(): number {
-    return this.checkpoints.otherWrites;
+  /** The memory for the lists of the passes in progress. */
+  get memoryBytes(): number {
+    return this.cleaner.memoryBytes + this.purger.memoryBytes;
+  }
+
+  /** Whether purging should wait: for the end of a pass of cleaning, or for the removal of strays. */
+  get cleansFirst(): boolean {
+    return this.cleaner.isInPass || this.check.strays.size > 0;
+  }
+
+  /** Discards the plans of cleaning and purging, because a snapshot has replaced the store. */
+  abandonPasses(): void {
+    this.cleaner.abandonPass();
+    this.purger.abandonPass();
   }
 
   /** The revision up to which the records that were superseded by then have been removed from the disk. */
@@ -57,18 +77,10 @@ export class SpaceReclaimer {
     return this.cleaner.isDue || (this.check.strays.size > 0 && !this.checkpoints.isForeign);
   }
 
-  /**
-   * Removes a batch of compacted history, scanning at most `records` records. Rejects with StoreDamagedError or
-   * CheckpointError.
-   * @param mayRemove see `HistoryCleaner.step`
-   * @param coldRemovals see `CheckpointWriter.removalsMax`
-   */
-  async clean(records?: number, mayRemove?: () => boolean, coldRemovals?: number): Promise<void> {
-    const strays = [...this.check.strays];
-    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records, mayRemove, coldRemovals));
-    this.onRemoved(await this.checkpoints.clean(strays, Number.POSITIVE_INFINITY, {}));
-    for (const stray of strays) this.check.strays.delete(stray);
-    this.straysRemoved += strays.length;
+  /** Takes one step in removing compacted history. See `HistoryCleaner.step`. */
+  async clean(mayRemove: () => boolean = ALWAYS): Promise<number> {
+    const step = this.check.strays.size > 0 ? this.removeStrays(mayRemove) : this.cleaner.step(mayRemove);
+    return this.noteStep(await step);
   }
 
   /** Whether enough keys were deleted to make purging their tombstones worthwhile. */
@@ -94,9 +106,9 @@ export class SpaceReclaimer {
     return this.purger.hasDeletionAfter(revision);
   }
 
-  /** Purges a batch of deleted keys. Rejects with StoreDamagedError or CheckpointError. */
-  async purge(known: number, coldRemovals?: number): Promise<void> {
-    this.onRemoved(await this.purger.step(known, coldRemovals));
+  /** Takes one step in purging deleted keys. See `DeletionPurger.step`. */
+  async purge(known: number, mayRemove: () => boolean = ALWAYS): Promise<number> {
+    return this.noteStep(await this.purger.step(known, mayRemove));
   }
 
   /** The file is much larger than its contents need. */
@@ -107,5 +119,24 @@ export class SpaceReclaimer {
   /** Rewrites the store's file without its free space, while checkpoints continue. See `FileShrinker.run`. */
   shrink(pause: () => Promise<void>): Promise<boolean> {
     return this.shrinker.run(pause);
+  }
+
+  private async removeStrays(mayRemove: () => boolean): Promise<number> {
+    const { strays } = this.check;
+    const listed = [...strays];
+    const list = new RemovalList(this.cold, Number.POSITIVE_INFINITY);
+    for (const stray of listed) list.add(stray);
+    const batch = await list.nextBatch(ALWAYS);
+    if (!mayRemove()) return 0;
+    await this.checkpoints.remove(batch, {});
+    for (const stray of listed) if (stray < batch.next) strays.delete(stray);
+    this.straysRemoved += batch.removed.length;
+    return batch.removedBytes;
+  }
+
+  private noteStep(removedBytes: number): number {
+    this.steps += 1;
+    this.onRemoved(removedBytes);
+    return removedBytes;
   }
 }

@@ -8,6 +8,7 @@ import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LOG_BUGS } from "./log-bugs.ts";
 import { MEMBER_BUGS } from "./member-bugs.ts";
 import type { PlantedBug } from "./planted-bug.ts";
+import { REMOVAL_BUGS } from "./removal-bugs.ts";
 import { RESERVE_BUGS } from "./reserve-bugs.ts";
 import { STORE_BUGS } from "./store-bugs.ts";
 import { TRANSACTION_BUGS } from "./transaction-bugs.ts";
@@ -20,6 +21,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LOG_BUGS,
   ...STORE_BUGS,
   ...COLD_BUGS,
+  ...REMOVAL_BUGS,
   ...CLIENT_BUGS,
   ...MEMBER_BUGS,
   ...WATCH_BUGS,

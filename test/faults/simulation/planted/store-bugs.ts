@@ -129,21 +129,21 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "compaction removes the last change of a key at the revision that can still be read",
-    file: "src/kv/native/store/history-cleaner.ts",
-    find: "replacedIn(ref, history.cleaned, revision)",
-    replace: "replacedIn(ref, history.cleaned, revision + 1)",
+    file: "src/kv/native/store/removal/cleaning-plan.ts",
+    find: "replacedIn(ref, this.horizon, successor)",
+    replace: "replacedIn(ref, this.horizon, successor + 1)",
   },
   {
     name: "compaction does not stop at the compacted revision",
-    file: "src/kv/native/store/history-cleaner.ts",
+    file: "src/kv/native/store/removal/history-cleaner.ts",
     find: "return Math.min(history.compacted, saved.revision);",
     replace: "return history.compacted === 0 ? 0 : saved.revision;",
   },
   {
     name: "compaction: the state of the hash is not that of the revision behind which all records are there",
-    file: "src/kv/native/store/history-cleaner.ts",
-    find: "...chain.hash.state",
-    replace: "...StoreHash.of(this.checkpoints.history).state",
+    file: "src/kv/native/store/removal/cleaning-plan.ts",
+    find: "...this.chain.hash.state",
+    replace: "...new StoreHash().state",
   },
   {
     name: "a revision that was compacted is still read",
@@ -160,14 +160,13 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "compaction at a deletion leaves the value before it",
-    file: "src/kv/native/store/history-cleaner.ts",
-    find: "successors.set(this.index.find(key), revision);",
-    replace:
-      "if (this.index.valueAt(this.index.find(key), revision) !== 0) successors.set(this.index.find(key), revision);",
+    file: "src/kv/native/store/removal/cleaning-plan.ts",
+    find: "successors.set(index.find(key), revision);",
+    replace: "if (index.valueAt(index.find(key), revision) !== 0) successors.set(index.find(key), revision);",
   },
   {
     name: "compaction at a deletion purges the key while its history can be read",
-    file: "src/kv/native/store/deletion-purger.ts",
+    file: "src/kv/native/store/removal/deletion-purger.ts",
     find: "Math.min(known, history.cleaned, ",
     replace: "Math.min(known, ",
   },

@@ -109,7 +109,7 @@ export class Checkpointer {
     this.discard(discardIndex);
     this.parts.closeIdleSnapshots?.();
     this.parts.images?.poll();
-    this.reclaiming.updatePace();
+    this.reclaiming.updateDebt();
     this.logWait.poll();
     if (this.running !== null || this.reclaiming.isCleaning) return;
     if (this.isDue()) this.begin();
@@ -179,7 +179,7 @@ export class Checkpointer {
     if (this.awaited.length > 0) return true;
     const usualBytes = elapsedMs >= CHECKPOINT_STEADY_MS ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES;
     const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes();
-    const dueBytes = machine.store.reclaimer.isToBeCleaned ? mostBytes : Math.min(usualBytes, mostBytes);
+    const dueBytes = this.reclaiming.debt.needsFullSpeed ? mostBytes : Math.min(usualBytes, mostBytes);
     if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= CHECKPOINT_DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;
   }

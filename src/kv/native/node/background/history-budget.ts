@@ -9,6 +9,12 @@ import { advanceByChanges, countChangesAfter } from "../../store/change-counts.t
 const MEMORY_STEP_SHARE = 3 / 4;
 const MEMORY_STEP_MIN = 1024;
 
+/** Returns the size above which history is compacted. It exceeds the setting if tombstones take most of that. */
+export function historyLimitBytes(machine: StateMachine): number {
+  const limit = limitOf(machine, KV_HISTORY_BYTES);
+  return Math.max(limit, machine.store.deletedBytes + HISTORY_SPARED_SHARE * limit);
+}
+
 /**
  * Decides how far the leader should compact history.
  *
@@ -26,11 +32,8 @@ export class HistoryBudget {
 
   /** History takes more bytes than it may, and compaction can free some. */
   get isExceeded(): boolean {
-    const { historyBytes, deletedBytes, revision } = this.machine.store;
-    const limit = limitOf(this.machine, KV_HISTORY_BYTES);
-    return (
-      revision > this.floor && historyBytes > Math.max(limit, deletedBytes + HISTORY_SPARED_SHARE * limit)
-    );
+    const { historyBytes, revision } = this.machine.store;
+    return revision > this.floor && historyBytes > historyLimitBytes(this.machine);
   }
 
   /**

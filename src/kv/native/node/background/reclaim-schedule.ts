@@ -2,17 +2,19 @@ import { logFor } from "../../../../base/debug-log.ts";
 import { shortageOf } from "../../../../base/shortage.ts";
 import { KV_HISTORY_BYTES } from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
-import { sleep } from "../../../platform/sleep.ts";
+import { endOfTurn, sleep } from "../../../platform/sleep.ts";
 import { limitOf } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
-import { CleaningPace } from "./cleaning-pace.ts";
-import { HistoryThrottle } from "./history-throttle.ts";
+import { historyLimitBytes } from "./history-budget.ts";
+import { HistoryDebt } from "./history-debt.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 
 const debug = logFor("kv:checkpointer");
 
 /** How long to wait before removing history again, after that failed on a full disk. */
 const CLEAN_RETRY_MS = 1_000;
+/** The longest rest between two steps of the removal. A server that has been unused for this long needs none. */
+const REST_MS_MAX = 1_000;
 /** The pause between two slices of a copy that makes the store's file smaller: others need the disk, too. */
 const SHRINK_PAUSE_MS = 5;
 /** How long shrinking waits after an earlier attempt, and after the removal of history was overdue. */
@@ -27,6 +29,8 @@ export interface ReclaimScheduleParts {
   readonly savedElsewhere?: () => number;
   /** Whether the memory or the disk is full. Default: false. */
   readonly lacksRoom?: () => boolean;
+  /** Returns the number of reads that clients have made. Default: 0. */
+  readonly readCount?: () => number;
   /** Whether a snapshot is being read, in which case no record may be removed. */
   readonly isBeingRead: () => boolean;
   /** Called when throttled writes may be able to continue. */
@@ -43,11 +47,15 @@ class ShrinkingEndedError extends Error {}
  * run between checkpoints. Shrinking the file runs concurrently with them.
  */
 export class ReclaimSchedule {
+  readonly debt: HistoryDebt;
   private readonly parts: ReclaimScheduleParts;
   private readonly mustStop: () => boolean;
   private readonly isCheckpointDue: () => boolean;
-  private readonly pace: CleaningPace;
-  private readonly throttle: HistoryThrottle;
+  /** When the last step of the removal ended, and how long it took. */
+  private lastStep = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  /** The number of reads and changes so far, and when it was last seen to rise. */
+  private useCount = 0;
+  private usedMs = Number.NEGATIVE_INFINITY;
   private cleaning: Promise<void> | null = null;
   /** The earliest time at which to retry cleaning, after it failed on a full disk. */
   private cleanFromMs = 0;
@@ -62,8 +70,11 @@ export class ReclaimSchedule {
     this.parts = parts;
     this.mustStop = mustStop;
     this.isCheckpointDue = isCheckpointDue;
-    this.pace = new CleaningPace(parts.machine.store, parts.clock, () => parts.lacksRoom?.() ?? false);
-    this.throttle = new HistoryThrottle(parts.machine.store);
+    const { machine } = parts;
+    this.debt = new HistoryDebt({
+      store: machine.store,
+      historyLimitBytes: () => historyLimitBytes(machine),
+    });
   }
 
   /** Whether records are being removed. No checkpoint may begin meanwhile. */
@@ -73,13 +84,13 @@ export class ReclaimSchedule {
 
   /** How many bytes of writes a leader may have in progress. A checkpoint can take long, so single writes pass it. */
   get writableBytes(): number {
-    const { roomBytes } = this.throttle;
+    const { roomBytes } = this.debt;
     return this.isCleaning ? roomBytes : Math.max(1, roomBytes);
   }
 
-  /** Updates the rate limit for cleaning. Call whenever the store may have changed. */
-  updatePace(): void {
-    this.pace.poll(this.isToBePurged);
+  /** Call whenever the store may have changed. */
+  updateDebt(): void {
+    this.debt.update(this.hasWork);
   }
 
   /** Starts cleaning or shrinking if either is due. Must not be called during cleaning or a checkpoint. */
@@ -90,7 +101,7 @@ export class ReclaimSchedule {
       });
       return;
     }
-    this.throttle.release();
+    this.debt.releaseWriters();
     if (this.mayShrink()) {
       this.shrinking = this.shrink().finally(() => {
         this.shrinking = null;
@@ -126,7 +137,7 @@ export class ReclaimSchedule {
 
   /** Whether cleaning may run now. All other work has priority over it. */
   private get isIdle(): boolean {
-    if (this.shrinking !== null || this.pace.allowed === 0) return false;
+    if (this.shrinking !== null || this.mustRest()) return false;
     return this.parts.clock.nowMs() >= this.cleanFromMs && !this.isCheckpointDue() && this.mayRemove;
   }
 
@@ -163,33 +174,44 @@ export class ReclaimSchedule {
     }
   }
 
-  /**
-   * Throttling starts only in a cold store. In a warm store, the removal takes its time from the event loop, which slows
-   * writers down enough. It continues in either, because a store can alternate between them within one step.
-   */
-  private updateThrottle(): void {
+  /** Returns whether the removal has used up its share of the time. It needs no rest if that would help no client. */
+  private mustRest(): boolean {
+    const { machine, clock, readCount, lacksRoom } = this.parts;
+    const nowMs = clock.nowMs();
+    const useCount = machine.revision + (readCount?.() ?? 0);
+    if (useCount !== this.useCount) this.usedMs = nowMs;
+    this.useCount = useCount;
+    const { endMs, tookMs } = this.lastStep;
+    const restMs = tookMs / this.debt.timeShare - tookMs;
+    const restsUntilMs = Math.min(endMs + restMs, endMs + REST_MS_MAX, this.usedMs + REST_MS_MAX);
+    return nowMs < restsUntilMs && lacksRoom?.() !== true;
+  }
+
+  /** Cleans or purges. They take turns by passes, so that a continuous cleaning cannot keep deleted keys in memory. */
+  private async step(): Promise<void> {
+    const { debt } = this;
     const { machine, clock, wake } = this.parts;
-    const { store } = machine;
-    const { isActive } = this.throttle;
-    const isOverdue = this.pace.isBehind && store.historyBytes > limitOf(machine, KV_HISTORY_BYTES);
-    if (isOverdue) this.shrinkFromMs = clock.nowMs() + SHRINK_RETRY_MS;
-    this.throttle.noteStep(isOverdue && (isActive || store.cold.isCold));
-    if (isActive) wake?.();
+    const { reclaimer } = machine.store;
+    const mayRemove = (): boolean => this.mayRemove;
+    const beganMs = clock.nowMs();
+    const removedBytes =
+      this.isToBePurged && !reclaimer.cleansFirst
+        ? await reclaimer.purge(this.knownRevision, mayRemove)
+        : await reclaimer.clean(mayRemove);
+    const endMs = clock.nowMs();
+    this.lastStep = { endMs, tookMs: endMs - beganMs };
+    if (debt.needsFullSpeed) this.shrinkFromMs = endMs + SHRINK_RETRY_MS;
+    debt.noteStep(removedBytes);
+    // A step that has only planned may not have yielded to the event loop.
+    if (removedBytes === 0) await endOfTurn(clock);
+    wake?.();
   }
 
   private async clean(): Promise<void> {
-    const { pace } = this;
-    const { machine, clock } = this.parts;
-    const { reclaimer } = machine.store;
-    const mayRemove = (): boolean => this.mayRemove;
+    const { clock } = this.parts;
     try {
-      while (this.hasWork && this.isIdle) {
-        const beganMs = clock.nowMs();
-        if (reclaimer.isToBeCleaned) await reclaimer.clean(pace.take(), mayRemove, pace.coldRemovals);
-        else await reclaimer.purge(this.knownRevision, pace.coldRemovals);
-        pace.noteStep(clock.nowMs() - beganMs);
-        this.updateThrottle();
-      }
+      do await this.step();
+      while (this.hasWork && this.isIdle);
       this.mayBeLoose = true;
     } catch (error) {
       if (shortageOf(error) === undefined) this.parts.onFailure(error);

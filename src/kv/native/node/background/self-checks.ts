@@ -1,5 +1,7 @@
+import { sizeText } from "../../../../base/size-text.ts";
 import type { Raft } from "../../../../raft/index.ts";
 import { KV_ALARM_DIFFERS, KV_ALARM_FAULT, KV_ALARM_STALLED } from "../../../gen/kv.ts";
+import { RESOURCES, WARNING_SHARE } from "../../../protocol/resources.ts";
 import { FAULT_ALARM_MS, LONG_STALL_MS, SELF_CHECK_MS, STALL_MS } from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { LogTime } from "../log-time.ts";
@@ -39,6 +41,7 @@ export class SelfChecks {
   private faultMs = Number.NEGATIVE_INFINITY;
   private reportedFaultMs = Number.NEGATIVE_INFINITY;
   private reportedStrays = 0;
+  private hasReportedDebt = false;
 
   constructor(parts: SelfCheckParts) {
     this.parts = parts;
@@ -77,6 +80,7 @@ export class SelfChecks {
       try {
         this.stalls.poll(SELF_CHECK_MS);
         this.reportStrays();
+        this.reportDebt();
       } catch (error) {
         this.parts.onFailure(error);
       }
@@ -115,6 +119,20 @@ export class SelfChecks {
     if (raft.role !== "leader" || nowMs === undefined) return undefined;
     const [lease] = machine.leases.overdue(nowMs, 1);
     return lease && `${lease.id} ${lease.deadlineMs}`;
+  }
+
+  /** Logs when the removal of history has fallen behind, and when it has caught up. */
+  private reportDebt(): void {
+    const { checkpointer, events } = this.parts;
+    const { bytes, limitBytes, needsFullSpeed } = checkpointer.reclaiming.debt;
+    const isBehind = this.hasReportedDebt ? needsFullSpeed : bytes > WARNING_SHARE * limitBytes;
+    if (isBehind === this.hasReportedDebt) return;
+    this.hasReportedDebt = isBehind;
+    events.onFinding(
+      isBehind
+        ? `the removal of compacted history is ${sizeText(Math.round(bytes))} behind; ${RESOURCES.history_debt.advice}`
+        : "the removal of compacted history has caught up",
+    );
   }
 
   private reportStrays(): void {

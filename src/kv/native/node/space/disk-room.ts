@@ -12,13 +12,11 @@ import {
   RESERVE_BYTES_MIN,
   RESERVE_SHARE_MAX,
   ROOM_MEASURE_MS,
+  STORE_PAGE_BYTES,
 } from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 
 const debug = logFor("kv:checkpointer");
-
-/** A record that does not fit beside others takes whole pages of this size. */
-const PAGE_BYTES = 4096;
 
 export interface DiskRoomParts {
   /** Returns the disk's free space, or undefined if it is unknown. */
@@ -121,5 +119,5 @@ function defaultReserve(indexBytes: number, totalBytes: number = Number.POSITIVE
 
 /** Returns the most disk space that records of this total size can take. Each wastes at most a page or its size. */
 function withPadding(bytes: number, records: number): number {
-  return bytes + Math.min(bytes, Math.max(0, records) * PAGE_BYTES);
+  return bytes + Math.min(bytes, Math.max(0, records) * STORE_PAGE_BYTES);
 }

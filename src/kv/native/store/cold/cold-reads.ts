@@ -165,9 +165,10 @@ export class ColdReads {
     await this.loader!.loadSpan(span, this.queue.turnsOf(APPLYING));
   }
 
-  /** Loads what a commit reads in order to remove these records. */
-  async loadForRemoval(revisions: readonly number[]): Promise<void> {
-    await this.loader?.loadForRemoval(revisions, this.queue.turnsOf(BACKGROUND));
+  /** See `RecordLoader.loadForRemoval`. Old records can be missing from the page cache of a warm store too. */
+  async loadForRemoval(revisions: readonly number[], limitBytes: number): Promise<number> {
+    if (this.loader === undefined || revisions.length === 0) return revisions.length;
+    return this.loader.loadForRemoval(revisions, limitBytes, this.queue.turnsOf(BACKGROUND));
   }
 
   /** Loads all state items. Nothing else reads them, so they can be missing from the page cache of a warm store too. */

@@ -24,7 +24,11 @@ export interface RecordLoader {
   loadRecords(revisions: readonly number[], turn: DiskTurn): Promise<void>;
   /** Loads consecutive records, and returns the revision up to which a scan finds them loaded. */
   loadSpan(span: SpanToLoad, turn: DiskTurn): Promise<number>;
-  /** Loads what a commit reads in order to remove these records. */
-  loadForRemoval(revisions: readonly number[], turn: DiskTurn): Promise<void>;
+  /**
+   * Loads the first of these ascending records, and what a commit reads in order to remove them. It stops when their
+   * large values have reached `limitBytes`, or when they need many reads of the disk.
+   * @returns the number of records that it has covered, which is at least one
+   */
+  loadForRemoval(revisions: readonly number[], limitBytes: number, turn: DiskTurn): Promise<number>;
   loadStateItems(turn: DiskTurn): Promise<void>;
 }

@@ -188,7 +188,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return this.chains.replacedIn(this.entries.chain(ref), start, end);
   }
 
-  /** Drops the key's history before `revision`, which must be one of its changes. */
+  /** Drops the key's history before `revision`. The key must have a change from that revision on. */
   forgetBefore(ref: number, revision: number): void {
     const { entries, chains } = this;
     entries.setChain(ref, chains.forgetBefore(entries.chain(ref), revision));

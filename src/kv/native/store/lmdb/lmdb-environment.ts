@@ -1,4 +1,13 @@
-import type { Database, GetOptions, Key, RootDatabase, RootDatabaseOptionsWithPath, Transaction } from "lmdb";
+import type {
+  Database,
+  GetOptions,
+  Key,
+  PutOptions,
+  RootDatabase,
+  RootDatabaseOptionsWithPath,
+  Transaction,
+} from "lmdb";
+import { STORE_PAGE_BYTES } from "../../policy.ts";
 import type { LmdbLibrary } from "./lmdb-library.ts";
 
 /**
@@ -66,6 +75,7 @@ interface PinnedState {
 interface BinaryDatabase<K extends Key> extends Database<Uint8Array, K> {
   getBinary(key: K, options?: GetOptions): Buffer | undefined;
   getBinaryFast(key: K, options?: GetOptions): Buffer | undefined;
+  put(key: K, value: Uint8Array, options?: PutOptions | number): Promise<boolean>;
 }
 
 /** One file of LMDB with its four databases (`idl/store.x`). */
@@ -85,6 +95,8 @@ export function environmentOptions(path: string): RootDatabaseOptionsWithPath {
     path,
     noSubdir: true,
     maxDbs: 4,
+    // An existing file keeps its page size.
+    pageSize: STORE_PAGE_BYTES,
     encoding: "binary",
     // Use LMDB's standard commit, which is atomic and is durable by the time that it resolves.
     overlappingSync: false,

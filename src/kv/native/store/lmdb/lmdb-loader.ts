@@ -18,7 +18,7 @@ export class LmdbLoader implements RecordLoader {
   readonly mode: ColdMode = new ColdMode();
   readonly concurrency: number = spareThreads();
   isClosed = false;
-  private readonly pageBytes: number;
+  private pageBytes: number;
   private readonly onRead: (read: Promise<unknown>) => void;
   private file: FileHandle;
   private reader: PageReader | undefined;
@@ -36,15 +36,15 @@ export class LmdbLoader implements RecordLoader {
   }
 
   loadRecords(revisions: readonly number[], turn: DiskTurn): Promise<void> {
-    return this.walk(turn, (walk) => walk.loadRecords(revisions, false));
+    return this.walk(turn, (walk) => walk.loadRecords(revisions));
   }
 
   async loadSpan(span: SpanToLoad, turn: DiskTurn): Promise<number> {
     return (await this.walk(turn, (walk) => walk.loadSpan(span))) ?? span.last;
   }
 
-  loadForRemoval(revisions: readonly number[], turn: DiskTurn): Promise<void> {
-    return this.walk(turn, (walk) => walk.loadRecords(revisions, true));
+  async loadForRemoval(revisions: readonly number[], limitBytes: number, turn: DiskTurn): Promise<number> {
+    return (await this.walk(turn, (walk) => walk.loadForRemoval(revisions, limitBytes))) ?? revisions.length;
   }
 
   loadStateItems(turn: DiskTurn): Promise<void> {
@@ -60,6 +60,7 @@ export class LmdbLoader implements RecordLoader {
   takeFileOf(other: LmdbLoader): FileHandle {
     const previous = this.file;
     this.file = other.file;
+    this.pageBytes = other.pageBytes;
     this.forgetPages();
     return previous;
   }

@@ -8,7 +8,7 @@ import { setImmediate } from "node:timers/promises";
 import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
 import { viewOfPart } from "../../../record-format/byte-views.ts";
-import { CHECKPOINT_SPARE_BYTES } from "../../policy.ts";
+import { CHECKPOINT_SPARE_BYTES, STORE_PAGE_BYTES } from "../../policy.ts";
 import { CheckpointError } from "../format/errors.ts";
 import type {
   CheckpointContent,
@@ -26,8 +26,9 @@ import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { readMeta, writeMeta } from "./meta-slot.ts";
 import { requireWithinLimits } from "./process-limits.ts";
+import { RecordWriter } from "./record-writer.ts";
 import { SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, type StoredStateItem, stateItemsAfter } from "./slices.ts";
-import { type RecordLayout, RecordWriter, wholeRecord } from "./split-records.ts";
+import { type RecordLayout, wholeRecord } from "./split-records.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace } from "./write-failure.ts";
 
@@ -40,7 +41,7 @@ const SPLIT_BELOW_BYTES = 64 << 20;
 /** The disk space that a checkpoint must leave if it records a compaction. Removing the history needs a few pages. */
 const COMPACTING_SPARE_BYTES = 1 << 20;
 /** An estimate of the tree pages that a small transaction copies. */
-const TREE_BYTES = 64 << 10;
+const TREE_BYTES = 16 * STORE_PAGE_BYTES;
 /**
  * The most state items that are written with the meta item. Staging them would cost at least four more transactions.
  */
@@ -351,6 +352,7 @@ export class LmdbRecordStore implements RecordStore {
     layout: RecordLayout,
   ): Promise<void> {
     for (let at = 0; at < count; ) {
+      let hasStoredAll: Promise<boolean> | undefined;
       await this.transaction(() => {
         const writer = new RecordWriter(this.file, layout);
         const end = Math.min(count, at + SLICE_RECORDS);
@@ -359,7 +361,13 @@ export class LmdbRecordStore implements RecordStore {
           writer.put(revisionAt(at), item);
           bytes += item.length;
         }
+        hasStoredAll = writer.hasStoredAll();
       });
+      if (!(await hasStoredAll))
+        throw new CheckpointError(
+          "EIO",
+          `${this.path}: LMDB did not store all records up to revision ${revisionAt(at - 1)}`,
+        );
     }
   }
 

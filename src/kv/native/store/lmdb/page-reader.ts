@@ -8,7 +8,6 @@ import {
   type ParsePage,
   parseBranch,
   parseDatabases,
-  parseLeaf,
   type Value,
 } from "./tree-page.ts";
 
@@ -62,15 +61,23 @@ export class PageReader {
     return branch;
   }
 
-  /** Returns the leaf for each number. A number can occur many times. */
-  async leaves(numbers: readonly number[], turn: DiskTurn): Promise<Value[][]> {
+  /**
+   * Returns the leaf for each number. A number can occur many times.
+   * @param pages the pages to bring into the page cache, which must include the leaves
+   */
+  async leaves(
+    numbers: readonly number[],
+    parse: ParsePage<Value[]>,
+    turn: DiskTurn,
+    pages: readonly number[] = numbers,
+  ): Promise<Value[][]> {
     const { pageBytes } = this;
     const leaves = new Map(numbers.map((number): [number, Value[]] => [number, []]));
     const parseRun = (first: number, bytes: Buffer): void => {
       for (let at = 0, number = first; at < bytes.length; at += pageBytes, number++)
-        if (leaves.has(number)) leaves.set(number, parseLeaf(bytes.subarray(at, at + pageBytes), number));
+        if (leaves.has(number)) leaves.set(number, parse(bytes.subarray(at, at + pageBytes), number));
     };
-    const runs = this.joined(numbers.map((page) => ({ page, count: 1 })));
+    const runs = this.joined(pages.map((page) => ({ page, count: 1 })));
     await Promise.all(runs.map((run) => turn(() => this.read(run, (bytes) => parseRun(run.page, bytes)))));
     return numbers.map((number) => leaves.get(number)!);
   }

@@ -2,8 +2,7 @@
  * LMDB stores a large value in consecutive pages, and grows its file if no gap is long enough. On a nearly full disk,
  * such a record is therefore split into pieces of one page, which fit into any gap (ADR 50). See `idl/store.x`.
  */
-import { type LmdbEnvironment, sizesOf } from "./lmdb-environment.ts";
-import { PAGE_HEADER_BYTES } from "./lmdb-trees.ts";
+import type { LmdbEnvironment } from "./lmdb-environment.ts";
 
 /** Stands in for a split record in the records database. No real record is empty. */
 const PLACEHOLDER = Buffer.alloc(0);
@@ -29,44 +28,22 @@ export function hasPieces({ meta, pinned }: LmdbEnvironment): boolean {
   return anyPiece !== undefined;
 }
 
-/** Adds and removes records, together with their pieces, in one write transaction. */
-export class RecordWriter {
-  private readonly file: LmdbEnvironment;
-  private readonly hasPieces: boolean;
-  private readonly pieceBytes: number;
+/** Writes a record in pieces, within a write transaction. */
+export function putPieces(
+  file: LmdbEnvironment,
+  revision: number,
+  item: Uint8Array,
+  pieceBytes: number,
+): void {
+  file.records.put(revision, PLACEHOLDER);
+  for (let number = 0, at = 0; at < item.length; number++, at += pieceBytes)
+    file.meta.put(keyOf(revision, number), item.subarray(at, at + pieceBytes));
+}
 
-  constructor(file: LmdbEnvironment, layout: RecordLayout = "whole") {
-    this.file = file;
-    this.pieceBytes =
-      layout === "split" ? sizesOf(file).pageBytes - PAGE_HEADER_BYTES : Number.POSITIVE_INFINITY;
-    this.hasPieces = hasPieces(file);
-  }
-
-  put(revision: number, item: Uint8Array): void {
-    const { file, pieceBytes } = this;
-    // A failed checkpoint or an interrupted snapshot may have written this revision already.
-    this.removePieces(revision);
-    if (item.length <= pieceBytes) {
-      file.records.put(revision, item);
-      return;
-    }
-    file.records.put(revision, PLACEHOLDER);
-    for (let number = 0, at = 0; at < item.length; number++, at += pieceBytes)
-      file.meta.put(keyOf(revision, number), item.subarray(at, at + pieceBytes));
-  }
-
-  remove(revision: number): void {
-    this.removePieces(revision);
-    this.file.records.remove(revision);
-  }
-
-  private removePieces(revision: number): void {
-    const { file } = this;
-    if (!this.hasPieces || file.records.getBinaryFast(revision, file.pinned)?.length !== PLACEHOLDER.length)
-      return;
-    for (const key of [...file.meta.getKeys({ ...file.pinned, ...piecesOf(revision) })])
-      file.meta.remove(key);
-  }
+/** Removes the pieces of a record, if it has any, within a write transaction. */
+export function removePieces(file: LmdbEnvironment, revision: number): void {
+  if (file.records.getBinaryFast(revision, file.pinned)?.length !== PLACEHOLDER.length) return;
+  for (const key of [...file.meta.getKeys({ ...file.pinned, ...piecesOf(revision) })]) file.meta.remove(key);
 }
 
 function piecesOf(revision: number): { readonly start: Uint8Array; readonly end: Uint8Array } {

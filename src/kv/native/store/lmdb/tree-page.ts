@@ -39,9 +39,10 @@ export type ParsePage<Content> = (bytes: Buffer, number: number) => Content;
 
 /** A copy of a branch. It has hundreds of children and most reads need one, so they are parsed on demand. */
 export class Branch {
+  /** The number of children. */
+  readonly count: number;
   private readonly bytes: Buffer;
   private readonly page: LmdbNumbers;
-  private readonly count: number;
 
   constructor(bytes: Buffer, number: number) {
     this.bytes = Buffer.from(bytes);
@@ -79,13 +80,16 @@ export const parseBranch: ParsePage<Branch> = (bytes, number) => new Branch(byte
 
 export const parseLeaf: ParsePage<Value[]> = (bytes, number) => {
   const page = new LmdbNumbers(bytes);
-  return nodesOf(page, number, LEAF).map((node) => {
-    const valueBytes = page.u32(node);
-    const count = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / bytes.length);
-    const isBig = (page.u16(node + 4) & BIG_DATA) !== 0;
-    const overflow = isBig ? { page: page.u64(endOfKey(page, node)), count } : undefined;
-    return { revision: revisionAt(bytes, page, node), bytes: valueBytes, overflow };
-  });
+  return nodesOf(page, number, LEAF).map((node) => parseValue(bytes, page, node));
+};
+
+/** Parses only those values of a leaf that have pages of their own. */
+export const parseOverflows: ParsePage<Value[]> = (bytes, number) => {
+  const page = new LmdbNumbers(bytes);
+  const values: Value[] = [];
+  for (const node of nodesOf(page, number, LEAF))
+    if (isBig(page, node)) values.push(parseValue(bytes, page, node));
+  return values;
 };
 
 /** Parses the leaf that lists the databases. LMDB stores each name with a terminating zero byte. */
@@ -98,6 +102,17 @@ export const parseDatabases: ParsePage<Map<string, LmdbTree>> = (bytes, number) 
   }
   return databases;
 };
+
+function parseValue(bytes: Buffer, page: LmdbNumbers, node: number): Value {
+  const valueBytes = page.u32(node);
+  const count = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / bytes.length);
+  const overflow = isBig(page, node) ? { page: page.u64(endOfKey(page, node)), count } : undefined;
+  return { revision: revisionAt(bytes, page, node), bytes: valueBytes, overflow };
+}
+
+function isBig(page: LmdbNumbers, node: number): boolean {
+  return (page.u16(node + 4) & BIG_DATA) !== 0;
+}
 
 /** Returns the offsets of a page's nodes, in the order of their keys. */
 function nodesOf(page: LmdbNumbers, number: number, kind: number): number[] {

@@ -1,7 +1,7 @@
 import type { DiskTurn, SpanToLoad } from "../format/record-loader.ts";
-import { LmdbTreeError } from "./lmdb-trees.ts";
+import { type LmdbTree, LmdbTreeError } from "./lmdb-trees.ts";
 import type { PageReader } from "./page-reader.ts";
-import type { Branch, Child, Extent, Value } from "./tree-page.ts";
+import { type Branch, type Child, type Extent, parseLeaf, parseOverflows, type Value } from "./tree-page.ts";
 
 /** The names of the databases in the file (`idl/store.x`). */
 const RECORDS = "records";
@@ -9,6 +9,12 @@ const STATE_ITEMS = "sessions";
 /** The number of leaves that a scan reads first. The next batches are larger, unless the values turn out to be large. */
 const FIRST_LEAVES = 4;
 const LEAVES_MAX = 128;
+/** The pages that are loaded for one removal. Checkpoints wait meanwhile, and each page may need a read of its own. */
+const REMOVAL_PAGES_MAX = 256;
+
+function valueIn(leaf: readonly Value[], revision: number): Value | undefined {
+  return leaf.find((value) => value.revision === revision);
+}
 
 /**
  * Reads the pages that LMDB would read for some records, which leaves them in the page cache. It holds no transaction,
@@ -24,28 +30,49 @@ export class TreeWalk {
     this.turn = turn;
   }
 
-  /** @param isRemoval whether to load the siblings with which LMDB may merge each page, and only the start of each value */
-  async loadRecords(revisions: readonly number[], isRemoval: boolean): Promise<void> {
+  async loadRecords(revisions: readonly number[]): Promise<void> {
     const { turn } = this;
     const reader = this.reader();
     const { root, depth } = await reader.database(RECORDS, turn);
     if (depth === 0) return;
-    const others: Extent[] = [];
     let pages = revisions.map(() => root);
     for (let level = depth; level > 1; level--) {
       const branches = await this.branches(reader, pages);
-      pages = revisions.map((revision, at) => {
-        const branch = branches[at]!;
-        const node = branch.positionOf(revision);
-        if (isRemoval) others.push({ page: branch.child(node === 0 ? 1 : node - 1).page, count: 1 });
-        return branch.child(node).page;
-      });
+      pages = branches.map((branch, at) => branch.child(branch.positionOf(revisions[at]!)).page);
     }
-    for (const [at, leaf] of (await reader.leaves(pages, turn)).entries()) {
-      const value = leaf.find(({ revision }) => revision === revisions[at])?.overflow;
-      if (value !== undefined) others.push(isRemoval ? { ...value, count: 1 } : value);
+    const leaves = await reader.leaves(pages, parseOverflows, turn);
+    const values = leaves.flatMap((leaf, at) => valueIn(leaf, revisions[at]!)?.overflow ?? []);
+    if (values.length > 0) await reader.touch(values, turn);
+  }
+
+  /** See `RecordLoader.loadForRemoval`. */
+  async loadForRemoval(revisions: readonly number[], limitBytes: number): Promise<number> {
+    const { turn } = this;
+    const reader = this.reader();
+    const tree = await reader.database(RECORDS, turn);
+    if (tree.depth === 0) return revisions.length;
+    /** The leaf of each record, and all pages that the commit may read. */
+    const leafPages: number[] = [];
+    const pages = new Set<number>();
+    while (leafPages.length < revisions.length && pages.size < REMOVAL_PAGES_MAX) {
+      const { page, after } = await this.descendForRemoval(reader, tree, revisions[leafPages.length]!, pages);
+      do leafPages.push(page);
+      while (leafPages.length < revisions.length && revisions[leafPages.length]! < after);
     }
-    if (others.length > 0) await reader.touch(others, turn);
+    const leaves = await reader.leaves(leafPages, parseOverflows, turn, [...pages]);
+    const values: Extent[] = [];
+    let count = 0;
+    for (
+      let bytes = 0;
+      count < leaves.length && bytes < limitBytes && values.length < REMOVAL_PAGES_MAX;
+      count++
+    ) {
+      const value = valueIn(leaves[count]!, revisions[count]!);
+      bytes += value?.bytes ?? 0;
+      if (value?.overflow !== undefined) values.push(value.overflow);
+    }
+    await reader.touch(values, turn);
+    return count;
   }
 
   /** See `RecordLoader.loadSpan`. */
@@ -73,7 +100,7 @@ export class TreeWalk {
         .slice(0, Math.max(1, Math.min(leavesLeft, limitRecords, LEAVES_MAX)))
         .filter(({ revision }, at) => at === 0 || revision <= last)
         .map(({ page }) => page);
-      for (const leaf of await reader.leaves(batch, this.turn)) add(leaf);
+      for (const leaf of await reader.leaves(batch, parseLeaf, this.turn)) add(leaf);
       leavesRead += batch.length;
       const following = leaves[batch.length]?.revision ?? after;
       if (following <= next) throw new LmdbTreeError("the keys of a branch are out of order");
@@ -93,7 +120,9 @@ export class TreeWalk {
   private async loadBelow(reader: PageReader, pages: readonly number[], level: number): Promise<void> {
     const { turn } = this;
     if (level === 1) {
-      const overflows = (await reader.leaves(pages, turn)).flat().flatMap(({ overflow }) => overflow ?? []);
+      const overflows = (await reader.leaves(pages, parseOverflows, turn))
+        .flat()
+        .flatMap(({ overflow }) => overflow ?? []);
       await reader.touch(overflows, turn);
       return;
     }
@@ -101,6 +130,34 @@ export class TreeWalk {
       const children = (await reader.branch(branch, turn)).childrenFrom(0).map(({ page }) => page);
       await this.loadBelow(reader, children, level - 1);
     }
+  }
+
+  /**
+   * Finds the leaf for a revision, and the revision at which the next leaf begins.
+   * @param pages receives the leaf, and the siblings with which LMDB may merge it and its branches
+   */
+  private async descendForRemoval(
+    reader: PageReader,
+    { root, depth }: LmdbTree,
+    revision: number,
+    pages: Set<number>,
+  ): Promise<{ readonly page: number; readonly after: number }> {
+    let page = root;
+    let after = Number.POSITIVE_INFINITY;
+    for (let level = depth; level > 1; level--) {
+      const branch = await reader.branch(page, this.turn);
+      const position = branch.positionOf(revision);
+      if (position > 0) pages.add(branch.child(position - 1).page);
+      if (position + 1 < branch.count) {
+        const next = branch.child(position + 1);
+        after = next.revision;
+        // A page is merged with the next if it is the first of its branch, which it can become during the commit.
+        if (position === 0 || pages.has(branch.child(0).page)) pages.add(next.page);
+      }
+      page = branch.child(position).page;
+    }
+    pages.add(page);
+    return { page, after };
   }
 
   /** Finds the leaf for a revision, its later siblings, and the revision at which the leaves after them begin. */

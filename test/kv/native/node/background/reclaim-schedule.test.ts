@@ -3,6 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ReclaimSchedule } from "../../../../../src/kv/native/node/background/reclaim-schedule.ts";
 import { openStateMachine } from "../../../../../src/kv/native/state/open-state-machine.ts";
+import { sleep } from "../../../../../src/kv/platform/sleep.ts";
 import { MemoryRecordStore } from "../../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../../support/simulated/clock.ts";
 
@@ -47,6 +48,7 @@ function withEndlessCopy() {
   });
   store.reclaimer.clean = async () => {
     state.isToBeCleaned = false;
+    return 0;
   };
   store.reclaimer.shrink = async (pause) => {
     state.isCopying = true;
@@ -60,7 +62,7 @@ function withEndlessCopy() {
   const parts = { machine, clock: new ProcessClock(time, 0), isBeingRead: never, onFailure };
   const schedule = new ReclaimSchedule(parts, never, never);
   const pollAndWait = (waitMs: number) => {
-    schedule.updatePace();
+    schedule.updateDebt();
     schedule.poll();
     return time.advance(waitMs);
   };
@@ -81,7 +83,7 @@ test("shrinking gives way to the removal when writers have added more than the d
 
 test("shrinking does not start in the gap between two compactions whose removal is overdue", async () => {
   const { schedule, state, pollAndWait } = withEndlessCopy();
-  schedule.updatePace();
+  schedule.updateDebt();
   Object.assign(state, { historyBytes: 2 * GIB, isToBeCleaned: true });
   await pollAndWait(1_000);
   await pollAndWait(60_000);
@@ -89,5 +91,36 @@ test("shrinking does not start in the gap between two compactions whose removal 
   await pollAndWait(100);
   assert.ok(state.isCopying);
 });
+
+let reads = 0;
+for (const [name, parts, expectedShare] of [
+  ["beside readers", { readCount: () => ++reads }, 1 / 32],
+  ["on an unused server", {}, 1],
+  ["while room is lacking", { readCount: () => ++reads, lacksRoom: () => true }, 1],
+] as const)
+  test(`${name}, a removal without debt takes ${expectedShare} of the time`, async () => {
+    const time = new SimulatedClock();
+    const clock = new ProcessClock(time, 0);
+    const machine = openStateMachine(new MemoryRecordStore());
+    let busyMs = 0;
+    Object.defineProperty(machine.store.reclaimer, "isToBeCleaned", { value: true });
+    machine.store.reclaimer.clean = async () => {
+      await sleep(clock, 20);
+      busyMs += 20;
+      return 1;
+    };
+    const onFailure = (error: unknown) => assert.unreachable(String(error));
+    const schedule = new ReclaimSchedule(
+      { ...parts, machine, clock, isBeingRead: never, onFailure },
+      never,
+      never,
+    );
+    for (let ms = 0; ms < 3_200; ms += 10) {
+      schedule.updateDebt();
+      if (!schedule.isCleaning) schedule.poll();
+      await time.advance(10);
+    }
+    assert.is(busyMs / 3_200, expectedShare);
+  });
 
 test.run();

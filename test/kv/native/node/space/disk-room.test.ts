@@ -45,7 +45,7 @@ test("changes that await a checkpoint count with the pages that they can waste",
   store.revision = 10_000;
   assert.is(await room.measure(), 60 * MIB);
   store.revision = 256;
-  assert.is(await room.measure(), 79 * MIB);
+  assert.is(await room.measure(), 78 * MIB);
 });
 
 test("the reserve grows with the keys up to 300 MiB, unless its size is given", async () => {

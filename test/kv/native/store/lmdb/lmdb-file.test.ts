@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { STORE_PAGE_BYTES as PAGE_BYTES } from "../../../../../src/kv/native/policy.ts";
 import { StoreDamagedError } from "../../../../../src/kv/native/store/format/errors.ts";
 import { requireLmdbFile } from "../../../../../src/kv/native/store/lmdb/lmdb-file.ts";
 import { LmdbRecordStore } from "../../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../../../src/kv/native/store/mvcc-store.ts";
 import { failureOf } from "../../../../support/failure.ts";
 
-const PAGE_BYTES = 4096;
 /** Where a number of a meta page lies in its page. */
 const AT = { flags: 18, magic: 24, format: 28, pageBytes: 48, rootOfMain: 136, lastPage: 144 };
 
@@ -54,14 +54,17 @@ test("each number of both meta pages that could lead LMDB astray is checked", ()
       assert.is(await problem(withFlip(file, page + AT.flags, 3)), `${name} is not an LMDB meta page`);
       assert.is(await problem(withFlip(file, page + AT.magic, 9)), `${name} is not an LMDB meta page`);
       assert.is(await problem(withFlip(file, page + AT.format, 0)), `${name} has format 3 instead of 2`);
-      assert.is(await problem(withFlip(file, page + AT.pageBytes, 1)), `${name} has pages of 4098 bytes`);
+      assert.is(
+        await problem(withFlip(file, page + AT.pageBytes, 1)),
+        `${name} has pages of ${PAGE_BYTES + 2} bytes`,
+      );
       assert.match(await problem(withFlip(file, page + AT.rootOfMain, 40)), `${name} points to page`);
       assert.match(await problem(withFlip(file, page + AT.lastPage, 30)), `${name} declares`);
-      const half = await problem(withFlip(withFlip(file, page + AT.pageBytes, 12), page + AT.pageBytes, 11));
+      const half = await problem(withFlip(withFlip(file, page + AT.pageBytes, 13), page + AT.pageBytes, 12));
       assert.is(
         half,
         which === 0
-          ? "the meta page at byte 2048 is not an LMDB meta page"
+          ? "the meta page at byte 4096 is not an LMDB meta page"
           : `${name} contradicts the first meta page`,
       );
     }

@@ -81,14 +81,25 @@ test("a span ends at its last revision or at either limit, and continues after a
   }
 });
 
-test("a removal loads the neighbouring leaf, but not all of a large value", async () => {
+test("a removal loads the neighbouring leaf, and ends with the value that reaches its limit", async () => {
   const plain = loaderOf();
   const removal = loaderOf();
   await plain.loader.loadRecords([1_234], atOnce);
-  await removal.loader.loadForRemoval([1_234, 400], atOnce);
+  assert.is(await removal.loader.loadForRemoval([1_234], 1 << 20, atOnce), 1);
   const near = Array.from({ length: 60 }, (_, at) => 1_200 + at);
   assert.ok(near.filter(removal.has).length > near.filter(plain.has).length);
-  assert.is(removal.has(400), false);
+  assert.is(await removal.loader.loadForRemoval([1, 300, 400], 1_001, atOnce), 2);
+  assert.equal([300, 400].map(removal.has), [true, false]);
+});
+
+test("a removal reads consecutive leaves once and together, and limits the number of scattered leaves", async () => {
+  const { loader, reads, has } = loaderOf();
+  const dense = Array.from({ length: 1_000 }, (_, at) => 500 + at);
+  assert.is(await loader.loadForRemoval(dense, 4 << 20, atOnce), dense.length);
+  assert.ok(dense.every((revision) => revision % 7 !== 0 || has(revision)));
+  assert.ok(reads.count <= 15 && reads.pages * pageBytes < 1_300_000, JSON.stringify(reads));
+  const scattered = Array.from({ length: RECORDS / 20 }, (_, at) => 1 + 20 * at);
+  assert.ok((await loader.loadForRemoval(scattered, 4 << 20, atOnce)) < scattered.length);
 });
 
 test("all state items are loaded", async () => {
@@ -104,7 +115,7 @@ test("pages that change during a walk never make it fail, or stop a scan from ad
     for (let at = 0; at < 20_000; at++) file[Math.floor(random() * file.length)] = random() * 256;
     const { loader } = loaderOf(file);
     await loader.loadRecords([1, 400, 1_234, RECORDS], atOnce);
-    await loader.loadForRemoval([1, 400, 1_234, RECORDS], atOnce);
+    await loader.loadForRemoval([1, 400, 1_234, RECORDS], 1 << 20, atOnce);
     await loader.loadStateItems(atOnce);
     const through = await loader.loadSpan(
       { first: 500, last: RECORDS, limitRecords: 900, limitBytes: 1 << 20 },

@@ -445,7 +445,7 @@ test("making the file smaller is given up when something else needs the store, a
       store.compact(store.revision);
       await store.checkpoint(POSITION, []);
       const { hash } = store;
-      assert.not(await store.reclaimer.shrink(() => store.reclaimer.clean()));
+      assert.not(await store.reclaimer.shrink(async () => void (await store.reclaimer.clean())));
       const ended = new Error("the server stops");
       assert.is(await failureOf(store.reclaimer.shrink(() => Promise.reject(ended))), ended);
       await writeFile(`${path}.copy`, "of a process that was killed");

@@ -1,0 +1,92 @@
+import { DEBT_BYTES_MAX, DEBT_BYTES_MIN, DEBT_LIMIT_SHARE, REMOVAL_TIME_SHARE_MIN } from "../../policy.ts";
+
+/** The removal reaches its full speed at this share of the debt's limit. */
+const FULL_SPEED_SHARE = 1 / 4;
+/** Writers are slowed down from this share of the limit. */
+const SLOWING_SHARE = 1 / 2;
+/** Each step of the removal then lets them use this share of what is left below the limit. */
+const RELEASED_SHARE = 1 / 16;
+/** Whatever the debt, they may replace this share of what a step has removed. */
+const REPLACED_SHARE = 1 / 2;
+/** They may also add this much, because a step can remove nothing. */
+const STEP_BYTES_MIN = 4 << 10;
+/** The most further steps for which they wait after a write that has added more history than they were allowed. */
+const OWED_STEPS_MAX = 8;
+
+export interface HistoryDebtParts {
+  readonly store: { readonly historyBytes: number; readonly historyBytesEver: number };
+  /** Returns the size above which history is compacted. */
+  readonly historyLimitBytes: () => number;
+}
+
+/**
+ * Measures how far the removal of history is behind the writers, and derives the speed of both (ADR 63).
+ *
+ * The debt is what the history has grown by since the removal last had nothing to do, or else its excess over its
+ * limit, whichever is more.
+ */
+export class HistoryDebt {
+  private readonly parts: HistoryDebtParts;
+  /** The size of the history when the removal got work, or undefined while it has none. */
+  private startBytes: number | undefined;
+  /** The value of `historyBytesEver` at which writers have to wait. */
+  private allowedBytesEver = Number.POSITIVE_INFINITY;
+
+  constructor(parts: HistoryDebtParts) {
+    this.parts = parts;
+  }
+
+  get bytes(): number {
+    if (this.startBytes === undefined) return 0;
+    const { store, historyLimitBytes } = this.parts;
+    return Math.max(0, store.historyBytes - Math.min(this.startBytes, historyLimitBytes()));
+  }
+
+  /** The debt at which writers add less than is removed. */
+  get limitBytes(): number {
+    const shareBytes = DEBT_LIMIT_SHARE * this.parts.historyLimitBytes();
+    return Math.max(DEBT_BYTES_MIN, Math.min(shareBytes, DEBT_BYTES_MAX));
+  }
+
+  /** The share of the time for which the removal should run. */
+  get timeShare(): number {
+    const urgency = Math.min(1, this.bytes / (FULL_SPEED_SHARE * this.limitBytes));
+    return REMOVAL_TIME_SHARE_MIN + urgency * (1 - REMOVAL_TIME_SHARE_MIN);
+  }
+
+  get needsFullSpeed(): boolean {
+    return this.startBytes !== undefined && this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
+  }
+
+  /** How many more bytes writers may add now. They must wait while it is not positive. */
+  get roomBytes(): number {
+    return this.allowedBytesEver - this.parts.store.historyBytesEver;
+  }
+
+  /** Call whenever the store may have changed. */
+  update(hasWork: boolean): void {
+    if (hasWork) this.startBytes ??= this.parts.store.historyBytes;
+    else this.startBytes = undefined;
+  }
+
+  /** Sets the room of writers until the next step of the removal has ended. */
+  noteStep(removedBytes: number): void {
+    const { bytes, limitBytes } = this;
+    if (bytes < SLOWING_SHARE * limitBytes) {
+      this.releaseWriters();
+      return;
+    }
+    const earnedBytes = Math.max(
+      RELEASED_SHARE * (limitBytes - bytes),
+      REPLACED_SHARE * removedBytes,
+      STEP_BYTES_MIN,
+    );
+    const owedBytes = Math.min(Math.max(0, -this.roomBytes), OWED_STEPS_MAX * earnedBytes);
+    this.allowedBytesEver = this.parts.store.historyBytesEver + earnedBytes - owedBytes;
+  }
+
+  /** Lets writers run at full speed until the next step has ended. */
+  releaseWriters(): void {
+    this.allowedBytesEver = Number.POSITIVE_INFINITY;
+  }
+}

@@ -1,0 +1,118 @@
+import type { Steps } from "../../../../base/steps.ts";
+import type { StoreHistory } from "../../../gen/store.ts";
+import { type Gaps, RecordChain } from "../../../record-format/record-chain.ts";
+import { checksumOf } from "../../../record-format/record-codec.ts";
+import { StoreHash } from "../../../record-format/store-hash.ts";
+import { REMOVAL_LIST_RECORDS } from "../../policy.ts";
+import type { ColdReads } from "../cold/cold-reads.ts";
+import { BACKGROUND } from "../cold/disk-queue.ts";
+import { StoreDamagedError } from "../format/errors.ts";
+import { visitChangedKeys } from "../index/changed-keys.ts";
+import type { KeyIndex } from "../index/key-index.ts";
+import { recordOrDamaged } from "../recover-store.ts";
+import type { HashMarks } from "./hash-marks.ts";
+import { RemovalList } from "./removal-list.ts";
+
+/** The records that one step scans, which takes a few milliseconds. */
+const SLICE_RECORDS = 1000;
+const SLICE_BYTES = 1 << 20;
+/** Visiting this many keys in the index costs about as much as scanning one record. */
+const KEYS_PER_RECORD = 16;
+
+export interface CleaningSources {
+  readonly records: ColdReads;
+  readonly index: KeyIndex;
+  readonly marks: HashMarks;
+}
+
+/**
+ * Lists the records that were superseded within a range of revisions, and finds the store's hash at its end.
+ *
+ * A scan of the range yields both. If the hash is known at a later revision, and the range is long in relation to the
+ * number of keys, a walk through the key index replaces the scan up to there.
+ */
+export class CleaningPlan {
+  readonly list: RemovalList;
+  /** The list has all records on disk that were superseded up to this revision. */
+  horizon: number;
+  private readonly sources: CleaningSources;
+  private readonly end: number;
+  private readonly chain: RecordChain;
+  private walk: Steps<void> | undefined;
+
+  /** @param end the end of the range, which begins after `history.cleaned`. The plan ends earlier if its list is full. */
+  constructor(sources: CleaningSources, history: StoreHistory, end: number) {
+    const { records, index, marks } = sources;
+    const { cleaned, gapsUntil } = history;
+    this.sources = sources;
+    this.end = end;
+    this.horizon = cleaned;
+    this.list = new RemovalList(records, gapsUntil);
+    marks.forgetUpTo(gapsUntil);
+    // Each revision supersedes at most one record, so the walk cannot overfill the list.
+    const mark = marks.latestUpTo(Math.min(end, cleaned + REMOVAL_LIST_RECORDS));
+    if (mark !== undefined && index.size <= KEYS_PER_RECORD * (mark.revision - cleaned)) {
+      this.chain = new RecordChain(history, mark.revision, mark.hash);
+      this.walk = this.walkUpTo(mark.revision);
+    } else {
+      this.chain = new RecordChain(history, gapsUntil, StoreHash.of(history));
+    }
+  }
+
+  get isComplete(): boolean {
+    return this.walk === undefined && (this.horizon === this.end || this.list.isFull);
+  }
+
+  /** The gaps that the store must declare before it removes any record on the list. */
+  get gaps(): Gaps {
+    return { gapsUntil: this.chain.revision, ...this.chain.hash.state };
+  }
+
+  /** Continues a plan that is not complete. Rejects with StoreDamagedError. */
+  async step(): Promise<void> {
+    if (this.walk?.next().done === false) return;
+    this.walk = undefined;
+    if (!this.isComplete) await this.scanSlice();
+  }
+
+  private *walkUpTo(revision: number): Steps<void> {
+    const { index } = this.sources;
+    yield* visitChangedKeys(index, this.horizon, (ref) => {
+      const successor = Math.abs(index.changeAt(ref, revision));
+      if (successor > this.horizon) this.listRecordsBefore(ref, successor);
+    });
+    this.horizon = revision;
+  }
+
+  private async scanSlice(): Promise<void> {
+    const { chain, end } = this;
+    const { records, index } = this.sources;
+    /** Maps the ref of each scanned key to the revision of its last record in this slice. */
+    const successors = new Map<number, number>();
+    let scanned = this.horizon;
+    let count = 0;
+    let bytes = 0;
+    let isFull = false;
+    const visit = (revision: number, item: Uint8Array): boolean => {
+      const { key } = recordOrDamaged(item, records.path, revision);
+      if (revision > chain.revision && !chain.add(revision, checksumOf(item)))
+        throw new StoreDamagedError(records.path, chain.revision + 1, "the record is missing");
+      successors.set(index.find(key), revision);
+      scanned = revision;
+      count += 1;
+      bytes += item.length;
+      isFull = count >= SLICE_RECORDS || bytes >= SLICE_BYTES;
+      return !isFull;
+    };
+    await records.read(BACKGROUND, () => records.scan(scanned + 1, end, visit));
+    for (const [ref, successor] of successors) this.listRecordsBefore(ref, successor);
+    this.horizon = isFull ? scanned : end;
+  }
+
+  /** Lists the records of a key that were superseded after the horizon, up to its record `successor`. */
+  private listRecordsBefore(ref: number, successor: number): void {
+    const replaced = this.sources.index.replacedIn(ref, this.horizon, successor);
+    // The list takes ascending revisions fastest.
+    for (let at = replaced.length - 1; at >= 0; at--) this.list.add(replaced[at]!);
+  }
+}

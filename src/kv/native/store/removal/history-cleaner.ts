@@ -1,0 +1,98 @@
+/**
+ * This folder removes compacted history and tombstones from the disk, in the order of the file (ADR 63). Start reading
+ * at `HistoryCleaner.step`.
+ */
+import { violated } from "../../../platform/invariant.ts";
+import type { CheckpointWriter } from "../checkpoint-writer.ts";
+import { CleaningPlan, type CleaningSources } from "./cleaning-plan.ts";
+
+/**
+ * Removes the records that compaction has made unreadable: those superseded by a later record of the same key, up to
+ * the compacted revision. A pass first lists them, and then removes them oldest first. After a restart, it is planned
+ * again.
+ *
+ * Each commit keeps three rules, on which released servers and clients rely too:
+ *
+ * - All records that were superseded up to `cleaned` are gone.
+ * - A missing record was superseded up to `gapsUntil`, or is a purged deletion.
+ * - A key loses its records oldest first.
+ */
+export class HistoryCleaner {
+  private readonly sources: CleaningSources;
+  private readonly checkpoints: CheckpointWriter;
+  /** The plan of the current pass, and whether that pass has begun to remove records. */
+  private pass: { readonly plan: CleaningPlan; isRemoving: boolean } | undefined;
+
+  constructor(sources: CleaningSources, checkpoints: CheckpointWriter) {
+    this.sources = sources;
+    this.checkpoints = checkpoints;
+  }
+
+  /** Whether there is history to remove. Cleaning waits after a snapshot, until its records' size has been counted. */
+  get isDue(): boolean {
+    return !this.checkpoints.isForeign && this.checkpoints.history.cleaned < this.end;
+  }
+
+  get isInPass(): boolean {
+    return this.pass !== undefined;
+  }
+
+  get memoryBytes(): number {
+    return this.pass?.plan.list.memoryBytes ?? 0;
+  }
+
+  abandonPass(): void {
+    this.pass = undefined;
+  }
+
+  /**
+   * Continues the plan, or removes a batch of records, atomically and durably. Rejects with StoreDamagedError or
+   * CheckpointError.
+   * @param mayRemove returns whether records may still be removed, after the step has waited for the disk
+   * @returns the size of the removed records
+   */
+  async step(mayRemove: () => boolean): Promise<number> {
+    this.pass ??= {
+      plan: new CleaningPlan(this.sources, this.checkpoints.history, this.end),
+      isRemoving: false,
+    };
+    const { pass } = this;
+    if (!pass.isRemoving) {
+      await pass.plan.step();
+      pass.isRemoving = pass.plan.isComplete;
+    }
+    return pass.isRemoving ? this.removeBatch(pass.plan, mayRemove) : 0;
+  }
+
+  private get end(): number {
+    const { history, saved } = this.checkpoints;
+    return Math.min(history.compacted, saved.revision);
+  }
+
+  private async removeBatch(
+    { list, horizon, gaps }: CleaningPlan,
+    mayRemove: () => boolean,
+  ): Promise<number> {
+    const { checkpoints } = this;
+    const { index } = this.sources;
+    const { compacted } = checkpoints.history;
+    /** Maps the ref of each key in the batch to the revision of its oldest record that the pass keeps. */
+    const successors = new Map<number, number>();
+    const batch = await list.nextBatch(({ key, recordRevision: record }) => {
+      const ref = index.find(key);
+      const successor = successors.get(ref) ?? Math.abs(index.changeAt(ref, horizon));
+      if (record >= successor || successor > compacted)
+        violated("compaction removes no record that can still be read", { record, successor, compacted });
+      successors.set(ref, successor);
+      return true;
+    });
+    if (!mayRemove()) return 0;
+    // A record is superseded after its own revision, so none that remains was superseded up to `batch.next`.
+    const cleaned = Math.max(checkpoints.history.cleaned, Math.min(batch.next, horizon));
+    await checkpoints.remove(batch, { cleaned, ...gaps });
+    for (const [ref, successor] of successors) index.forgetBefore(ref, Math.min(successor, batch.next));
+    list.drop(batch);
+    if (list.isEmpty) this.pass = undefined;
+    return batch.removedBytes;
+  }
+}
