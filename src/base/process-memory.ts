@@ -1,16 +1,10 @@
 import { openSync, readSync } from "node:fs";
-import { totalmem } from "node:os";
 
 const STATUS_PATH = "/proc/self/status";
 const ANONYMOUS_KIB = /^RssAnon:\s*(\d+) kB/m;
 
 /** The open status file, so that a measurement needs no free descriptor. It is null where the system has none. */
 let status: { readonly descriptor: number; readonly buffer: Buffer } | null | undefined;
-
-/** Returns the memory limit of this process's container, or the machine's memory if that is less. */
-export function availableBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-}
 
 /**
  * Returns the memory of this process without mapped files, which the system can drop. Outside Linux, it is only what

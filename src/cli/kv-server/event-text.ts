@@ -6,6 +6,7 @@
 
 import { inspect } from "node:util";
 import type { Shortage } from "../../base/shortage.ts";
+import { sizeText } from "../../base/size-text.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import type { CertificateEvent, PortEvent } from "../../kv/front/events.ts";
 import type { ThrottleReason } from "../../kv/front/monitor/meters.ts";
@@ -23,6 +24,7 @@ export function describeEvent(
   event: Exclude<ServerEvent | EtcdEvent, { kind: "failed" | "removed" | "identified" | "leasesExpired" }>,
 ): string {
   if (event.kind === "heavyClient" || "resource" in event) return describeLoad(event);
+  if (event.kind === "memoryLimit") return describeMemoryLimit(event);
   switch (event.kind) {
     case "listening":
       return `listening on ${[...new Set([event.address, event.advertised])].join(", for others ")}`;
@@ -356,6 +358,16 @@ export function severityOf(event: ServerEvent | EtcdEvent): KvSeverity {
   if (event.kind === "health") return event.cause === "none" ? KvSeverity.KV_INFO : KvSeverity.KV_WARNING;
   if (event.kind === "shortage") return event.of === null ? KvSeverity.KV_INFO : KvSeverity.KV_ERROR;
   return SEVERITIES[event.kind] ?? KvSeverity.KV_INFO;
+}
+
+function describeMemoryLimit({
+  bytes,
+  source,
+  isChange,
+}: Extract<PortEvent, { kind: "memoryLimit" }>): string {
+  const limit = `${sizeText(bytes)} (${source})`;
+  if (!isChange) return `memory limit: ${limit}`;
+  return `the memory limit is now ${limit}; only a restart resizes the cache of values and the heap of Node.js, or returns the memory of deleted keys`;
 }
 
 function describeLoad(event: Extract<PortEvent, { kind: "heavyClient" } | { resource: unknown }>): string {

@@ -21,10 +21,10 @@ export function limitGarbage(
   account: Pick<MemoryAccount, "plan" | "freeBytes" | "onCheck">,
   heap: OldHeap,
 ): void {
-  const garbageBytes = GARBAGE_SHARE_MAX * account.plan.totalBytes;
   /** The least memory since the last collection. V8 frees buffers in the background, so it falls with a delay. */
   let lowestBytes = heap.oldBytes();
   account.onCheck(() => {
+    const garbageBytes = GARBAGE_SHARE_MAX * account.plan.totalBytes;
     const bytes = heap.oldBytes();
     lowestBytes = Math.min(lowestBytes, bytes);
     const grownBytes = bytes - lowestBytes;
@@ -43,11 +43,11 @@ export function releaseFreePages(
   heap: OldHeap,
   clock: Pick<Clock, "nowMs">,
 ): void {
-  const worthwhileBytes = GARBAGE_SHARE_MAX * account.plan.totalBytes;
   let mostBytes = 0;
   let releasedToBytes = heap.pageBytes();
   let nextReleaseMs = Number.NEGATIVE_INFINITY;
   account.onCheck(() => {
+    const worthwhileBytes = GARBAGE_SHARE_MAX * account.plan.totalBytes;
     mostBytes = Math.max(mostBytes, heap.pageBytes());
     if (account.headroomBytes > worthwhileBytes || mostBytes - releasedToBytes < worthwhileBytes) return;
     if (clock.nowMs() < nextReleaseMs) return;

@@ -4,6 +4,7 @@
  * V8 derives the largest young generation from the memory of the container or machine, and reaches that size under any
  * lasting load, however light. It then takes up to 128 MiB.
  */
+import { memoryLimit } from "../../base/memory-limit.ts";
 import {
   BUSY_COLLECTION_SHARE,
   BUSY_HEAP_GROWTH_PERCENT,
@@ -41,14 +42,15 @@ export class HeapGrowth {
   }
 }
 
-function adaptToLoad(setFlags: (flags: string) => void): void {
+/** @param mayGrow  returns false if the heap must stay small under any load */
+function adaptToLoad(setFlags: (flags: string) => void, mayGrow: () => boolean): void {
   let collectingMs = 0;
   new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) collectingMs += duration;
   }).observe({ type: "gc" });
   const growth = new HeapGrowth(setFlags);
   setInterval(() => {
-    growth.sample(collectingMs / COLLECTION_SAMPLE_MS);
+    growth.sample(mayGrow() ? collectingMs / COLLECTION_SAMPLE_MS : 0);
     collectingMs = 0;
   }, COLLECTION_SAMPLE_MS).unref();
 }
@@ -62,7 +64,10 @@ function adaptToLoad(setFlags: (flags: string) => void): void {
  */
 export async function limitHeapGrowth(): Promise<{ adaptToLoad(): void } | undefined> {
   if (process.execArgv.some((flag) => EITHER_FLAG.test(flag))) return undefined;
-  const { setFlagsFromString } = await import("node:v8");
-  setFlagsFromString(QUIET_OLD_GENERATION);
-  return { adaptToLoad: () => adaptToLoad(setFlagsFromString) };
+  const { getHeapStatistics, setFlagsFromString } = await import("node:v8");
+  // V8 sees neither the limit of a parent group nor a later change, so it may have sized its heap for far more memory.
+  const heapBytes = getHeapStatistics().heap_size_limit;
+  const fitsMemory = (): boolean => heapBytes <= 2 * memoryLimit.latest.bytes;
+  setFlagsFromString(fitsMemory() ? QUIET_OLD_GENERATION : QUIET_FLAGS);
+  return { adaptToLoad: () => adaptToLoad(setFlagsFromString, fitsMemory) };
 }

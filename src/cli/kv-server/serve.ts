@@ -2,8 +2,9 @@ import { sendLogTo } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
-import { newMemoryAccount, newObservation, type Observation } from "../../kv/front/client-port.ts";
+import { newObservation, type Observation } from "../../kv/front/client-port.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
+import { ProcessAccount } from "../../kv/front/process-account.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { removedError } from "../../kv/native/members/identity.ts";
@@ -27,6 +28,7 @@ import { limitHeapGrowth } from "./heap-growth.ts";
 import { type HttpSettings, newApi, openSite, whereText } from "./http-option.ts";
 import { type LogFormat, ServerLog } from "./server-log.ts";
 import { tellServiceManager } from "./service-manager.ts";
+import { limitSocketBuffers, SLOW_PEERS_RESET } from "./socket-buffers.ts";
 
 export type EngineOptions = Omit<KvServerOptions, "onEvent"> | Omit<EtcdGatewayOptions, "onEvent">;
 
@@ -59,7 +61,8 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const api = http?.hasApi ? await newApi(options.connectionsLimit, onEvent) : undefined;
   const onDenied = (denial: HttpDenial): void => audit?.deniedOverHttp(denial);
   let server: KvServer | EtcdGateway | undefined;
-  const memory = newMemoryAccount("etcd" in options ? "gateway" : "native");
+  const memory = new ProcessAccount("etcd" in options ? "gateway" : "native");
+  limitSocketBuffers(memory, () => onEvent({ kind: "finding", message: SLOW_PEERS_RESET }));
   const observed = { ...options, observation, memory };
   const site =
     http && (await openSite(http, observed, api, onEvent, onDenied, () => server?.port).catch(fail));

@@ -6,7 +6,6 @@
  */
 import type { X509Certificate } from "node:crypto";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
-import { availableBytes, ownBytes } from "../../base/process-memory.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
@@ -22,8 +21,7 @@ import {
 } from "../gen/kv.ts";
 import { urisOf } from "../platform/certs/certificate.ts";
 import { identityOf, type Naming } from "../platform/certs/identity.ts";
-import { MemoryAccount } from "../platform/memory-account.ts";
-import { type Engine, memoryPlan } from "../platform/memory-plan.ts";
+import type { Engine } from "../platform/memory-plan.ts";
 import type { Clock, Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
@@ -47,6 +45,7 @@ import { TimeSpent } from "./monitor/time-spent.ts";
 import { type Connections, connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
 import { IDLE_TIMEOUT_MS, NEW_CONNECTION_MS, RESOURCE_CHECK_MS } from "./policy.ts";
 import { PortMemory } from "./port-memory.ts";
+import { ProcessAccount } from "./process-account.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
@@ -84,11 +83,6 @@ export function newObservation(onSlow: (call: SlowCall) => void = () => {}): Obs
   };
 }
 
-/** Returns an account for all memory of this process's container or machine. */
-export function newMemoryAccount(engine: Engine): MemoryAccount {
-  return new MemoryAccount(memoryPlan(availableBytes(), engine), ownBytes);
-}
-
 export interface PortOptions {
   /** The address to listen on. */
   readonly host: string;
@@ -108,7 +102,7 @@ export interface PortOptions {
   /** Where to record measurements and log lines. By default, the port creates its own `Observation`. */
   readonly observation?: Observation;
   /** The account for the process's memory. By default, the port creates its own. */
-  readonly memory?: MemoryAccount;
+  readonly memory?: ProcessAccount;
   readonly onEvent: (event: PortEvent) => void;
 }
 
@@ -127,7 +121,7 @@ const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
 /** All that stands between clients and an engine: the socket, certificates, rights, guards and metrics. */
 export class ClientPort implements Naming {
   readonly observation: Observation;
-  readonly memory: MemoryAccount;
+  readonly memory: ProcessAccount;
   readonly certificates: ServerCertificates | undefined;
   /** The network for calls to other servers. */
   readonly network: Network;
@@ -148,7 +142,7 @@ export class ClientPort implements Naming {
     const { observation = newObservation(), certs, advertise, onEvent } = options;
     this.options = options;
     this.observation = observation;
-    this.memory = options.memory ?? newMemoryAccount(engine);
+    this.memory = options.memory ?? new ProcessAccount(engine);
     this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
     observation.clients.naming = this;
     if (this.certificates !== undefined) {
@@ -267,9 +261,15 @@ export class ClientPort implements Naming {
     if (isLoopbackHost(ip) && !isLoopbackHost(host))
       onEvent({ kind: "ownNameIsLoopback", host, ip, advertised: advertise });
     this.certificates?.watch(this.rpc);
+    this.reportMemoryLimit(false);
     warnOfMemory(this.memory, realClock, onEvent);
     this.memory.start(realClock);
     this.checkRepeatedly();
+  }
+
+  private reportMemoryLimit(isChange: boolean): void {
+    const { bytes, source } = this.memory.limit;
+    this.options.onEvent({ kind: "memoryLimit", bytes, source, isChange });
   }
 
   /**
@@ -414,6 +414,7 @@ export class ClientPort implements Naming {
   private checkRepeatedly(): void {
     this.cancelCheck = realClock.after(RESOURCE_CHECK_MS, () => this.checkRepeatedly());
     this.portMemory.recount();
+    if (this.memory.followLimit()) this.reportMemoryLimit(true);
     this.resources.check();
     this.observation.clients.check();
   }

@@ -2,6 +2,7 @@ import type { KvResource } from "../gen/kv.ts";
 import type { LimitSource } from "../protocol/limit-sources.ts";
 import type { MemoryEvent } from "./monitor/memory-warnings.ts";
 import type { ThrottleReason } from "./monitor/meters.ts";
+import type { MemoryLimitEvent } from "./process-account.ts";
 
 /** An event that concerns TLS certificates. See `--certs`. */
 export type CertificateEvent =
@@ -80,4 +81,5 @@ export type PortEvent =
   /** The refusals that `limitReached` has reported have ended. */
   | { readonly kind: "limitCleared"; readonly resource: KvResource }
   | MemoryEvent
+  | MemoryLimitEvent
   | CertificateEvent;

@@ -26,7 +26,7 @@ export const UNLIMITED_SHARE: MemoryShare = {
 
 interface Holder {
   readonly rank: Rank;
-  readonly guaranteedBytes: number;
+  guaranteedBytes: number;
   readonly usedBytes: () => number;
   readonly unallocatedBytes: (() => number) | undefined;
   /** Limits the share's growth while the memory is exhausted. */
@@ -38,29 +38,37 @@ interface Holder {
  * much it may hold. The account also measures the process, and charges whatever the estimates have missed.
  */
 export class MemoryAccount {
-  readonly plan: MemoryPlan;
+  /** The division of the current limit. Only `replan` changes it. */
+  plan: MemoryPlan;
   /** The process's memory without mapped files, as of the last check. */
   measuredBytes = 0;
+  /** The memory that counts towards the limit and cannot be dropped: `measuredBytes`, and any socket buffers. */
+  chargedBytes = 0;
   /** The number of requests that were refused because the memory was exhausted. */
   refusals = 0;
   private readonly measure: () => number;
+  private readonly measureSockets: () => number;
   private readonly holders = new Map<ShareName, Holder>();
   private readonly listeners: (() => void)[] = [];
-  /** The measured memory that no estimate explains: garbage, fragmentation, and errors of the estimates. */
+  /** The measured memory that no estimate explains: garbage, fragmentation, socket buffers, and errors of the estimates. */
   private missedBytes = 0;
   /** The memory that is budgeted and may be allocated at any time, as of the last check. */
   private unallocatedBytes = 0;
   private cancelCheck: (() => void) | undefined;
 
-  /** @param measure  returns the process's memory without mapped files */
-  constructor(plan: MemoryPlan, measure: () => number) {
+  /**
+   * @param measure  returns the process's memory without mapped files
+   * @param measureSockets  returns the kernel's socket buffers that count towards the limit
+   */
+  constructor(plan: MemoryPlan, measure: () => number, measureSockets: () => number = () => 0) {
     this.plan = plan;
     this.measure = measure;
+    this.measureSockets = measureSockets;
   }
 
   /** How much the measured memory may grow until it is exhausted. */
   get headroomBytes(): number {
-    return this.plan.exhaustedBytes - this.measuredBytes - this.unallocatedBytes;
+    return this.plan.exhaustedBytes - this.chargedBytes - this.unallocatedBytes;
   }
 
   /** Whether the measured memory is so near the limit that a share may grow only into memory that the process has already. */
@@ -70,7 +78,7 @@ export class MemoryAccount {
 
   /** Whether the process has begun to take the memory that is set aside for the page cache. */
   get isCritical(): boolean {
-    return this.measuredBytes >= this.plan.totalBytes - this.plan.pageCacheBytes;
+    return this.chargedBytes >= this.plan.totalBytes - this.plan.pageCacheBytes;
   }
 
   /** The common memory that no share uses. It is negative if the account is overdrawn. */
@@ -96,7 +104,9 @@ export class MemoryAccount {
     this.holders.set(name, holder);
     const limitBytes = (): number => this.limitOf(holder);
     return {
-      guaranteedBytes,
+      get guaranteedBytes() {
+        return holder.guaranteedBytes;
+      },
       get limitBytes() {
         return limitBytes();
       },
@@ -107,6 +117,19 @@ export class MemoryAccount {
   hasOutgrown(name: ShareName): boolean {
     const holder = this.holders.get(name);
     return holder?.allowance !== undefined && holder.usedBytes() >= holder.allowance.limitBytes;
+  }
+
+  /** Returns the memory that the plan and the estimates leave for an open share, whatever its `GrowthAllowance` is. */
+  budgetOf(name: ShareName): number {
+    const holder = this.holders.get(name)!;
+    return holder.guaranteedBytes + Math.max(0, this.roomAt(holder.rank, holder));
+  }
+
+  /** Applies the plan for another limit. */
+  replan(plan: MemoryPlan): void {
+    this.plan = plan;
+    for (const [name, holder] of this.holders) holder.guaranteedBytes = plan.guaranteedBytes[name];
+    this.check();
   }
 
   /** Calls `listener` after each check, so that the owner of a share can free memory or start work that has waited. */
@@ -128,6 +151,7 @@ export class MemoryAccount {
   /** Measures the process, and updates the limits. */
   check(): void {
     this.measuredBytes = this.measure();
+    this.chargedBytes = this.measuredBytes + this.measureSockets();
     this.unallocatedBytes = 0;
     for (const holder of this.holders.values()) this.unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
     const { isExhausted } = this;
@@ -139,7 +163,7 @@ export class MemoryAccount {
       else holder.allowance = undefined;
       holder.allowance?.update(usedBytes, this.measuredBytes, !this.isCritical);
     }
-    this.missedBytes = Math.max(0, this.measuredBytes + this.unallocatedBytes - explainedBytes);
+    this.missedBytes = Math.max(0, this.chargedBytes + this.unallocatedBytes - explainedBytes);
     for (const listener of this.listeners) listener();
   }
 

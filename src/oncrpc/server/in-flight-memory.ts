@@ -1,4 +1,4 @@
-import { getHeapStatistics } from "node:v8";
+import { heapLimitBytes } from "../../base/memory-limit.ts";
 import type { ServerLimits } from "./server-limits.ts";
 
 /**
@@ -42,7 +42,7 @@ export class InFlightMemory {
     // A single connection can exceed the limit by one record, and must not reach the ceiling.
     this.ceilingBytes = 2 * allInFlightLimitBytes + recordLimitBytes;
     this.heapCeilingBytes = Number.isFinite(allInFlightLimitBytes)
-      ? getHeapStatistics().heap_size_limit * HEAP_SHARE
+      ? heapLimitBytes() * HEAP_SHARE
       : Number.POSITIVE_INFINITY;
     this.onChanged = onChanged;
   }

@@ -14,7 +14,7 @@ import {
   SERVER_WRITE_TIMEOUT_MS,
 } from "../policy.ts";
 import { DEFAULT_UDP_LIMITS } from "../udp/udp-limits.ts";
-import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
+import { defaultAllUnsentLimitBytes } from "./unread-replies.ts";
 
 /**
  * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
@@ -115,7 +115,10 @@ export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {
   callsInFlightLimit: SERVER_CALLS_IN_FLIGHT_LIMIT,
   allInFlightLimitBytes: SERVER_IN_FLIGHT_LIMIT_BYTES,
   unsentLimitBytes: SERVER_UNSENT_LIMIT_BYTES,
-  allUnsentLimitBytes: DEFAULT_ALL_UNSENT_LIMIT_BYTES,
+  // This is a getter, so that a program without a server reads no files for it.
+  get allUnsentLimitBytes(): number {
+    return defaultAllUnsentLimitBytes();
+  },
   idleTimeoutMs: Number.POSITIVE_INFINITY,
   recordTimeoutMs: SERVER_RECORD_TIMEOUT_MS,
   writeTimeoutMs: SERVER_WRITE_TIMEOUT_MS,

@@ -1,14 +1,13 @@
-import { getHeapStatistics } from "node:v8";
+import { heapLimitBytes } from "../../base/memory-limit.ts";
 import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
 
 const MIB = 1024 * 1024;
 const LARGEST_SHARE = 3 / 4;
 
 /** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
-export const DEFAULT_ALL_UNSENT_LIMIT_BYTES: number = Math.max(
-  64 * MIB,
-  Math.floor(getHeapStatistics().heap_size_limit / 8),
-);
+export function defaultAllUnsentLimitBytes(): number {
+  return Math.max(64 * MIB, Math.floor(heapLimitBytes() / 8));
+}
 
 /** The output that is buffered for one connection until its peer reads it. */
 export interface UnreadOutput extends Holding {

@@ -118,4 +118,31 @@ test("the memory is measured more often the nearer it is to the limit", () => {
   assert.equal(delaysMs, [192, 42, 10, 10]);
 });
 
+test("open shares follow a limit that changes", () => {
+  const { account, used, connections } = new Bench();
+  used.state = 200 * MIB;
+  for (const totalMib of [256, 1024]) {
+    const plan = memoryPlan(totalMib * MIB, "native");
+    account.replan(plan);
+    assert.is(account.isExhausted, totalMib === 256);
+    assert.is(account.budgetOf("state"), plan.commonBytes);
+    assert.is(
+      connections.limitBytes,
+      plan.guaranteedBytes.connections + Math.max(0, plan.commonBytes - used.state),
+    );
+  }
+});
+
+test("socket buffers that count towards the limit hold back work, but are not the server's own memory", () => {
+  const account = new MemoryAccount(
+    PLAN,
+    () => 100 * MIB,
+    () => 350 * MIB,
+  );
+  const responses = account.open("responses", () => 0);
+  account.check();
+  assert.equal([account.isExhausted, account.measuredBytes], [true, 100 * MIB]);
+  assert.is(responses.limitBytes, responses.guaranteedBytes);
+});
+
 test.run();

@@ -8,7 +8,7 @@
 # The server listens on 127.0.0.1 of that namespace; the guest reaches that address as $SERVER.
 # The script runs as root, by its #! line, with the export on /mnt/a and /mnt/b. The two mounts share no cached data,
 # attributes or names, as with two machines (but one connection).
-# `nfs_mount DIR PORT [,OPTION]` makes further ones.
+# `nfs_mount DIR PORT [,OPTION]` makes further ones. With PORT 0, nothing is mounted.
 # Prints what the script prints. Exit code: the script's; 124 if time ran out; 125 if it could not be started.
 #
 #   KC_PROGRAMS  programs of the host, copied with their libraries and put on the PATH, such as "bash cp sed git flock".
@@ -106,7 +106,7 @@ ln -s /proc/self/fd /dev/fd; chmod 755 /; chmod 1777 /tmp
 for module in $(cat /modules/order); do insmod "/modules/$module.ko"; done
 ip link set lo up; ip addr add 10.0.2.15/24 dev eth0; ip link set eth0 up
 exec 3>/dev/ttyS1; stty -F /dev/ttyS1 raw
-if nfs_mount /mnt/a $PORT >&3 2>&3 && nfs_mount /mnt/b $PORT >&3 2>&3; then
+if [ $PORT = 0 ] || { nfs_mount /mnt/a $PORT && nfs_mount /mnt/b $PORT; } >&3 2>&3; then
   mkfifo /output; cat /output >&3 & # a pipe, so that programs see no terminal
   /script </dev/null >/output 2>&1 3>&-
   code=$?

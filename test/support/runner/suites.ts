@@ -22,6 +22,7 @@ export function isQuick(file: TestFile, reach: Reach): boolean {
 export const VARIANT_FILES: ReadonlyMap<string, string> = new Map([
   ["test/faults/fuzz/crowd.test.ts", "test/system/e2e/hostile-connections.test.ts"],
   ["test/faults/fuzz/planted-defects.test.ts", "test/faults/fuzz/oracle.test.ts"],
+  ["test/faults/memory/cgroup-v2.test.ts", "test/faults/memory/memory.test.ts"],
   ["test/nfs/kernel/kernel.test.ts", "test/nfs/libnfs.test.ts"],
   ["test/system/clients/python.test.ts", "test/system/clients/python-asyncio.test.ts"],
   ["test/system/clients/services.test.ts", "test/system/clients/applications.test.ts"],

@@ -10,7 +10,7 @@
  * Start reading at `Fairness.admitting`.
  */
 
-import { getHeapStatistics } from "node:v8";
+import { heapLimitBytes } from "../../../base/memory-limit.ts";
 import { SERVER_UNFINISHED_LIMIT_BYTES, UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { CallContext } from "../../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
@@ -42,7 +42,7 @@ import { UploadQueue } from "./upload-queue.ts";
 import { WorkWindow } from "./work-window.ts";
 
 /** The size of a memory pool: an eighth of V8's heap limit, but at least enough for the largest call. */
-const POOL_BYTES = Math.max(32 << 20, getHeapStatistics().heap_size_limit / 8);
+const POOL_BYTES = Math.max(32 << 20, heapLimitBytes() / 8);
 
 const OUT_OF_MEMORY =
   "this connection's requests hold too much of the server's memory; send fewer at a time, or retry later";

@@ -25,13 +25,13 @@ export function warnOfMemory(
   let lastExhaustedMs = Number.NEGATIVE_INFINITY;
   const report = (kind: MemoryEvent["kind"]): void => {
     hasWarned = kind !== "memoryRecovered";
-    const { measuredBytes: used, plan } = account;
+    const { chargedBytes: used, plan } = account;
     const resource = { name: "memory", used, limit: plan.totalBytes, refusing: false, holder: null };
     onEvent({ kind, resource });
   };
   account.onCheck(() => {
     const nowMs = clock.nowMs();
-    const share = account.measuredBytes / account.plan.totalBytes;
+    const share = account.chargedBytes / account.plan.totalBytes;
     if (share > MEMORY_RECOVERED_SHARE) lastHighMs = nowMs;
     if (account.isExhausted) {
       if (nowMs - lastExhaustedMs >= MEMORY_EXHAUSTED_QUIET_MS) report("memoryExhausted");

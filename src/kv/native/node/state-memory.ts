@@ -1,4 +1,4 @@
-import { type MemoryAccount, UNLIMITED_SHARE } from "../../platform/memory-account.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
 import {
   LEASE_COPY_BYTES,
   SESSION_RESERVE_BYTES_MAX,
@@ -16,7 +16,7 @@ export interface StateMemoryParts {
   /** The server's account. Without it, only the separate limits on keys, leases and sessions apply. */
   readonly account: MemoryAccount | undefined;
   /** The state may use this much even if its share is less, so that the limit on keys can be reached. Default: 0. */
-  readonly leastBytes?: number | undefined;
+  readonly leastBytes?: (() => number) | undefined;
   /** Whether a backup is open, which holds a copy of the leases and sessions. */
   readonly isCopied: () => boolean;
 }
@@ -44,8 +44,6 @@ export class StateMemory {
   /** Whether the budget for sessions also holds the copy that a backup or a snapshot needs. */
   hasRoomForCopy = true;
   private readonly parts: StateMemoryParts;
-  /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
-  private readonly limitBytes: number;
   private mostKeyBytes = 0;
   private mostLeaseBytes = 0;
   private mostUsedBytes = 0;
@@ -54,8 +52,7 @@ export class StateMemory {
     const { account } = parts;
     this.parts = parts;
     const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
-    const share = account?.open("state", () => this.heldBytes(), unallocatedBytes);
-    this.limitBytes = Math.max((share ?? UNLIMITED_SHARE).limitBytes, parts.leastBytes ?? 0);
+    account?.open("state", () => this.heldBytes(), unallocatedBytes);
     this.forKeysBytes = this.limitBytes;
     this.forLeasesBytes = this.limitBytes;
     account?.onCheck(() => this.update(account));
@@ -67,6 +64,12 @@ export class StateMemory {
     return (
       account === undefined || this.copyBytes <= Math.max(account.headroomBytes, STATE_REFILL_SLACK_BYTES)
     );
+  }
+
+  /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
+  private get limitBytes(): number {
+    const { account, leastBytes } = this.parts;
+    return Math.max(account?.budgetOf("state") ?? Number.POSITIVE_INFINITY, leastBytes?.() ?? 0);
   }
 
   private get copyBytes(): number {
@@ -99,7 +102,7 @@ export class StateMemory {
     const cannotRefill = isAtPeak || account.isCritical;
     this.isFrozen = account.hasOutgrown("state") && cannotRefill;
     // This refusal also stops deletes and locks, so it does not count the copy that only a backup makes.
-    const hasOnlyReserve = account.measuredBytes >= account.plan.exhaustedBytes && cannotRefill;
+    const hasOnlyReserve = account.chargedBytes >= account.plan.exhaustedBytes && cannotRefill;
     this.hasRoomForSessions =
       liveSessionBytes - sessions.archiveUse.used < (hasOnlyReserve ? reserveBytes : forSessionsBytes);
   }

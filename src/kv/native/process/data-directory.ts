@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { availableBytes } from "../../../base/process-memory.ts";
+import { memoryLimit } from "../../../base/memory-limit.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import { type OnSync, timedDisk } from "../../front/monitor/timed-disk.ts";
 import { nextTurn, realClock, realRandom } from "../../front/real-ports.ts";
@@ -28,17 +28,12 @@ import type { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
 import { disableCopyOnWrite, type FileSystem, fileSystemAt, networkRefused } from "./file-system.ts";
 import { proposalOf } from "./leaping.ts";
-import { type MemoryLimits, memoryLimits } from "./memory-limits.ts";
+import { memoryLimits } from "./memory-limits.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
 import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource } from "./restore.ts";
 import { survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
-
-/** The memory of the machine or container. */
-export const MEMORY_BYTES: number = availableBytes();
-
-export const MEMORY_LIMITS: MemoryLimits = memoryLimits(MEMORY_BYTES);
 
 export { STORE_FILE };
 
@@ -97,7 +92,8 @@ export async function openDataDirectory(
   options: OpeningOptions,
   requireStart: () => Promise<void>,
 ): Promise<DataDirectory> {
-  const { dataDir, acceptLoss = false, keyMemoryBytes = MEMORY_LIMITS.keyBytes } = options;
+  const { bytes, ownBytes } = memoryLimit.latest;
+  const { dataDir, acceptLoss = false, keyMemoryBytes = memoryLimits(ownBytes).keyBytes } = options;
   const { watch } = options.watchdog;
   const undo: (() => Promise<void>)[] = [];
   try {
@@ -138,7 +134,7 @@ export async function openDataDirectory(
     const hashKey = { low: realRandom.identifier() | 0, high: realRandom.identifier() | 0 };
     const limits = {
       indexBytes: openingLimitBytes(keyMemoryBytes),
-      cacheBytes: MEMORY_LIMITS.cacheBytes,
+      cacheBytes: memoryLimits(bytes).cacheBytes,
       hashKey,
     };
     const openIndex = (): Promise<KeyImage | undefined> => openImage(disk, hashKey);

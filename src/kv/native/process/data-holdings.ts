@@ -42,7 +42,7 @@ export function recent<T>(
 /** Returns a function that measures a member's memory and disk usage, for metrics. */
 export function dataHoldings(
   { disk, machine, log }: Pick<DataDirectory, "machine" | "log" | "disk">,
-  keyMemoryLimitBytes: number,
+  keyMemoryLimitBytes: () => number,
   snapshotPercent: () => number | undefined,
   watchdog: Pick<DiskWatchdog, "pendingMs">,
 ): () => Promise<DataHoldings> {
@@ -57,7 +57,7 @@ export function dataHoldings(
     return {
       snapshotPercent: snapshotPercent(),
       keyMemoryBytes: machine.store.indexBytes,
-      keyMemoryLimitBytes,
+      keyMemoryLimitBytes: keyMemoryLimitBytes(),
       storeFileBytes: takenBytes,
       logFileBytes: log.sizeBytes,
       diskFreeBytes: freeBytes,

@@ -84,8 +84,8 @@ export interface MemberOptions {
   readonly leaseMemoryBytes: (leftBytes: number) => number;
   /** The account that keys, leases and sessions are charged to. Default: none. */
   readonly memory?: MemoryAccount;
-  /** The memory that they may use together even if their share of the account is less. Default: 0. */
-  readonly leastStateBytes?: number;
+  /** Returns the memory that they may use together even if their share of the account is less. Default: 0. */
+  readonly leastStateBytes?: () => number;
   /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */

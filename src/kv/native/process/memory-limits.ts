@@ -1,4 +1,6 @@
+import type { MemoryLimit } from "../../../base/memory-limit.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
+import type { MemoryPlan } from "../../platform/memory-plan.ts";
 import { BACKLOG_COPIES } from "../policy.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 
@@ -25,6 +27,15 @@ export function memoryLimits(totalBytes: number): MemoryLimits {
 }
 
 /**
+ * Returns the default limit for keys. Under the limit of a parent group, they may use all that Node.js and the margins
+ * leave, because releases up to 1.2.0 did not see such a limit, and their stores can exceed half of it.
+ */
+export function defaultKeyBytes({ ownBytes }: Pick<MemoryLimit, "ownBytes">, plan: MemoryPlan): number {
+  const usableBytes = Math.max(plan.totalBytes / 2, plan.exhaustedBytes - plan.runtimeBytes);
+  return Math.min(ownBytes / 2, usableBytes, ARENA_LIMIT_BYTES);
+}
+
+/**
  * Returns the memory limit for leases. They may use the memory that the key index leaves, apart from a share for
  * everything else. A minimum remains for a server whose key index was allowed more than the default.
  * @param leftBytes  the memory that keys and sessions leave on the server's account
@@ -45,14 +56,18 @@ export function leaseLimitBytes(
 export function chargeStore(
   account: MemoryAccount,
   store: { readonly uncheckpointedBytes: number; readonly reclaimer: { readonly memoryBytes: number } },
-  { cacheBytes, backlogBytes }: MemoryLimits,
 ): () => number {
+  const { cacheBytes } = memoryLimits(account.plan.totalBytes);
   account.open("recordCache", () => cacheBytes);
   const share = account.open(
     "backlog",
     () => BACKLOG_COPIES * store.uncheckpointedBytes + store.reclaimer.memoryBytes,
   );
-  const currentLimit = (): number => Math.min(Math.floor(share.limitBytes / BACKLOG_COPIES), backlogBytes);
+  const currentLimit = (): number =>
+    Math.min(
+      Math.floor(share.limitBytes / BACKLOG_COPIES),
+      memoryLimits(account.plan.totalBytes).backlogBytes,
+    );
   let limitBytes = currentLimit();
   account.onCheck(() => {
     limitBytes = currentLimit();

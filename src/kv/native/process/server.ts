@@ -39,8 +39,6 @@ import {
   closeDataDirectory,
   type DataDirectory,
   type DataDirectoryOptions,
-  MEMORY_BYTES,
-  MEMORY_LIMITS,
   openDataDirectory,
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
@@ -51,7 +49,7 @@ import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
 import { Member } from "./member.ts";
-import { chargeStore, leaseLimitBytes } from "./memory-limits.ts";
+import { chargeStore, defaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -163,9 +161,10 @@ export class KvServer {
     await this.open({ ...this.options, id, isAdded: true, acceptLoss: false }, async () => {});
   }
 
-  private get keyMemoryBytes(): number {
-    return this.options.keyMemoryBytes ?? MEMORY_LIMITS.keyBytes;
-  }
+  private readonly keyMemoryBytes = (): number => {
+    const { limit, plan } = this.port.memory;
+    return this.options.keyMemoryBytes ?? defaultKeyBytes(limit, plan);
+  };
 
   private serve(kv: KvHandlers): void {
     const holdings = dataHoldings(
@@ -337,8 +336,9 @@ export class KvServer {
       network: port.network,
       clock: realClock,
       random: realRandom,
-      keyMemoryBytes: () => this.keyMemoryBytes,
-      leaseMemoryBytes: (leftBytes) => leaseLimitBytes(MEMORY_BYTES, machine.store.indexBytes, leftBytes),
+      keyMemoryBytes: this.keyMemoryBytes,
+      leaseMemoryBytes: (leftBytes) =>
+        leaseLimitBytes(port.memory.plan.totalBytes, machine.store.indexBytes, leftBytes),
       memory: port.memory,
       leastStateBytes: this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
@@ -347,7 +347,7 @@ export class KvServer {
         totalBytes: async () => (await opened.disk.space())?.totalBytes,
         reserveBytes: options.diskReserveBytes,
       },
-      backlogLimitBytes: chargeStore(port.memory, machine.store, MEMORY_LIMITS),
+      backlogLimitBytes: chargeStore(port.memory, machine.store),
       disk: {
         isHung: () => this.watchdog.isHung,
         isLow: watchForLowSpace(opened.disk, realClock),

@@ -1,9 +1,11 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { MemoryLimitReader } from "../../../../src/base/memory-limit.ts";
 import { describeEvent, severityOf } from "../../../../src/cli/kv-server/event-text.ts";
 import { ClientPort, type PortOptions } from "../../../../src/kv/front/client-port.ts";
 import type { PortEvent } from "../../../../src/kv/front/events.ts";
 import { warnOfMemory } from "../../../../src/kv/front/monitor/memory-warnings.ts";
+import { ProcessAccount } from "../../../../src/kv/front/process-account.ts";
 import { KvSeverity } from "../../../../src/kv/gen/kv.ts";
 import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
@@ -80,12 +82,20 @@ test("a listening port logs a warning with the figure, the limit and advice", as
     port: 0,
     advertise: "127.0.0.1:1",
     connectionsLimit: 10,
-    memory: new MemoryAccount(PLAN, () => usedMib * MIB),
+    memory: new ProcessAccount(
+      "native",
+      new MemoryLimitReader(
+        () => undefined,
+        () => PLAN.totalBytes,
+      ),
+      () => usedMib * MIB,
+    ),
     onEvent: (event) => events.push(event),
   };
   const port = new ClientPort(options as PortOptions, { engine: "native", dataFiles: 0, forServers: [] });
   await port.listen();
   try {
+    assert.is(describeEvent(events[1]!), "memory limit: 512 MiB (the machine's memory)");
     usedMib = 420;
     const event = await eventually("the warning", () =>
       events.find(({ kind }) => kind === "memoryNearLimit"),

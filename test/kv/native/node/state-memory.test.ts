@@ -94,7 +94,7 @@ test("a limit on keys that is set above the state's share can be reached", () =>
     machine,
     logTime: { nowMs: () => 0 },
     account,
-    leastBytes: 400 * MIB,
+    leastBytes: () => 400 * MIB,
     isCopied: () => false,
   };
   const state = new StateMemory(parts as unknown as StateMemoryParts);

@@ -1,7 +1,12 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ATTACHED_KEY_MEMORY_BYTES, LEASE_MEMORY_BYTES } from "../../../../src/kv/native/policy.ts";
-import { leaseLimitBytes, memoryLimits } from "../../../../src/kv/native/process/memory-limits.ts";
+import {
+  defaultKeyBytes,
+  leaseLimitBytes,
+  memoryLimits,
+} from "../../../../src/kv/native/process/memory-limits.ts";
+import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
 
 const MIB = 2 ** 20;
 
@@ -29,6 +34,14 @@ test("a million expiring keys of 100 bytes fit into 512 MiB", () => {
 test("leases get the memory that keys leave, but at least a sixteenth", () => {
   const limitsMib = [0, 256, 400].map((keysMib) => leaseLimitBytes(512 * MIB, keysMib * MIB) / MIB);
   assert.equal(limitsMib, [320, 64, 32]);
+});
+
+test("keys get half of the process's own limit, and what the margins leave of a parent's", () => {
+  const plan = memoryPlan(512 * MIB, "native");
+  const limitsMib = [512, 600, 24_000].map(
+    (ownMib) => defaultKeyBytes({ ownBytes: ownMib * MIB }, plan) / MIB,
+  );
+  assert.equal(limitsMib, [256, 300, 384]);
 });
 
 test.run();
