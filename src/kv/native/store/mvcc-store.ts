@@ -363,6 +363,10 @@ export class MvccStore {
     );
   }
 
+  get hasUnsavedCompaction(): boolean {
+    return this.oldestRevision > this.checkpoints.history.compacted;
+  }
+
   /** All compacted history has been removed from disk. */
   get isClean(): boolean {
     return this.checkpoints.history.cleaned >= this.compacted;

@@ -177,6 +177,8 @@ export class Checkpointer {
     const elapsedMs = clock.nowMs() - this.lastMs;
     if (this.lack !== null) return elapsedMs >= CHECKPOINT_RETRY_MS;
     if (this.awaited.length > 0) return true;
+    // History can be removed only after a checkpoint has recorded its compaction.
+    if (machine.store.hasUnsavedCompaction && !this.reclaiming.hasWork) return true;
     const usualBytes = elapsedMs >= CHECKPOINT_STEADY_MS ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES;
     const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes();
     const dueBytes = this.reclaiming.debt.needsFullSpeed ? mostBytes : Math.min(usualBytes, mostBytes);

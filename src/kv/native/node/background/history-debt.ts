@@ -4,7 +4,7 @@ import { DEBT_BYTES_MAX, DEBT_BYTES_MIN, DEBT_LIMIT_SHARE, REMOVAL_TIME_SHARE_MI
 const FULL_SPEED_SHARE = 1 / 4;
 /** Writers are slowed down from this share of the limit. */
 const SLOWING_SHARE = 1 / 2;
-/** Each step of the removal then lets them use this share of what is left below the limit. */
+/** Each step then lets them use this share of what is left below the limit. They can save up this share of the limit. */
 const RELEASED_SHARE = 1 / 16;
 /** Whatever the debt, they may replace this share of what a step has removed. */
 const REPLACED_SHARE = 1 / 2;
@@ -27,8 +27,8 @@ export interface HistoryDebtParts {
  */
 export class HistoryDebt {
   private readonly parts: HistoryDebtParts;
-  /** The size of the history when the removal got work, or undefined while it has none. */
-  private startBytes: number | undefined;
+  /** The size of the history when the removal got work, or infinity while it has none. */
+  private startBytes = Number.POSITIVE_INFINITY;
   /** The value of `historyBytesEver` at which writers have to wait. */
   private allowedBytesEver = Number.POSITIVE_INFINITY;
 
@@ -37,7 +37,6 @@ export class HistoryDebt {
   }
 
   get bytes(): number {
-    if (this.startBytes === undefined) return 0;
     const { store, historyLimitBytes } = this.parts;
     return Math.max(0, store.historyBytes - Math.min(this.startBytes, historyLimitBytes()));
   }
@@ -54,8 +53,9 @@ export class HistoryDebt {
     return REMOVAL_TIME_SHARE_MIN + urgency * (1 - REMOVAL_TIME_SHARE_MIN);
   }
 
+  /** Whether the removal has work, and should do it without rests. */
   get needsFullSpeed(): boolean {
-    return this.startBytes !== undefined && this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
+    return Number.isFinite(this.startBytes) && this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
   }
 
   /** How many more bytes writers may add now. They must wait while it is not positive. */
@@ -65,8 +65,8 @@ export class HistoryDebt {
 
   /** Call whenever the store may have changed. */
   update(hasWork: boolean): void {
-    if (hasWork) this.startBytes ??= this.parts.store.historyBytes;
-    else this.startBytes = undefined;
+    if (!hasWork) this.startBytes = Number.POSITIVE_INFINITY;
+    else if (!Number.isFinite(this.startBytes)) this.startBytes = this.parts.store.historyBytes;
   }
 
   /** Sets the room of writers until the next step of the removal has ended. */
@@ -81,8 +81,9 @@ export class HistoryDebt {
       REPLACED_SHARE * removedBytes,
       STEP_BYTES_MIN,
     );
-    const owedBytes = Math.min(Math.max(0, -this.roomBytes), OWED_STEPS_MAX * earnedBytes);
-    this.allowedBytesEver = this.parts.store.historyBytesEver + earnedBytes - owedBytes;
+    const balanceBytes = Math.max(this.roomBytes, -OWED_STEPS_MAX * earnedBytes) + earnedBytes;
+    const roomBytes = Math.min(balanceBytes, Math.max(earnedBytes, RELEASED_SHARE * limitBytes));
+    this.allowedBytesEver = this.parts.store.historyBytesEver + roomBytes;
   }
 
   /** Lets writers run at full speed until the next step has ended. */

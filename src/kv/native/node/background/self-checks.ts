@@ -124,8 +124,8 @@ export class SelfChecks {
   /** Logs when the removal of history has fallen behind, and when it has caught up. */
   private reportDebt(): void {
     const { checkpointer, events } = this.parts;
-    const { bytes, limitBytes, needsFullSpeed } = checkpointer.reclaiming.debt;
-    const isBehind = this.hasReportedDebt ? needsFullSpeed : bytes > WARNING_SHARE * limitBytes;
+    const { bytes, limitBytes } = checkpointer.reclaiming.debt;
+    const isBehind = bytes > (this.hasReportedDebt ? 1 - WARNING_SHARE : WARNING_SHARE) * limitBytes;
     if (isBehind === this.hasReportedDebt) return;
     this.hasReportedDebt = isBehind;
     events.onFinding(

@@ -260,8 +260,10 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async beginCopy(): Promise<RecordCopy> {
-    const { usedBytes } = sizesOf(this.file);
-    requireFreeSpace(this.path, usedBytes + COPY_SPARE_BYTES, await this.freeBytes());
+    const { usedBytes, pageBytes } = sizesOf(this.file);
+    // At worst, a value that has three pages of 4 KiB needs two of 8 KiB.
+    const copyBytes = pageBytes < STORE_PAGE_BYTES ? Math.ceil((4 * usedBytes) / 3) : usedBytes;
+    requireFreeSpace(this.path, copyBytes + COPY_SPARE_BYTES, await this.freeBytes());
     const copy = await this.createCopy().catch(async (error: unknown) => {
       throw await this.explain(error);
     });

@@ -49,29 +49,36 @@ test("writers that outrun the disk slow down gradually to its rate, within a qua
     write(rate);
     assert.ok(debt.bytes < 256 * MIB);
     const next = Math.min(5, remove(1));
-    assert.ok(next > 0.9 * rate && next >= 1, `${next} after ${rate}`);
+    assert.ok(next > 0.7 * rate && next >= 1, `${next} after ${rate}`);
     rate = next;
   }
   assert.ok(rate < 1.01);
 });
 
 test("far above the limit, writers still get half of what is removed, and a little for a step that only plans", () => {
-  const { remove } = debtAt(4096);
-  assert.equal([remove(2), remove(0)], [1, 4 / 1024]);
+  const { write, remove } = debtAt(4096);
+  assert.equal([remove(0), remove(2)], [16, 16], "moderate writers do not wait at all");
+  write(16);
+  assert.equal([remove(2), remove(0)], [1, 1 + 4 / 1024]);
 });
 
 test("a write beyond the room is paid for by the next steps, but by at most eight", () => {
   for (const [mib, expectedSteps] of [
-    [4, 3],
+    [3, 3],
     [500, 8],
   ] as const) {
     const { write, remove } = debtAt(4096);
-    remove(2);
-    write(mib);
+    write(remove(2) + mib);
     let steps = 0;
     while (remove(2) <= 0) steps += 1;
     assert.is(steps, expectedSteps);
   }
+});
+
+test("an excess over the limit is still a debt between two passes", () => {
+  const { debt } = debtAt(1100);
+  debt.update(false);
+  assert.is(debt.bytes, 76 * MIB);
 });
 
 test.run();
