@@ -4,7 +4,7 @@ import { DEBT_BYTES_MAX, DEBT_BYTES_MIN, DEBT_LIMIT_SHARE, REMOVAL_TIME_SHARE_MI
 const FULL_SPEED_SHARE = 1 / 4;
 /** Writers are slowed down from this share of the limit. */
 const SLOWING_SHARE = 1 / 2;
-/** Each step then lets them use this share of what is left below the limit. They can save up this share of the limit. */
+/** Each step then lets them use this share of what is left below the limit. */
 const RELEASED_SHARE = 1 / 16;
 /** Whatever the debt, they may replace this share of what a step has removed. */
 const REPLACED_SHARE = 1 / 2;
@@ -82,7 +82,9 @@ export class HistoryDebt {
       STEP_BYTES_MIN,
     );
     const balanceBytes = Math.max(this.roomBytes, -OWED_STEPS_MAX * earnedBytes) + earnedBytes;
-    const roomBytes = Math.min(balanceBytes, Math.max(earnedBytes, RELEASED_SHARE * limitBytes));
+    // Beyond the limit, writers can save up some room, so that a moderate load does not wait for steps that only plan.
+    const savedBytesMax = bytes > limitBytes ? RELEASED_SHARE * limitBytes : 0;
+    const roomBytes = Math.min(balanceBytes, Math.max(earnedBytes, savedBytesMax));
     this.allowedBytesEver = this.parts.store.historyBytesEver + roomBytes;
   }
 

@@ -49,7 +49,7 @@ test("writers that outrun the disk slow down gradually to its rate, within a qua
     write(rate);
     assert.ok(debt.bytes < 256 * MIB);
     const next = Math.min(5, remove(1));
-    assert.ok(next > 0.7 * rate && next >= 1, `${next} after ${rate}`);
+    assert.ok(next > 0.9 * rate && next >= 1, `${next} after ${rate}`);
     rate = next;
   }
   assert.ok(rate < 1.01);
