@@ -424,8 +424,9 @@ default:
 
 /*
  * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor. Releases up to 0.4.0 do not
- * have this procedure. KV_ALARM_MEMORY_FULL together with KV_ALARM_AT_LIMIT means that the receiver has exhausted its
- * memory, so the leader should refuse writes that add data. Releases up to 1.1.0 neither send nor heed that.
+ * have this procedure. KV_ALARM_MEMORY_FULL together with KV_ALARM_AT_LIMIT means that the receiver is at the measured
+ * limit of its memory, so the leader should refuse writes that add data. Releases up to 1.1.0 neither send nor heed that.
+ * Together with KV_ALARM_HISTORY_WAITS, it asks the leader for a compaction. Releases up to 1.2.0 ignore that.
  */
 struct raft_health_args {
     raft_header header;

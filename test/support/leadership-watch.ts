@@ -252,7 +252,7 @@ export class LeadershipWatch {
 }
 
 function lacksSpace({ log, node }: SimulatedServer): boolean {
-  return log.full || node["memory"].isExhausted;
+  return log.full || node["memory"].keys.isBlocked;
 }
 
 function isWell({ isLeaving, diskDelayMs, logDisk, volumeBytes, log }: SimulatedServer): boolean {

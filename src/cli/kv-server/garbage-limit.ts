@@ -35,7 +35,7 @@ export function limitGarbage(
 }
 
 /**
- * Returns the heap's free pages just before the memory is exhausted. V8 keeps the pages of its largest heap for as long
+ * Returns the heap's free pages just before the memory is short. V8 keeps the pages of its largest heap for as long
  * as the server is busy, and the keys cannot use them.
  */
 export function releaseFreePages(

@@ -37,7 +37,7 @@ export function limitSocketBuffers(
     const { plan, chargedBytes, measuredBytes } = account;
     const usedBytes = chargedBytes - measuredBytes;
     const leastBytes = plan.pageCacheBytes / 2;
-    const limitBytes = Math.max(leastBytes, plan.exhaustedBytes - measuredBytes);
+    const limitBytes = Math.max(leastBytes, plan.shortBytes - measuredBytes);
     searchedBytes = Math.min(searchedBytes, usedBytes);
     if (usedBytes <= Math.max(limitBytes, searchedBytes + FREED_SHARE * leastBytes)) return;
     const freedBytes = resetFullest(sockets, usedBytes - (1 - FREED_SHARE) * limitBytes, leastBytes / 2);

@@ -17,8 +17,8 @@ export const NEW_CONNECTION_MS = 1_000;
  */
 export const LONG_POLL_SHARE: number = 7 / 8;
 
-/** How many connections a server with exhausted memory admits briefly above its limit, to see whether they are members. */
-export const EXHAUSTED_GUESTS = 64;
+/** How many connections a server that is short of memory admits briefly above its limit, to see whether they are members. */
+export const SHORT_MEMORY_GUESTS = 64;
 /** The memory of a connection without TLS, as measured on Node.js 20 to 26. */
 export const CONNECTION_BYTES: number = 16 << 10;
 /** The memory of a connection with TLS. */
@@ -241,8 +241,8 @@ export const REFUSING_ENDS_NEAR_LIMIT_MS = 60_000;
 export const MEMORY_RECOVERED_SHARE = 0.75;
 /** How long the memory must stay that low. Garbage makes it rise and fall within seconds. */
 export const MEMORY_RECOVERED_AFTER_MS = 60_000;
-/** Without a recovery, exhausted memory is logged again only if it has not been exhausted for this long. */
-export const MEMORY_EXHAUSTED_QUIET_MS = 600_000;
+/** Without a recovery, short memory is logged again only if it has not been short for this long. */
+export const MEMORY_SHORT_QUIET_MS = 600_000;
 
 assertPolicy(RESOURCE_CHECK_MS < REFUSING_AFTER_MS, "one burst that two checks see is not reported");
 

@@ -6,8 +6,8 @@ import type { Fairness } from "./fairness/fairness.ts";
 import {
   CONNECTION_BYTES,
   DELAYED_REFUSALS_SHARE,
-  EXHAUSTED_GUESTS,
   RESULTS_SHARE,
+  SHORT_MEMORY_GUESTS,
   TLS_CONNECTION_BYTES,
   TLS_INPUT_BYTES,
 } from "./policy.ts";
@@ -82,7 +82,7 @@ export class PortMemory {
     fairness.activePool.fitInto(requestBytes);
     rpc.limitMemory({
       connectionsLimit: this.connectionsLimit.limit,
-      guestsLimit: account.isExhausted ? EXHAUSTED_GUESTS : Number.POSITIVE_INFINITY,
+      guestsLimit: account.isShort ? SHORT_MEMORY_GUESTS : Number.POSITIVE_INFINITY,
       unfinishedLimitBytes: Math.max(uploads.limitBytes - this.readAheadBytes, uploads.guaranteedBytes),
       allUnsentLimitBytes: this.responses.limitBytes,
       allWaitingLimitBytes: requestBytes,

@@ -202,15 +202,15 @@ assertPolicy(
 
 // The measured memory
 
-/** Sessions may exceed the limit on the whole state by this share, so that new clients can delete from a full store. */
-export const SESSION_RESERVE_SHARE: number = 1 / 10;
-export const SESSION_RESERVE_BYTES_MAX: number = 32 << 20;
-/** A server that has exhausted its memory takes new state only while it has this much less than it once had. */
-export const STATE_REFILL_SLACK_BYTES: number = 2 << 20;
-/** The leader asks the voters for their memory whenever the state has changed by this much. */
-export const GROWTH_ASK_BYTES: number = 2 << 20;
+/**
+ * The least change in the size of the state that matters. The leader then asks the voters for their memory again, and a
+ * server at its measured limit takes new state when it has this much less than it once had.
+ */
+export const STATE_STEP_BYTES: number = 2 << 20;
+/** No history is discarded for the measured limit until memory has been short for this long. Clients may leave first. */
+export const MEMORY_BURST_MS = 30_000;
 /** Writes that need more memory get KV_BUSY for this long, and then KV_NO_SPACE. */
-export const FROZEN_LASTS_AFTER_MS = 2_000;
+export const MEMORY_FULL_LASTS_AFTER_MS = 2_000;
 
 // The log
 
@@ -338,7 +338,7 @@ assertPolicy(
  * How often the leader checks whether compaction is due. While leases exist, it also records the log time this often.
  */
 export const HOUSEKEEPING_MS = 1_000;
-/** How often an idle leader records the log time, if only the age of history depends on it. */
+/** How often an idle leader records the log time, if only the age of history or sessions depends on it. */
 export const IDLE_TIME_STEP_MS = 60_000;
 /** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
 export const HISTORY_KEPT_SHARE: number = 3 / 4;

@@ -3,10 +3,18 @@ const NOISE_BYTES = 1 << 20;
 /** A share grows by this much before it is judged. Keys take their memory in chunks of 1 MiB, and fill them later. */
 const STEP_BYTES = 4 << 20;
 
+export interface GrowthReading {
+  /** The use of this share. */
+  readonly usedBytes: number;
+  readonly measuredBytes: number;
+  /** The memory of all connections and long polls. */
+  readonly clientBytes: number;
+}
+
 /**
- * How far a share may grow while a server's memory is exhausted: step by step, as long as the measured memory does not
+ * How far a share may grow while a server's memory is short: step by step, as long as the measured memory does not
  * rise with it. The allocator rarely returns memory to the system, so the measurement can stay high after a burst,
- * although much of that memory is free for reuse.
+ * although much of that memory is free for reuse. A share that has been stopped tries again when clients have left.
  */
 export class GrowthAllowance {
   /** The share's use at the start of the current step. */
@@ -14,6 +22,8 @@ export class GrowthAllowance {
   /** The highest measurement, and the highest one for which this share's growth is not to blame. */
   private peakBytes: number;
   private blamelessBytes: number;
+  /** The most memory that clients have had since the share last tried again. */
+  private mostClientBytes = 0;
 
   constructor(usedBytes: number, measuredBytes: number) {
     this.baseBytes = usedBytes;
@@ -26,9 +36,14 @@ export class GrowthAllowance {
   }
 
   /** @param mayAdvance  whether the share may begin another step */
-  update(usedBytes: number, measuredBytes: number, mayAdvance: boolean): void {
+  update({ usedBytes, measuredBytes, clientBytes }: GrowthReading, mayAdvance: boolean): void {
     const grownBytes = usedBytes - this.baseBytes;
     this.peakBytes = Math.max(this.peakBytes, measuredBytes);
+    this.mostClientBytes = Math.max(this.mostClientBytes, clientBytes);
+    if (clientBytes <= this.mostClientBytes - STEP_BYTES) {
+      this.mostClientBytes = clientBytes;
+      this.blamelessBytes = this.peakBytes;
+    }
     const wasFree = this.peakBytes - this.blamelessBytes < NOISE_BYTES;
     if (grownBytes < NOISE_BYTES) this.blamelessBytes = this.peakBytes;
     else if (grownBytes >= STEP_BYTES && wasFree && mayAdvance) this.baseBytes = usedBytes;

@@ -1,4 +1,5 @@
 import { GrowthAllowance } from "./growth-allowance.ts";
+import { violated } from "./invariant.ts";
 import { type MemoryPlan, Rank, SHARES, type ShareName } from "./memory-plan.ts";
 import type { Clock } from "./ports.ts";
 
@@ -29,7 +30,7 @@ interface Holder {
   guaranteedBytes: number;
   readonly usedBytes: () => number;
   readonly unallocatedBytes: (() => number) | undefined;
-  /** Limits the share's growth while the memory is exhausted. */
+  /** Limits the share's growth while the memory is short. */
   allowance: GrowthAllowance | undefined;
 }
 
@@ -44,7 +45,7 @@ export class MemoryAccount {
   measuredBytes = 0;
   /** The memory that counts towards the limit and cannot be dropped: `measuredBytes`, and any socket buffers. */
   chargedBytes = 0;
-  /** The number of requests that were refused because the memory was exhausted. */
+  /** The number of requests that were refused because the memory was short. */
   refusals = 0;
   private readonly measure: () => number;
   private readonly measureSockets: () => number;
@@ -61,24 +62,25 @@ export class MemoryAccount {
    * @param measureSockets  returns the kernel's socket buffers that count towards the limit
    */
   constructor(plan: MemoryPlan, measure: () => number, measureSockets: () => number = () => 0) {
+    assertFits(plan);
     this.plan = plan;
     this.measure = measure;
     this.measureSockets = measureSockets;
   }
 
-  /** How much the measured memory may grow until it is exhausted. */
+  /** How much the measured memory may grow until it is short. */
   get headroomBytes(): number {
-    return this.plan.exhaustedBytes - this.chargedBytes - this.unallocatedBytes;
+    return this.plan.shortBytes - this.chargedBytes - this.unallocatedBytes;
   }
 
   /** Whether the measured memory is so near the limit that a share may grow only into memory that the process has already. */
-  get isExhausted(): boolean {
+  get isShort(): boolean {
     return this.headroomBytes <= 0;
   }
 
-  /** Whether the process has begun to take the memory that is set aside for the page cache. */
-  get isCritical(): boolean {
-    return this.chargedBytes >= this.plan.totalBytes - this.plan.pageCacheBytes;
+  /** How much the measured memory may grow until it takes the least page cache. No share grows without this margin. */
+  get marginBytes(): number {
+    return this.plan.totalBytes - this.plan.pageCacheBytes - this.chargedBytes;
   }
 
   /** The common memory that no share uses. It is negative if the account is overdrawn. */
@@ -113,7 +115,7 @@ export class MemoryAccount {
     };
   }
 
-  /** Whether the memory is exhausted, and a share has used up its `GrowthAllowance`. */
+  /** Whether the memory is short, and a share has used up its `GrowthAllowance`. */
   hasOutgrown(name: ShareName): boolean {
     const holder = this.holders.get(name);
     return holder?.allowance !== undefined && holder.usedBytes() >= holder.allowance.limitBytes;
@@ -127,6 +129,7 @@ export class MemoryAccount {
 
   /** Applies the plan for another limit. */
   replan(plan: MemoryPlan): void {
+    assertFits(plan);
     this.plan = plan;
     for (const [name, holder] of this.holders) holder.guaranteedBytes = plan.guaranteedBytes[name];
     this.check();
@@ -153,15 +156,22 @@ export class MemoryAccount {
     this.measuredBytes = this.measure();
     this.chargedBytes = this.measuredBytes + this.measureSockets();
     this.unallocatedBytes = 0;
-    for (const holder of this.holders.values()) this.unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
-    const { isExhausted } = this;
+    let clientBytes = 0;
+    for (const holder of this.holders.values()) {
+      this.unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
+      if (holder.rank === Rank.LASTING) clientBytes += holder.usedBytes();
+    }
+    const { isShort, measuredBytes } = this;
     let explainedBytes = this.plan.runtimeBytes;
     for (const holder of this.holders.values()) {
       const usedBytes = holder.usedBytes();
+      // Estimates can be fractions, whose sum need not return to exactly 0.
+      if (!(usedBytes > -1))
+        violated("a share frees no more memory than it has taken", { rank: holder.rank, usedBytes });
       explainedBytes += usedBytes;
-      if (isExhausted) holder.allowance ??= new GrowthAllowance(usedBytes, this.measuredBytes);
+      if (isShort) holder.allowance ??= new GrowthAllowance(usedBytes, measuredBytes);
       else holder.allowance = undefined;
-      holder.allowance?.update(usedBytes, this.measuredBytes, !this.isCritical);
+      holder.allowance?.update({ usedBytes, measuredBytes, clientBytes }, this.marginBytes > 0);
     }
     this.missedBytes = Math.max(0, this.chargedBytes + this.unallocatedBytes - explainedBytes);
     for (const listener of this.listeners) listener();
@@ -185,4 +195,13 @@ export class MemoryAccount {
     }
     return roomBytes;
   }
+}
+
+/** A server that is too small for the guarantees has no common memory, and is exempt. */
+function assertFits(plan: MemoryPlan): void {
+  const { totalBytes, runtimeBytes, replicationBytes, pageCacheBytes, commonBytes } = plan;
+  const guaranteedBytes = Object.values(plan.guaranteedBytes).reduce((sum, bytes) => sum + bytes, 0);
+  const plannedBytes = runtimeBytes + replicationBytes + pageCacheBytes + guaranteedBytes + commonBytes;
+  if (commonBytes > 0 && plannedBytes > totalBytes)
+    violated("all shares together fit the memory", { plannedBytes, totalBytes });
 }

@@ -16,6 +16,7 @@ const REPLICATION_BYTES = 32 * MIB;
 const PAGE_CACHE_BYTES = 32 * MIB;
 /** What the measured memory can still grow by when nothing new is admitted: the guarantees, and entries on their way. */
 const OVERSHOOT_BYTES = 40 * MIB;
+const SESSION_RESERVE_BYTES = 32 * MIB;
 
 export type Engine = "native" | "gateway";
 
@@ -82,8 +83,10 @@ export interface MemoryPlan {
   readonly runtimeBytes: number;
   readonly replicationBytes: number;
   readonly pageCacheBytes: number;
-  /** The measured memory from which nothing beyond the guarantees may make it rise further. */
-  readonly exhaustedBytes: number;
+  /** From this measurement on, memory is short: nothing beyond the guarantees may make it rise further. */
+  readonly shortBytes: number;
+  /** Sessions may exceed the limit on the state by this much, so that new clients can delete from a full store. */
+  readonly sessionReserveBytes: number;
   /** The memory that each share can use whatever the others hold. */
   readonly guaranteedBytes: Readonly<Record<ShareName, number>>;
   /** The rest, which the shares take in the order of their ranks. */
@@ -109,7 +112,8 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
     runtimeBytes,
     replicationBytes,
     pageCacheBytes,
-    exhaustedBytes: totalBytes - pageCacheBytes - scaled(OVERSHOOT_BYTES),
+    shortBytes: totalBytes - pageCacheBytes - scaled(OVERSHOOT_BYTES),
+    sessionReserveBytes: scaled(SESSION_RESERVE_BYTES),
     guaranteedBytes,
     commonBytes: Math.max(0, commonBytes),
   };

@@ -1,7 +1,7 @@
-/** The end of every run: a cluster that was filled, restarted and partly emptied must work as a new one does. */
+/** The end of every run: a cluster whose load has been removed must work as a new one does, without an operator. */
 import type { KvClient } from "../../../src/kv/index.ts";
 import { eventually, HopelessError } from "../../support/eventually.ts";
-import { currentRevision, newName } from "../ageing/requests.ts";
+import { newName } from "../ageing/requests.ts";
 import { isNoSpace } from "./fill.ts";
 import type { StopSignal } from "./limited-server.ts";
 import { runPool } from "./pool.ts";
@@ -10,6 +10,8 @@ import type { Store } from "./store.ts";
 
 const DELETED_SHARE = 1 / 3;
 const DELETIONS_IN_FLIGHT = 4;
+/** The time in which the manual promises puts again. */
+export const RECOVERY_MS = 90_000;
 const VALUE = Buffer.from("Hello World");
 
 export async function restartAll(site: Site, signal: StopSignal): Promise<void> {
@@ -26,7 +28,7 @@ export async function verifyWrites(site: Site, { servers, ledger }: Store): Prom
   clients.close();
 }
 
-/** Deletes a third of the long keys, and compacts the history. Returns a summary. */
+/** Deletes a third of the long keys. Returns a summary. */
 export async function deleteSomeKeys(kv: KvClient, { ledger }: Store): Promise<string> {
   const prefixes = [...ledger.batches.keys()];
   const count = Math.ceil(prefixes.length * DELETED_SHARE);
@@ -39,20 +41,42 @@ export async function deleteSomeKeys(kv: KvClient, { ledger }: Store): Promise<s
     ledger.batches.set(prefix, 0);
     deleted += keys;
   });
-  await kv.compact(await currentRevision(kv));
   return `${deleted} keys`;
 }
 
-/** The servers free the memory of deleted keys in the background, so the put may be refused at first. */
+/** Repeats a write while it is refused for lack of room. The servers free memory in the background. */
+export async function untilAccepted(
+  write: () => Promise<unknown>,
+  timeoutMs: number = RECOVERY_MS,
+): Promise<void> {
+  const attempt = (): Promise<true> =>
+    write().then(
+      () => true,
+      (cause: unknown) =>
+        Promise.reject(isShortage(cause) ? cause : new HopelessError("a write failed", { cause })),
+    );
+  await eventually("a write is accepted", attempt, timeoutMs);
+}
+
+function isShortage(error: unknown): boolean {
+  return isNoSpace(error) || /too many leases|sessions/.test(String(error));
+}
+
+/** Requires that each running server takes a new connection, a put and a lock. The load must have been removed. */
+export async function requireService(site: Site, timeoutMs?: number): Promise<string> {
+  const beganMs = performance.now();
+  const clients = site.newClients();
+  for (const server of site.servers.filter(({ isRunning }) => isRunning)) {
+    const kv = clients.kv([server]);
+    await untilAccepted(() => kv.put(newName("after/"), VALUE), timeoutMs);
+    await (await kv.lock(newName("after-lock/"))).release();
+  }
+  clients.close();
+  return `puts, locks and new connections work after ${((performance.now() - beganMs) / 1_000).toFixed(1)} s`;
+}
+
 export async function putAndGet(kv: KvClient, store: Store): Promise<void> {
   const key = newName("after/");
-  await eventually("a put is accepted", async () => {
-    try {
-      await store.put(kv, key, VALUE);
-      return true;
-    } catch (cause) {
-      throw isNoSpace(cause) ? cause : new HopelessError("a put failed", { cause });
-    }
-  });
+  await untilAccepted(() => store.put(kv, key, VALUE));
   if (!(await kv.get(key))?.value.equals(VALUE)) throw new Error(`an acknowledged write was lost: ${key}`);
 }

@@ -4,7 +4,7 @@ import { fillKeys, fillLeases, fillSessions } from "./fill.ts";
 import type { LimitedServer, Subject } from "./limited-server.ts";
 import { runMix } from "./mix.ts";
 import { describeStep, type KeyFill, type Plan, type Role, type Step } from "./plan.ts";
-import { deleteSomeKeys, putAndGet, restartAll, verifyWrites } from "./recovery.ts";
+import { deleteSomeKeys, putAndGet, requireService, restartAll, verifyWrites } from "./recovery.ts";
 import { Site } from "./site.ts";
 import { Store } from "./store.ts";
 import { Tally } from "./tally.ts";
@@ -67,9 +67,10 @@ class Run {
       essentials.check().then(() => essentials.release()),
     );
     await this.step(`restart all servers with ${finalSignal}`, () => restartAll(site, finalSignal));
-    await this.step("delete a third of the keys, and compact", (clients) =>
+    await this.step("delete a third of the keys", (clients) =>
       deleteSomeKeys(clients.kv(cluster.servers), cluster),
     );
+    await this.step("wait for the service", () => requireService(site));
     await this.step("put and get", async (clients) => {
       for (const store of stores) await putAndGet(clients.kv(store.servers), store);
     });

@@ -1,8 +1,10 @@
 /**
  * Fixed loads that print figures. A scenario fails if a server fails or the load cannot be set up. Those named `full-*`
- * also fail if a size that the manual promises is not reached.
+ * also fail if a size that the manual promises is not reached. Each ends by removing its load, after which the
+ * servers must work again by themselves.
  */
 import type { KvClient } from "../../../src/kv/index.ts";
+import { SESSION_IDLE_LIMIT_MS } from "../../../src/kv/native/state/limits.ts";
 import { newName } from "../ageing/requests.ts";
 import type { Clients } from "./clients.ts";
 import { CONNECTION_ROWS, checkFullConnections } from "./full-connections.ts";
@@ -17,6 +19,8 @@ import {
 } from "./full-store.ts";
 import type { LimitedServer, Subject } from "./limited-server.ts";
 import { runPool, timeLimit, waitAtMost } from "./pool.ts";
+import { checkQueue } from "./queue.ts";
+import { RECOVERY_MS, requireService, untilAccepted } from "./recovery.ts";
 import { explain } from "./run.ts";
 import { type Layout, Site } from "./site.ts";
 import { LARGE_VALUE, WATCHED_VALUE } from "./store.ts";
@@ -38,6 +42,8 @@ interface Trial {
   readonly layout: Layout;
   /** The memory that the trial is about, which overrides `--memory-mib`. */
   readonly memoryMib?: number;
+  /** How long the load stays after its clients have left. Default: 0. */
+  readonly lingersMs?: number;
   /** Prints its figures. */
   measure(site: Site, clients: Clients): Promise<void>;
 }
@@ -69,6 +75,13 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
       layout: { members: 3, hasGateway: false, hasTls: true },
       measure: (site, clients) => measureCatchUp(site, clients, count, valueBytes),
     })),
+  queue: (count = 1_500) => [
+    {
+      title: `a queue of short keys for three times the key memory, beside ${count} TLS clients`,
+      layout: { ...ONE_SERVER, hasTls: true },
+      measure: (site, clients) => checkQueue(site, clients, count),
+    },
+  ],
   "full-keys": () => [
     { title: "keys of 40 bytes, until the memory is full", layout: ONE_SERVER, measure: checkFullKeys },
   ],
@@ -83,6 +96,7 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
     {
       title: "new sessions, until one is refused",
       layout: { ...ONE_SERVER, members },
+      lingersMs: SESSION_IDLE_LIMIT_MS,
       measure: checkFullSessions,
     },
   ],
@@ -90,6 +104,7 @@ export const SCENARIOS: Readonly<Record<string, (count: number | undefined) => T
     {
       title: "keys until the memory is full, and then new sessions",
       layout: { ...ONE_SERVER, members },
+      lingersMs: SESSION_IDLE_LIMIT_MS,
       measure: checkFullState,
     },
   ],
@@ -135,12 +150,16 @@ export async function runScenario(
   const trials = SCENARIOS[name]!(count);
   if (trials.length === 0) console.log(`${name} has no trial for --count ${count}`);
   let hasPassed = trials.length > 0;
-  for (const { title, layout, measure, memoryMib = subject.memoryMib } of trials) {
+  for (const { title, layout, measure, lingersMs = 0, memoryMib = subject.memoryMib } of trials) {
     console.log(title);
     const site = new Site({ ...subject, memoryMib });
     try {
       await site.guard(site.start(layout));
-      await site.guard(measure(site, site.newClients()));
+      const clients = site.newClients();
+      await site.guard(measure(site, clients));
+      clients.close();
+      await site.guard(deleteFill(site));
+      console.log(`  ${await site.guard(requireService(site, RECOVERY_MS + lingersMs))}`);
       await site.requireNoFailure();
     } catch (error) {
       console.log(`  FAILED: ${explain(await site.blame(error))} (logs: ${site.saveLogs(name)})`);
@@ -152,6 +171,15 @@ export async function runScenario(
     await site.close();
   }
   return hasPassed;
+}
+
+/** Deletes the keys with which a scenario has filled the store. A flood of sessions can delay even that. */
+async function deleteFill(site: Site): Promise<void> {
+  const clients = site.newClients();
+  const kv = clients.kv(site.servers);
+  for (const prefix of ["full/", "fill/"])
+    await untilAccepted(() => kv.deleteRange({ prefix }), SESSION_IDLE_LIMIT_MS + RECOVERY_MS);
+  clients.close();
 }
 
 async function measureWatchers(server: LimitedServer, clients: Clients, count: number): Promise<void> {

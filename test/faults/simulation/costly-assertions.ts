@@ -1,4 +1,5 @@
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import { ChangeChains } from "../../../src/kv/native/store/index/change-chains.ts";
 import type { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
 import { violated } from "../../../src/kv/platform/invariant.ts";
 import type { LocatedKey } from "../../../src/kv/protocol/model/pairs.ts";
@@ -28,6 +29,7 @@ export function addCostlyAssertions(machine: StateMachine): void {
   store.checkpoint = (...args) => {
     assertLeasesMatchKeys(machine);
     assertSessionsOrdered(machine);
+    assertChainsCounted(store);
     return checkpoint(...args);
   };
 }
@@ -36,6 +38,20 @@ function assertCurrent(store: MvccStore, { key, ref, modRevision }: LocatedKey):
   const now = store.locate(key);
   if (now.ref !== ref || now.modRevision !== modRevision)
     violated("a write uses a current lookup of its key", { modRevision, current: now.modRevision });
+}
+
+function assertChainsCounted(store: MvccStore): void {
+  const { entries, chains } = store["index"];
+  const recount = new ChangeChains(entries.arena);
+  store["index"].walk(new Uint8Array(0), undefined, 0, (ref) => {
+    recount.adopt(entries.chain(ref));
+    return true;
+  });
+  if (recount.sizeBytes !== chains.sizeBytes)
+    violated("the memory of earlier versions adds up", {
+      counted: chains.sizeBytes,
+      found: recount.sizeBytes,
+    });
 }
 
 function assertLeasesMatchKeys({ store, leases }: StateMachine): void {

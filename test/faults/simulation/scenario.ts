@@ -66,6 +66,9 @@ export interface Limits {
 /** The size of the disk reserve, in log segments. As on a real server, it holds two segments and a checkpoint. */
 const RESERVE_SEGMENTS = 4;
 
+/** The account of some clusters. The fault `fullMemory` lowers it to just below what their keys use. */
+const SMALL_ACCOUNT_BYTES = 16 << 20;
+
 const DISTURBANCES = FAULT_NAMES.filter(
   (name) => name !== "longAbsence" && !MEMBER_FAULTS.some((other) => other === name),
 );
@@ -83,6 +86,7 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
       ...drawCluster(dice, servers, seed),
       ...drawSessions(new Dice(seed, "sessions")),
       coldStore: drawColdStore(new Dice(seed, "cold"), limits),
+      stateMemoryBytes: new Dice(seed, "memory").oneIn(3) ? SMALL_ACCOUNT_BYTES : undefined,
     },
     clients: dice.between(1, 6),
     operations: dice.pick([20, 100, 200]),

@@ -61,7 +61,7 @@ test("while the memory is exhausted, a share may refill what it frees, and grow 
   used.connections = 100 * MIB;
   bench.extraBytes = 330 * MIB;
   account.check();
-  assert.ok(account.isExhausted);
+  assert.ok(account.isShort);
   // The allocator keeps the freed memory.
   used.connections = 0;
   bench.extraBytes += 100 * MIB;
@@ -75,7 +75,7 @@ test("while the memory is exhausted, a share may refill what it frees, and grow 
 /** Returns by how many MiB the state grows in exhausted memory, of which this much is free for reuse. */
 function growthIn(reusableMib: number): number {
   const bench = new Bench();
-  bench.extraBytes = PLAN.exhaustedBytes - PLAN.runtimeBytes;
+  bench.extraBytes = PLAN.shortBytes - PLAN.runtimeBytes;
   let grownMib = 0;
   for (bench.account.check(); !bench.account.hasOutgrown("state"); bench.account.check()) {
     grownMib += 1;
@@ -90,16 +90,16 @@ test("after a burst, the state grows into the memory that the allocator has kept
 });
 
 test("memory that is allocated on demand counts as if it had been measured", () => {
-  const account = new MemoryAccount(PLAN, () => PLAN.exhaustedBytes - 10 * MIB);
+  const account = new MemoryAccount(PLAN, () => PLAN.shortBytes - 10 * MIB);
   account.check();
-  assert.not.ok(account.isExhausted);
+  assert.not.ok(account.isShort);
   account.open(
     "state",
     () => 300 * MIB,
     () => 10 * MIB,
   );
   account.check();
-  assert.ok(account.isExhausted);
+  assert.ok(account.isShort);
 });
 
 test("the memory is measured more often the nearer it is to the limit", () => {
@@ -124,7 +124,7 @@ test("open shares follow a limit that changes", () => {
   for (const totalMib of [256, 1024]) {
     const plan = memoryPlan(totalMib * MIB, "native");
     account.replan(plan);
-    assert.is(account.isExhausted, totalMib === 256);
+    assert.is(account.isShort, totalMib === 256);
     assert.is(account.budgetOf("state"), plan.commonBytes);
     assert.is(
       connections.limitBytes,
@@ -141,8 +141,29 @@ test("socket buffers that count towards the limit hold back work, but are not th
   );
   const responses = account.open("responses", () => 0);
   account.check();
-  assert.equal([account.isExhausted, account.measuredBytes], [true, 100 * MIB]);
+  assert.equal([account.isShort, account.measuredBytes], [true, 100 * MIB]);
   assert.is(responses.limitBytes, responses.guaranteedBytes);
+});
+
+test("a state that was stopped during a burst grows again when the clients have left, though the process has not shrunk", () => {
+  const bench = new Bench();
+  const { used, account } = bench;
+  used.connections = PLAN.shortBytes - PLAN.runtimeBytes;
+  for (account.check(); !account.hasOutgrown("state"); account.check()) used.state += MIB;
+  bench.extraBytes = used.connections;
+  used.connections = 0;
+  account.check();
+  assert.not.ok(account.hasOutgrown("state"));
+});
+
+test("an account whose sums are wrong fails an assertion", () => {
+  const { used, account } = new Bench();
+  assert.throws(
+    () => account.replan({ ...PLAN, commonBytes: PLAN.commonBytes + 1 }),
+    /all shares together fit/,
+  );
+  used.uploads = -1;
+  assert.throws(() => account.check(), /frees no more memory than it has taken/);
 });
 
 test.run();

@@ -34,6 +34,7 @@ export interface SimulatedClusterOptions {
   readonly searchedKeys?: number;
   /** Makes reads wait for the disk. By default, all records are in memory. */
   readonly coldStore?: SimulatedServerOptions["coldStore"];
+  readonly stateMemoryBytes?: SimulatedServerOptions["stateMemoryBytes"];
   /** Whether `witness` checks each applied entry. Default: true. */
   readonly isWitnessed?: boolean;
   readonly onJoin?: SimulatedServerOptions["onJoin"];
@@ -99,6 +100,7 @@ export class SimulatedCluster {
               },
             }),
         coldStore: options.coldStore,
+        stateMemoryBytes: options.stateMemoryBytes,
         onOpen: (server, { machine }) => {
           if (options.isWitnessed !== false) this.witness.watch(server.id, machine);
         },

@@ -23,7 +23,8 @@ import type { StateLimits } from "../../../src/kv/native/state/open-state-machin
 import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
 import type { RecordStore } from "../../../src/kv/native/store/format/record-store.ts";
-import type { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
+import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
+import { type MemoryPlan, memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
 import type { Clock, Disk, Random } from "../../../src/kv/platform/ports.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
 import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
@@ -59,6 +60,8 @@ export interface SimulatedServerOptions {
   readonly sessionLimits?: SessionLimits;
   readonly searchPace?: SearchPace;
   readonly coldStore?: ColdStoreOptions | undefined;
+  /** Gives each process an account that leaves this much for keys, leases and sessions. Default: no account. */
+  readonly stateMemoryBytes?: number | undefined;
   /** Told of each state that is opened, before anything is applied to it. */
   readonly onOpen: (server: SimulatedServer, state: OpenState) => void;
   /** Told of each member before it starts. */
@@ -236,6 +239,18 @@ export class SimulatedServer {
     }
   }
 
+  /** The plan with which each process starts, if it has an account. */
+  get memoryPlan(): MemoryPlan | undefined {
+    const { stateMemoryBytes: commonBytes } = this.options;
+    return commonBytes === undefined ? undefined : { ...memoryPlan(2 ** 30, "native"), commonBytes };
+  }
+
+  private openAccount(clock: Parameters<MemoryAccount["start"]>[0]): void {
+    if (this.memoryPlan === undefined) return;
+    this.memory = new MemoryAccount(this.memoryPlan, () => 0);
+    this.memory.start(clock);
+  }
+
   private mountRecords(process: SimulatedProcess): RecordStore {
     const { coldStore, random } = this.options;
     const records = this.records.mount();
@@ -345,6 +360,7 @@ export class SimulatedServer {
     directory: Disk,
   ): Member {
     const { random, times, limits, logRetainBytes, snapshotPieceBytes, searchPace } = this.options;
+    this.openAccount(clock);
     return new Member({
       membership,
       log,

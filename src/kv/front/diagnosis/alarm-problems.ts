@@ -78,7 +78,7 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_MEMORY_FULL,
     text: "has no memory for more keys, so puts are rejected",
     advice: (report, up) =>
-      adviceOnExhaustion(report) ??
+      adviceAtMeasuredLimit(report) ??
       adviceOnHeldKeys(report, up) ??
       "delete keys (kv_client du counts them by prefix) and compact the history (kv_client compact), or give it more memory and a larger --key-memory-mib",
     isSerious: true,
@@ -176,8 +176,8 @@ export function alarmProblems(up: readonly UpReport[]): Problem[] {
 }
 
 /** Returns the advice for a server whose memory is used up although its keys are within their limit. */
-function adviceOnExhaustion({ resources }: UpReport): string | undefined {
+function adviceAtMeasuredLimit({ resources }: UpReport): string | undefined {
   const keys = resources?.find(({ name }) => name === "key_memory");
   if (keys === undefined || keys.limit === null || keys.used > keys.limit) return undefined;
-  return "its keys are within their limit, so restart it to free what its clients have used, and give it more memory if this recurs";
+  return "its keys are within their limit, but its memory is full; the cluster compacts its history if that helps (with history-size=none, run kv_client compact); otherwise delete keys, close unused clients, or give it more memory";
 }

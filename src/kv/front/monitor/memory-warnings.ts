@@ -2,16 +2,16 @@ import type { KvResource } from "../../gen/kv.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { WARNING_SHARE } from "../../protocol/resources.ts";
-import { MEMORY_EXHAUSTED_QUIET_MS, MEMORY_RECOVERED_AFTER_MS, MEMORY_RECOVERED_SHARE } from "../policy.ts";
+import { MEMORY_RECOVERED_AFTER_MS, MEMORY_RECOVERED_SHARE, MEMORY_SHORT_QUIET_MS } from "../policy.ts";
 
-/** A change in how near the server's own memory is to the limit of its container or machine. */
+/** A change in how near the server's own memory is to the limit of its container or machine. `memoryExhausted` means that it is short. */
 export interface MemoryEvent {
   readonly kind: "memoryNearLimit" | "memoryExhausted" | "memoryRecovered";
   readonly resource: KvResource;
 }
 
 /**
- * Reports when a server's memory nears its limit, is exhausted, and has recovered. A server can be killed within a
+ * Reports when a server's memory nears its limit, is short, and has recovered. A server can be killed within a
  * second, so a rise is reported at the first measurement that shows it. Only the recovery is delayed, so that a figure
  * that hovers around a threshold is reported once.
  */
@@ -22,7 +22,7 @@ export function warnOfMemory(
 ): void {
   let hasWarned = false;
   let lastHighMs = Number.NEGATIVE_INFINITY;
-  let lastExhaustedMs = Number.NEGATIVE_INFINITY;
+  let lastShortMs = Number.NEGATIVE_INFINITY;
   const report = (kind: MemoryEvent["kind"]): void => {
     hasWarned = kind !== "memoryRecovered";
     const { chargedBytes: used, plan } = account;
@@ -33,13 +33,13 @@ export function warnOfMemory(
     const nowMs = clock.nowMs();
     const share = account.chargedBytes / account.plan.totalBytes;
     if (share > MEMORY_RECOVERED_SHARE) lastHighMs = nowMs;
-    if (account.isExhausted) {
-      if (nowMs - lastExhaustedMs >= MEMORY_EXHAUSTED_QUIET_MS) report("memoryExhausted");
-      lastExhaustedMs = nowMs;
+    if (account.isShort) {
+      if (nowMs - lastShortMs >= MEMORY_SHORT_QUIET_MS) report("memoryExhausted");
+      lastShortMs = nowMs;
     } else if (!hasWarned) {
       if (share > WARNING_SHARE) report("memoryNearLimit");
     } else if (nowMs - lastHighMs >= MEMORY_RECOVERED_AFTER_MS) {
-      lastExhaustedMs = Number.NEGATIVE_INFINITY;
+      lastShortMs = Number.NEGATIVE_INFINITY;
       report("memoryRecovered");
     }
   });

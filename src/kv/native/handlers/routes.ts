@@ -168,7 +168,7 @@ function obstacleTo(
     return (
       refusalOfLease(name, args, parts) ??
       refusalOfGrowth(name, args, need, parts) ??
-      refusalOfSession(args, parts)
+      refusalOfSession(name, args, need, parts)
     );
   return isApplied(machine, args) ? undefined : obstacle;
 }
@@ -180,23 +180,26 @@ function refusalOfGrowth(
   { machine, growth }: RouteParts,
 ): GrowthRefusal | undefined {
   const isGrant = name === "leaseGrant";
-  const frozen = growth !== undefined && (adds || isGrant) ? growth.findFrozen() : 0;
-  if (frozen === 0) return undefined;
+  const voter = growth !== undefined && (adds || isGrant) ? growth.findFullVoter() : 0;
+  if (voter === 0) return undefined;
   const needsNoMemory = isGrant
     ? hasLease(machine, args as ArgsOf<"leaseGrant">)
     : isWayOut(machine, name, args) || isApplied(machine, args);
-  return needsNoMemory ? undefined : growth!.refuse(frozen);
+  return needsNoMemory ? undefined : growth!.refuse(voter);
 }
 
-/** Even a write that adds no key needs memory if it opens a session. */
+/** Even a write that adds no key needs memory if it opens a session. Those that add data leave room for the others. */
 function refusalOfSession(
+  name: WriteName,
   args: ArgsOf<WriteName>,
+  { adds }: SpaceEffect,
   { machine, growth }: RouteParts,
 ): GrowthRefusal | undefined {
-  if (growth === undefined || growth.hasRoomForSessions) return undefined;
-  const opensSession =
-    "session" in args && hasSession(args) && args.sequence === 1 && !isApplied(machine, args);
-  return opensSession ? growth.refuseSession() : undefined;
+  if (growth === undefined || !("session" in args) || args.sequence !== 1) return undefined;
+  const needsReserve =
+    adds && machine.sessions.isNearlyFull(machine.logTimeMs) && !isWayOut(machine, name, args);
+  if (growth.hasRoomForSessions && !needsReserve) return undefined;
+  return hasSession(args) && !isApplied(machine, args) ? growth.refuseSession() : undefined;
 }
 
 function hasLease({ leases }: StateMachine, { lease }: ArgsOf<"leaseGrant">): boolean {

@@ -3,14 +3,14 @@ import { KvStatus } from "../../gen/kv.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import { FROZEN_LASTS_AFTER_MS, GROWTH_ASK_BYTES } from "../policy.ts";
+import { MEMORY_FULL_LASTS_AFTER_MS, STATE_STEP_BYTES } from "../policy.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
 import type { StateMemory } from "./state-memory.ts";
 
 export interface GrowthGateParts {
   readonly self: ServerId;
-  readonly state: Pick<StateMemory, "isFrozen" | "usedBytes" | "hasRoomForSessions">;
-  readonly followers: Pick<FollowerHealth, "frozenVoter" | "askForAlarms">;
+  readonly state: StateMemory;
+  readonly followers: Pick<FollowerHealth, "voterAtMeasuredLimit" | "askForAlarms">;
   readonly account: Pick<MemoryAccount, "refusals"> | undefined;
   readonly clock: Pick<Clock, "nowMs">;
 }
@@ -21,7 +21,7 @@ export interface GrowthRefusal {
 }
 
 /**
- * On the leader, stops the state from growing while a voter has exhausted its measured memory (ADR 59). That voter must
+ * On the leader, stops the state from growing while a voter is at its measured limit (ADR 59). That voter must
  * apply whatever is committed, and the memory that its clients have used often cannot hold keys.
  */
 export class GrowthGate {
@@ -35,15 +35,15 @@ export class GrowthGate {
   }
 
   /** Returns the voter that has no memory for more state, or 0 if there is none. Call it for each write that adds state. */
-  findFrozen(): ServerId {
+  findFullVoter(): ServerId {
     const { self, state, followers } = this.parts;
     const { usedBytes } = state;
     // The regular check of the voters' health is too rare for a bulk load.
-    if (Math.abs(usedBytes - this.askedAtBytes) >= GROWTH_ASK_BYTES) {
+    if (Math.abs(usedBytes - this.askedAtBytes) >= STATE_STEP_BYTES) {
       this.askedAtBytes = usedBytes;
       followers.askForAlarms();
     }
-    const server = state.isFrozen ? self : followers.frozenVoter;
+    const server = state.isAtMeasuredLimit ? self : followers.voterAtMeasuredLimit;
     if (server === 0) this.closedSinceMs = undefined;
     return server;
   }
@@ -67,10 +67,18 @@ export class GrowthGate {
     const { self, account, clock } = this.parts;
     if (server === self && account !== undefined) account.refusals += 1;
     this.closedSinceMs ??= clock.nowMs();
-    const isLasting = clock.nowMs() - this.closedSinceMs >= FROZEN_LASTS_AFTER_MS;
+    const isLasting = clock.nowMs() - this.closedSinceMs >= MEMORY_FULL_LASTS_AFTER_MS;
     return refusal(
       isLasting ? KvStatus.KV_NO_SPACE : KvStatus.KV_BUSY,
-      `server ${server} has used up its memory; nothing was written, but reads and deletes still work; restart it to free what its clients have used, and give it more memory if this recurs`,
+      `server ${server}'s memory is full; nothing was written, but reads and deletes still work; ${this.advice}`,
     );
+  }
+
+  private get advice(): string {
+    const { hasHistoryToFree, keepsAllHistory } = this.parts.state;
+    if (!hasHistoryToFree) return "delete keys, close unused clients, or give it more memory";
+    if (keepsAllHistory)
+      return "history-size is none, so discard history with kv_client compact, or give it more memory";
+    return "if this lasts, the cluster compacts its history, which takes about a minute; give it more memory if this recurs";
   }
 }

@@ -26,13 +26,13 @@ export function openingLimitBytes(limitBytes: number): number {
 }
 
 export interface KeyMemoryParts {
-  readonly store: { readonly indexBytes: number };
+  readonly store: { readonly indexBytes: number; readonly historyIndexBytes: number };
   /** The memory limit for keys and their history. */
   readonly limitBytes: () => number;
   /** The memory that leases and sessions leave for keys. Default: unlimited. */
   readonly leftBytes?: () => number;
   /** Returns the deleted keys that are kept for unreachable members. Default: none. */
-  readonly heldKeys?: () => HeldKeys | undefined;
+  readonly heldKeys?: (() => HeldKeys | undefined) | undefined;
 }
 
 /**
@@ -48,7 +48,7 @@ export class KeyMemory implements CapacityLimit {
   }
 
   /** Nothing more can be added. Existing keys can be read and deleted. */
-  get isFull(): boolean {
+  get isAtLimit(): boolean {
     return this.parts.store.indexBytes > this.limitBytes;
   }
 
@@ -59,22 +59,28 @@ export class KeyMemory implements CapacityLimit {
   }
 
   /** No write of any kind can be accepted. */
-  get isExhausted(): boolean {
+  get isBlocked(): boolean {
     const { indexBytes } = this.parts.store;
     return indexBytes / this.parts.limitBytes() > KEY_MEMORY_LOGGING_SHARE || indexBytes > LOGGING_BYTES_MAX;
   }
 
+  /** At the limit, whether a compaction could let puts or deletes continue. */
+  get wouldCompactionHelp(): boolean {
+    const { indexBytes, historyIndexBytes } = this.parts.store;
+    // The history counts twice, because tables and fragments of the index are freed with it.
+    return indexBytes - 2 * historyIndexBytes <= this.limitBytes || !this.mayDelete;
+  }
+
   /** Returns the error message if there is too little memory for a write, or undefined if it may proceed. */
   obstacleTo({ adds, frees }: SpaceEffect): string | undefined {
-    if (frees === true && !this.isExhausted) return undefined;
-    if (adds && !this.isFull) return undefined;
-    const mayDelete =
-      this.taken <= KEY_MEMORY_DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
+    if (frees === true && !this.isBlocked) return undefined;
+    if (adds && !this.isAtLimit) return undefined;
+    const { mayDelete } = this;
     if (!adds && mayDelete) return undefined;
     const taken = `keys and their history use ${megabytes(this.parts.store.indexBytes)} MB`;
     const isShared = this.taken <= 1;
     const goesOn = mayDelete ? "but reads and deletes still work" : "but reads still work";
-    const advice = this.isExhausted
+    const advice = this.isBlocked
       ? MORE_KEY_MEMORY
       : `${mayDelete ? "delete keys (kv_client du counts them by prefix), " : ""}discard history (kv_client compact), or ${isShared ? MORE_MEMORY : MORE_KEY_MEMORY}`;
     return `the servers' memory is full: ${taken}${isShared ? OTHERS_USE_THE_REST : ""}; nothing was written, ${goesOn}; ${this.adviceOnHeldKeys() ?? advice}`;
@@ -85,8 +91,12 @@ export class KeyMemory implements CapacityLimit {
     const { store, heldKeys } = this.parts;
     const held = heldKeys?.();
     if (held === undefined || !wouldMakeRoom(held.bytes, store.indexBytes, this.limitBytes)) return undefined;
-    const advice = this.isExhausted ? MORE_KEY_MEMORY : heldKeysAdvice(held.members, true);
+    const advice = this.isBlocked ? MORE_KEY_MEMORY : heldKeysAdvice(held.members, true);
     return `${heldKeysCause(memberNames(held.members))}; ${advice}`;
+  }
+
+  private get mayDelete(): boolean {
+    return this.taken <= KEY_MEMORY_DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
   }
 
   /** The use as a multiple of the keys' own limit. Leases and sessions do not reduce the room for deletes. */

@@ -1,20 +1,18 @@
+import { KV_HISTORY_BYTES } from "../../gen/kv.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
-import {
-  LEASE_COPY_BYTES,
-  SESSION_RESERVE_BYTES_MAX,
-  SESSION_RESERVE_SHARE,
-  STATE_REFILL_SLACK_BYTES,
-} from "../policy.ts";
-import { SESSION_IDLE_LIMIT_MS } from "../state/limits.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { LEASE_COPY_BYTES, MEMORY_BURST_MS, STATE_STEP_BYTES } from "../policy.ts";
+import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { KeyMemory, type KeyMemoryParts } from "./key-memory.ts";
 import { leaseBytesOf } from "./lease-capacity.ts";
-import type { LogTime } from "./log-time.ts";
 
-export interface StateMemoryParts {
-  readonly machine: Pick<StateMachine, "store" | "leases" | "sessions">;
-  readonly logTime: Pick<LogTime, "nowMs">;
+export interface StateMemoryParts extends Pick<KeyMemoryParts, "heldKeys"> {
+  readonly machine: StateMachine;
+  readonly clock: Pick<Clock, "nowMs">;
   /** The server's account. Without it, only the separate limits on keys, leases and sessions apply. */
   readonly account: MemoryAccount | undefined;
+  readonly keyLimitBytes: () => number;
   /** The state may use this much even if its share is less, so that the limit on keys can be reached. Default: 0. */
   readonly leastBytes?: (() => number) | undefined;
   /** Whether a backup is open, which holds a copy of the leases and sessions. */
@@ -22,48 +20,76 @@ export interface StateMemoryParts {
 }
 
 /**
- * Charges keys, leases and sessions to the server's account, and limits their sum (ADR 59). Every member holds the same
- * state, so the leader's refusal protects all members that have as much memory.
+ * Charges keys, leases and sessions to the server's account, and decides when their memory is full (ADR 59). It is full
+ * at either of two limits: that on keys, and the measured limit of the process.
  *
  * Every write reads the public fields, so they are computed only when the account checks the memory.
  */
 export class StateMemory {
+  readonly keys: KeyMemory;
   /** The memory that is budgeted for the current keys, leases and sessions. */
   usedBytes = 0;
-  /** The memory that leases and sessions leave for keys. */
-  forKeysBytes: number;
   /** The memory that keys and sessions leave for leases. */
   forLeasesBytes: number;
-  /** Whether the state must not grow, because the measured memory is exhausted. It may refill what deletes have freed. */
-  isFrozen = false;
-  /**
-   * Whether sessions use less than their reserve and the memory that keys and leases leave. While the measured memory is
-   * exhausted, they get only the reserve.
-   */
+  /** Whether memory is short, and the state has used up both its `GrowthAllowance` and all that it has freed. */
+  isAtMeasuredLimit = false;
+  /** Whether a write that adds no data, such as a delete or a lock, may open a session. */
   hasRoomForSessions = true;
   /** Whether the budget for sessions also holds the copy that a backup or a snapshot needs. */
   hasRoomForCopy = true;
   private readonly parts: StateMemoryParts;
+  /** The memory that leases and sessions leave for keys. */
+  private forKeysBytes: number;
   private mostKeyBytes = 0;
   private mostLeaseBytes = 0;
   private mostUsedBytes = 0;
+  /** The memory of the sessions when the process last had room for more. */
+  private roomySessionBytes: number | undefined;
+  /** When memory was last not short. */
+  private ampleMs: number;
 
   constructor(parts: StateMemoryParts) {
-    const { account } = parts;
+    const { account, machine, keyLimitBytes: limitBytes, heldKeys } = parts;
     this.parts = parts;
+    this.keys = new KeyMemory({
+      store: machine.store,
+      limitBytes,
+      leftBytes: () => this.forKeysBytes,
+      heldKeys,
+    });
     const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
     account?.open("state", () => this.heldBytes(), unallocatedBytes);
     this.forKeysBytes = this.limitBytes;
     this.forLeasesBytes = this.limitBytes;
+    this.ampleMs = parts.clock.nowMs();
     account?.onCheck(() => this.update(account));
+  }
+
+  get isFull(): boolean {
+    return this.isAtMeasuredLimit || this.keys.isAtLimit;
+  }
+
+  /** Whether the memory is full, a compaction would make room, and the shortage has outlasted a burst of clients. */
+  get needsCompaction(): boolean {
+    if (this.keys.isAtLimit) return this.keys.wouldCompactionHelp;
+    const isLasting = this.isAtMeasuredLimit && this.parts.clock.nowMs() - this.ampleMs >= MEMORY_BURST_MS;
+    return isLasting && this.hasHistoryToFree;
+  }
+
+  /** Whether a compaction would free enough to end a stop at the measured limit, on this or another server. */
+  get hasHistoryToFree(): boolean {
+    return this.parts.machine.store.historyIndexBytes > STATE_STEP_BYTES;
+  }
+
+  /** Whether the settings forbid an automatic compaction for memory. */
+  get keepsAllHistory(): boolean {
+    return !Number.isFinite(limitOf(this.parts.machine, KV_HISTORY_BYTES));
   }
 
   /** Whether there is memory for a further copy of the leases and sessions. The first copy is part of their budget. */
   get hasRoomForAnotherCopy(): boolean {
     const { account } = this.parts;
-    return (
-      account === undefined || this.copyBytes <= Math.max(account.headroomBytes, STATE_REFILL_SLACK_BYTES)
-    );
+    return account === undefined || this.copyBytes <= Math.max(account.headroomBytes, STATE_STEP_BYTES);
   }
 
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
@@ -86,32 +112,35 @@ export class StateMemory {
   }
 
   private update(account: MemoryAccount): void {
+    const { limitBytes } = this;
     const { store, leases, sessions } = this.parts.machine;
     const keyBytes = store.indexBytes;
     const leaseBytes = leaseBytesOf(leases);
-    this.usedBytes = keyBytes + leaseBytes + sessions.archivedBytes;
+    const sessionBytes = sessions.archivedBytes;
+    this.usedBytes = keyBytes + leaseBytes + sessionBytes;
     this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
-    const { liveSessionBytes } = this;
-    const leftBytes = this.limitBytes - liveSessionBytes;
-    this.forKeysBytes = Math.max(0, leftBytes - leaseBytes);
-    this.forLeasesBytes = Math.max(0, leftBytes - keyBytes);
-    const reserveBytes = Math.min(SESSION_RESERVE_SHARE * this.limitBytes, SESSION_RESERVE_BYTES_MAX);
-    const forSessionsBytes = Math.max(0, this.limitBytes - keyBytes - leaseBytes) + reserveBytes;
-    this.hasRoomForCopy = sessions.archivedBytes <= forSessionsBytes;
-    const isAtPeak = this.usedBytes >= this.mostUsedBytes - STATE_REFILL_SLACK_BYTES;
-    const cannotRefill = isAtPeak || account.isCritical;
-    this.isFrozen = account.hasOutgrown("state") && cannotRefill;
-    // This refusal also stops deletes and locks, so it does not count the copy that only a backup makes.
-    const hasOnlyReserve = account.chargedBytes >= account.plan.exhaustedBytes && cannotRefill;
-    this.hasRoomForSessions =
-      liveSessionBytes - sessions.archiveUse.used < (hasOnlyReserve ? reserveBytes : forSessionsBytes);
+    this.forKeysBytes = Math.max(0, limitBytes - sessionBytes - leaseBytes);
+    this.forLeasesBytes = Math.max(0, limitBytes - sessionBytes - keyBytes);
+    const mayRefill = this.usedBytes < this.mostUsedBytes - STATE_STEP_BYTES && account.marginBytes > 0;
+    this.isAtMeasuredLimit = account.hasOutgrown("state") && !mayRefill;
+    if (!account.isShort) this.ampleMs = this.parts.clock.nowMs();
+    this.updateSessions(account, Math.max(0, limitBytes - keyBytes - leaseBytes), mayRefill);
   }
 
-  /** Only a write removes expired sessions, so they must not be the reason why writes are refused. */
-  private get liveSessionBytes(): number {
-    const { machine, logTime } = this.parts;
-    const nowMs = logTime.nowMs();
-    if (nowMs === undefined) return machine.sessions.archivedBytes;
-    return machine.sessions.archivedBytesSince(nowMs - SESSION_IDLE_LIMIT_MS);
+  /**
+   * Puts stop at either limit, and other writes can then open sessions in a reserve beyond it.
+   * @param leftBytes  the memory that keys and leases leave
+   */
+  private updateSessions({ plan, chargedBytes }: MemoryAccount, leftBytes: number, mayRefill: boolean): void {
+    const { archivedBytes, archiveUse } = this.parts.machine.sessions;
+    const budgetBytes = leftBytes + plan.sessionReserveBytes;
+    this.hasRoomForCopy = archivedBytes <= budgetBytes;
+    // The refusal of deletes and locks does not count the copy that only a backup makes.
+    const usedBytes = archivedBytes - archiveUse.used;
+    if (chargedBytes < plan.shortBytes || mayRefill) this.roomySessionBytes = usedBytes;
+    this.roomySessionBytes ??= usedBytes;
+    // At the measured limit, the other half of the margin remains for entries and requests.
+    const measuredBudgetBytes = this.roomySessionBytes + plan.sessionReserveBytes / 2;
+    this.hasRoomForSessions = usedBytes < Math.min(budgetBytes, measuredBudgetBytes);
   }
 }

@@ -38,7 +38,6 @@ import { GrowthGate } from "../node/growth-gate.ts";
 import { FollowerHealth } from "../node/health/follower-health.ts";
 import { Handover } from "../node/health/handover.ts";
 import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
-import { KeyMemory } from "../node/key-memory.ts";
 import { LeaseCapacity } from "../node/lease-capacity.ts";
 import { LogTime } from "../node/log-time.ts";
 import { MajorityClock } from "../node/majority-clock.ts";
@@ -149,8 +148,7 @@ export class Member implements KnownRights {
   private readonly reads: ReadBarriers;
   private readonly replicas: ReplicaCounter;
   private readonly waiters: ChangeWaiters;
-  private readonly stateMemory: StateMemory;
-  private readonly memory: KeyMemory;
+  private readonly memory: StateMemory;
   private readonly quota: Quota;
   private readonly room: DiskRoom;
   private readonly reserve: DiskReserve;
@@ -179,8 +177,7 @@ export class Member implements KnownRights {
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
     this.logTime = new LogTime(clock);
-    this.stateMemory = this.makeStateMemory();
-    this.memory = this.makeKeyMemory();
+    this.memory = this.makeStateMemory();
     this.leaseCapacity = this.makeLeaseCapacity();
     this.quota = new Quota(machine);
     this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
@@ -211,7 +208,7 @@ export class Member implements KnownRights {
     this.waiters = new ChangeWaiters({ store, raft, health, clock, electionTimeoutMs, answerBytes });
     const successor = (): ServerId => this.handover.successor();
     this.changes = new MemberChanges({ raft, membership, peers, successor, clock, wake, electionTimeoutMs });
-    const hasRoom = (): boolean => this.stateMemory.hasRoomForCopy;
+    const hasRoom = (): boolean => this.memory.hasRoomForCopy;
     this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, hasRoom, events });
     const { images } = options;
     this.images = images && new ImageKeeper({ ...images, store, memory, clock });
@@ -254,7 +251,7 @@ export class Member implements KnownRights {
 
   get gauges(): Gauges {
     const { writes, snapshots, leaseCapacity, heldKeys, late, diskWaits } = this;
-    const keyLimitBytes = (): number => this.memory.limitBytes;
+    const keyLimitBytes = (): number => this.memory.keys.limitBytes;
     return memberGauges({
       ...this.options,
       keyLimitBytes,
@@ -351,28 +348,36 @@ export class Member implements KnownRights {
   }
 
   private makeStateMemory(): StateMemory {
-    const { machine, memory: account, leastStateBytes: leastBytes } = this.options;
+    const {
+      machine,
+      clock,
+      memory: account,
+      keyMemoryBytes: keyLimitBytes,
+      leastStateBytes: leastBytes,
+    } = this.options;
     const isCopied = (): boolean => this.snapshots.areOpen;
-    return new StateMemory({ machine, logTime: this.logTime, account, leastBytes, isCopied });
+    return new StateMemory({
+      machine,
+      clock,
+      account,
+      keyLimitBytes,
+      heldKeys: this.heldKeys,
+      leastBytes,
+      isCopied,
+    });
   }
 
   private makeGrowthGate(): GrowthGate {
     const { membership, memory: account, clock } = this.options;
-    const { stateMemory: state, followers } = this;
+    const { memory: state, followers } = this;
     return new GrowthGate({ self: membership.self.server, state, followers, account, clock });
-  }
-
-  private makeKeyMemory(): KeyMemory {
-    const { machine, keyMemoryBytes: limitBytes } = this.options;
-    const leftBytes = (): number => this.stateMemory.forKeysBytes;
-    return new KeyMemory({ store: machine.store, limitBytes, leftBytes, heldKeys: this.heldKeys });
   }
 
   private makeLeaseCapacity(): LeaseCapacity {
     const { machine, leaseMemoryBytes } = this.options;
     return new LeaseCapacity({
       machine,
-      limitBytes: () => leaseMemoryBytes(this.stateMemory.forLeasesBytes),
+      limitBytes: () => leaseMemoryBytes(this.memory.forLeasesBytes),
     });
   }
 
@@ -384,9 +389,20 @@ export class Member implements KnownRights {
   }
 
   private makeHousekeeper(): Housekeeper {
-    const { core: raft, writes, levels, logTime, stamper, memory } = this;
+    const { core: raft, writes, levels, logTime, stamper, health, followers } = this;
     const { machine, clock, onExpired } = this.options;
-    return new Housekeeper({ raft, machine, writes, levels, logTime, stamper, memory, clock, onExpired });
+    const needsMemory = (): boolean => health.needsCompaction || followers.needsCompaction;
+    return new Housekeeper({
+      raft,
+      machine,
+      writes,
+      levels,
+      logTime,
+      stamper,
+      needsMemory,
+      clock,
+      onExpired,
+    });
   }
 
   private makeWriteQueue(): WriteQueue {
@@ -470,8 +486,8 @@ export class Member implements KnownRights {
       clock,
       random,
       pieceBytes,
-      hasRoom: () => this.stateMemory.hasRoomForCopy,
-      hasRoomForAnother: () => this.stateMemory.hasRoomForAnotherCopy,
+      hasRoom: () => this.memory.hasRoomForCopy,
+      hasRoomForAnother: () => this.memory.hasRoomForAnotherCopy,
       requestTimeoutMs,
     });
   }
@@ -483,7 +499,7 @@ export class Member implements KnownRights {
       log,
       machine,
       memory: this.memory,
-      isStateFrozen: () => this.stateMemory.isFrozen,
+      isReclaiming: () => !machine.store.isClean || this.checkpointer.reclaiming.hasWork,
       peers: this.peers,
       disk,
       room: this.room,
@@ -568,7 +584,7 @@ export class Member implements KnownRights {
       peers: this.peers,
       detector: this.detector,
       levels: this.levels,
-      memory: this.memory,
+      memory: this.memory.keys,
       growth: this.makeGrowthGate(),
       quota: this.quota,
       leaseCapacity: this.leaseCapacity,

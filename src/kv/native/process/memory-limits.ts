@@ -31,7 +31,7 @@ export function memoryLimits(totalBytes: number): MemoryLimits {
  * leave, because releases up to 1.2.0 did not see such a limit, and their stores can exceed half of it.
  */
 export function defaultKeyBytes({ ownBytes }: Pick<MemoryLimit, "ownBytes">, plan: MemoryPlan): number {
-  const usableBytes = Math.max(plan.totalBytes / 2, plan.exhaustedBytes - plan.runtimeBytes);
+  const usableBytes = Math.max(plan.totalBytes / 2, plan.shortBytes - plan.runtimeBytes);
   return Math.min(ownBytes / 2, usableBytes, ARENA_LIMIT_BYTES);
 }
 

@@ -47,7 +47,7 @@ const NO_MEMORY: NoSnapshot = {
 const TOO_MANY_SESSIONS: NoSnapshot = {
   status: KvStatus.KV_BUSY,
   message:
-    "this server has no memory for a snapshot of so many sessions; give it more memory, or try later: writes remove the sessions that have been idle for ten minutes",
+    "this server has no memory for a snapshot of so many sessions; give it more memory, or try later: sessions expire after ten minutes",
 };
 const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
 const FULL: NoSnapshot = {

@@ -119,7 +119,7 @@ export class SnapshotSource {
     this.waiting.add(server);
     this.parts.events.onLag(
       `server ${server} needs a snapshot, but there is no memory for a copy of the sessions; ` +
-        "it waits until writes have removed expired sessions, or until this server is restarted with more memory",
+        "it waits until enough sessions have expired, which takes up to ten minutes, or until this server gets more memory",
     );
   }
 

@@ -34,6 +34,8 @@ export interface ArchiveLimits {
 const ID_BYTES = 8;
 const LENGTH_BYTES = 2;
 const SEQUENCE_BYTES = 8;
+/** The share of the pages that the leader keeps for the sessions of deletes and locks. It holds about 180,000. */
+const RESERVED_SHARE = 1 / 64;
 const TWO_16 = 0x1_0000;
 const TWO_32 = 0x1_0000_0000;
 
@@ -71,15 +73,17 @@ export class SessionArchive implements IdsByRef<string> {
     return { used: this.pages.length * pageBytes, limit: pages * pageBytes };
   }
 
-  /**
-   * Returns the memory that is budgeted for the pages that were last used at or after a time: the pages, their copy in
-   * a snapshot or backup, and their part of the index.
-   */
-  bytesSince(timeMs: number): number {
+  /** The memory that is budgeted for the archive: the pages, their copy in a snapshot or backup, and their index. */
+  get budgetBytes(): number {
     const { pages, refs, limits } = this;
-    const older = pages.findIndex(({ lastUsedMs }) => lastUsedMs >= timeMs);
-    if (older === -1) return 0;
-    return Math.round((pages.length - older) * (2 * limits.pageBytes + refs.sizeBytes / pages.length));
+    return pages.length === 0 ? 0 : 2 * pages.length * limits.pageBytes + refs.sizeBytes;
+  }
+
+  /** Whether the sessions that were used after a time fill all pages but those for deletes and locks. */
+  isNearlyFullSince(timeMs: number): boolean {
+    const { pages, limits } = this;
+    const first = pages.length - Math.ceil((1 - RESERVED_SHARE) * limits.pages);
+    return first >= 0 && pages[first]!.lastUsedMs > timeMs;
   }
 
   get isFull(): boolean {

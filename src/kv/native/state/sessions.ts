@@ -139,12 +139,17 @@ export class SessionTable implements Section {
 
   /** The memory that is budgeted for the archive. The other sessions are few. */
   get archivedBytes(): number {
-    return this.archive.bytesSince(Number.NEGATIVE_INFINITY);
+    return this.archive.budgetBytes;
   }
 
-  /** Returns the part of `archivedBytes` for the sessions that were used at or after a log time. */
-  archivedBytesSince(timeMs: number): number {
-    return this.archive.bytesSince(timeMs);
+  /** The log time after which the oldest page of the archive has expired, or infinity if the archive is empty. */
+  get archiveExpiryMs(): number {
+    return this.archive.oldestMs + SESSION_IDLE_LIMIT_MS;
+  }
+
+  /** Whether only deletes and locks should open sessions at log time `nowMs`. It does not affect what an entry means. */
+  isNearlyFull(nowMs: number): boolean {
+    return this.archive.isNearlyFullSince(nowMs - KV_SESSION_MIN_MS);
   }
 
   /** Whether there are so many sessions that the archive will be needed soon. */

@@ -185,6 +185,11 @@ export class MvccStore {
     return this.index.bytes;
   }
 
+  /** The part of that memory for earlier versions and deleted keys. */
+  get historyIndexBytes(): number {
+    return this.index.chains.sizeBytes + this.index.deletedMemoryBytes;
+  }
+
   /** Bytes in memory that wait for a checkpoint. Grows for as long as checkpoints fail: the owner sets the limit. */
   get uncheckpointedBytes(): number {
     return this.recent.sizeBytes;

@@ -41,6 +41,13 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
   /** Keys fill the memory, as far as the server knows: it takes no puts, no deletes either, or nothing at all. */
   fullMemory(victim, { dice }) {
     if (!victim.isUp) return undefined;
+    const { memory, machine } = victim;
+    if (memory !== undefined) {
+      const { plan } = memory;
+      const commonBytes = Math.max(0, machine.store.indexBytes - dice.pick([1, 200, 5_000]));
+      memory.replan({ ...plan, commonBytes, sessionReserveBytes: dice.pick([0, 1 << 20]) });
+      return () => memory.replan(victim.memoryPlan!);
+    }
     victim.keyMemoryBytes = victim.machine.store.indexBytes / dice.pick([1.1, 1.4, 1.5]);
     return () => {
       victim.keyMemoryBytes = Number.POSITIVE_INFINITY;

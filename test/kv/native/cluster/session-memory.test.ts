@@ -14,7 +14,10 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   const sessionLimits = { sessions: 64, many: 4, active: 4, archive: { pages: 1_000, pageBytes: 1_000 } };
   const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL, sessionLimits, ...SHORT_LOG });
   const server = cluster.servers[0]!;
-  const memory = new MemoryAccount({ ...memoryPlan(512 << 20, "native"), commonBytes: 200_000 }, () => 0);
+  const memory = new MemoryAccount(
+    { ...memoryPlan(512 << 20, "native"), commonBytes: 200_000, sessionReserveBytes: 20_000 },
+    () => 0,
+  );
   server.memory = memory;
   await cluster.startServer(server);
   await cluster.elect();
@@ -48,13 +51,34 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   assert.is(learner.machine.store.revision, 0, "a snapshot needs such a copy too");
   learner.crash();
 
-  await cluster.advance(SESSION_IDLE_LIMIT_MS + 1_000);
+  await cluster.advance(SESSION_IDLE_LIMIT_MS + 5_000);
+  assert.is(await backUp(), KV_OK, "the sessions have expired without a client's write");
   assert.is(await remove(sessions), KV_NOT_FOUND);
-  for (let sequence = 2; sequence < 30; sequence++) await remove(sessions, sequence);
-  assert.is(await backUp(), KV_OK, "writes have removed the expired sessions");
   await cluster.startServer(learner);
   await cluster.converge();
   assert.ok(learner.snapshotLines.some((line) => line.startsWith("received")));
+});
+
+test("puts that each open a session leave the end of the archive to new clients' deletes and locks", async () => {
+  const sessionLimits = { sessions: 64, many: 4, active: 4, archive: { pages: 192, pageBytes: 200 } };
+  const cluster = await SimulatedCluster.start({ servers: 1, level: FEATURE_LEVEL, sessionLimits });
+  const { address } = await cluster.elect();
+  const stub = new KvV1Client(cluster.network.host("stub").link(address));
+  const pair = {
+    key: Buffer.from("key"),
+    value: Buffer.from("value"),
+    condition: { when: KvWhen.KV_ALWAYS },
+  };
+  let status: KvStatus = KV_OK;
+  for (let id = 0; id < 5_000 && status === KV_OK; id++) {
+    const put = stub.put({ ...pair, session: Buffer.from(String(id).padStart(8)), sequence: 1 });
+    ({ status } = (await cluster.complete(put, "a put")).result);
+  }
+  assert.is(status, KV_BUSY);
+  const newClient = () => cluster.kvClient(cluster.random, { servers: [address] });
+  assert.ok(await cluster.complete(newClient().delete("key"), "a delete"));
+  const lock = await cluster.complete(newClient().lock("job"), "a lock");
+  await cluster.complete(lock.release(), "its release");
 });
 
 test.run();

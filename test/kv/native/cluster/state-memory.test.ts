@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_ALARM_MEMORY_FULL, KvStatus } from "../../../../src/kv/gen/kv.ts";
-import { FROZEN_LASTS_AFTER_MS } from "../../../../src/kv/native/policy.ts";
+import { MEMORY_FULL_LASTS_AFTER_MS } from "../../../../src/kv/native/policy.ts";
 import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
@@ -80,10 +80,10 @@ for (const role of ["leader", "follower"])
     await exhaust(exhaustedId);
 
     assert.is((await put()).status, KvStatus.KV_BUSY);
-    await cluster.advance(FROZEN_LASTS_AFTER_MS);
+    await cluster.advance(MEMORY_FULL_LASTS_AFTER_MS);
     const lasting = await put();
     assert.is(lasting.status, KvStatus.KV_NO_SPACE);
-    assert.match("message" in lasting ? lasting.message : "", `server ${exhaustedId} has used up its memory`);
+    assert.match("message" in lasting ? lasting.message : "", `server ${exhaustedId}'s memory is full`);
     assert.ok(cluster.server(exhaustedId).node.health.alarms & KV_ALARM_MEMORY_FULL);
     await cluster.complete(kv.delete("k"), "a delete");
     const lock = await cluster.complete(kv.lock("job"), "a lock");
@@ -92,5 +92,67 @@ for (const role of ["leader", "follower"])
     assert.is((await put()).status, KvStatus.KV_OK);
     kv.close();
   });
+
+/** A queue leaves deleted keys until one server is full. That server's process never shrinks, as a real one does not. */
+async function filledByQueue(role: string, limit: "measured limit" | "limit on keys", historyBytes?: null) {
+  const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL, log: { segmentBytes: 1 << 22 } });
+  const pressure = { server: 0, mostBytes: 0 };
+  for (const server of cluster.servers) {
+    server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), () => {
+      if (server.id !== pressure.server) return 0;
+      pressure.mostBytes = Math.max(pressure.mostBytes, server.machine.store.indexBytes);
+      return 450 * MIB + pressure.mostBytes;
+    });
+    server.memory.start({ after: (_, check) => cluster.clock.after(100, check) });
+  }
+  await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
+  const leader = await cluster.elect();
+  const victim = role === "leader" ? leader : cluster.followers()[0]!;
+  const kv = cluster.kvClient(cluster.random, { servers: [leader.address] });
+  if (historyBytes === null) await cluster.complete(kv.changeSettings({ historyBytes }), "the setting");
+  if (limit === "measured limit") pressure.server = victim.id;
+  else victim.keyMemoryBytes = 5 * MIB;
+  const isFull = () => (victim.node.health.alarms & KV_ALARM_MEMORY_FULL) !== 0;
+  for (let batch = 0; !isFull(); batch++) {
+    let txn = kv.txn();
+    for (let at = 0; at < 500; at++) txn = txn.put(`${batch}/${at}/`.padEnd(1_500, "x"), "v");
+    await cluster.complete(txn.commit(), "keys are put");
+    await cluster.complete(kv.deleteRange({ prefix: `${batch}/` }), "they are deleted");
+    await cluster.advance(200);
+    assert.is(leader.machine.store.oldestRevision > 0 && !isFull(), false, "history was discarded too early");
+  }
+  const put = async () =>
+    (await cluster.complete(cluster.client().callPut(leader.id, "k", "v"), "put")).result;
+  const recover = async () => {
+    await cluster.until(() => !isFull(), "the memory is no longer full", 85_000);
+    await cluster.advance(1_500);
+    assert.is((await put()).status, KvStatus.KV_OK);
+  };
+  return { cluster, store: leader.machine.store, kv, pressure, put, recover };
+}
+
+for (const role of ["leader", "follower"])
+  for (const limit of ["measured limit", "limit on keys"] as const)
+    test(`a cluster frees deleted keys by itself when they take a ${role} to its ${limit}`, async () => {
+      await (await filledByQueue(role, limit)).recover();
+    });
+
+test("a shortage that passes within seconds costs no history", async () => {
+  const { cluster, store, pressure, recover } = await filledByQueue("follower", "measured limit");
+  await cluster.advance(20_000);
+  pressure.server = 0;
+  await recover();
+  await cluster.advance(30_000);
+  assert.is(store.oldestRevision, 0);
+});
+
+test("with history-size=none, full memory costs no history, and the refusal names the way out", async () => {
+  const { cluster, store, kv, put, recover } = await filledByQueue("leader", "measured limit", null);
+  await cluster.advance(60_000);
+  assert.is(store.oldestRevision, 0);
+  assert.match(JSON.stringify(await put()), "kv_client compact");
+  await cluster.complete(kv.compact(store.revision), "a compaction");
+  await recover();
+});
 
 test.run();

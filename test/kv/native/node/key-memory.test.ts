@@ -10,7 +10,7 @@ for (const limit of [2 ** 24, 0.92 * ARENA_LIMIT_BYTES, ARENA_LIMIT_BYTES])
     const stages = new Set<string>();
     const end = Math.min(1.5 * limit, REFS_MAX * UNIT_BYTES);
     for (let indexBytes = 0; indexBytes < end; indexBytes += limit / 100) {
-      const memory = new KeyMemory({ store: { indexBytes }, limitBytes: () => limit });
+      const memory = new KeyMemory({ store: { indexBytes, historyIndexBytes: 0 }, limitBytes: () => limit });
       const taken = Object.entries(NEEDS).filter(([, need]) => memory.obstacleTo(need) === undefined);
       stages.add(taken.map(([name]) => name).join());
     }

@@ -53,7 +53,7 @@ export class LeaderBench {
     this.housekeeper = new Housekeeper({
       raft: { term: 1, role: "leader" },
       stamper: { isCorrectionDue: false },
-      memory: this.memory,
+      needsMemory: () => this.memory.isFull,
       machine,
       writes: {
         submitFor: (reply, procedure, argBytes) => {

@@ -39,7 +39,7 @@ export class HistoryBudget {
   /**
    * Returns the revision to compact to, or 0 if no compaction is needed.
    * @param nowMs  in log time
-   * @param isMemoryFull  see `KeyMemory`
+   * @param isMemoryFull  whether a voter's memory needs a compaction
    */
   goal(nowMs: number, isMemoryFull: boolean): number {
     const forMemory = isMemoryFull ? this.goalByMemory() : 0;

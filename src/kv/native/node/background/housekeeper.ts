@@ -20,7 +20,6 @@ import { LOCK_ENTRIES_RESERVE, limitOf, lockEntriesLimit } from "../../state/lim
 import type { StateMachine } from "../../state/state-machine.ts";
 import { PolledRead } from "../../store/cold/polled-read.ts";
 import type { FeatureLevels } from "../feature-levels.ts";
-import type { KeyMemory } from "../key-memory.ts";
 import type { LogTime } from "../log-time.ts";
 import type { Stamper } from "../stamper.ts";
 import type { WriteQueue } from "../write-queue.ts";
@@ -31,6 +30,11 @@ import { LeaseExpirer, type LeaseExpirerParts } from "./lease-expirer.ts";
 const FIRST_STEP_MS = 100;
 
 const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
+/**
+ * A write that names a session removes a page of expired sessions, in every release. This one is then refused, because no
+ * session has the sequence 0.
+ */
+const EXPIRE_SESSIONS = { ...NO_CHANGE, session: new Uint8Array(KV_SESSION_SIZE).fill(0xff) };
 
 export interface HousekeeperParts extends Pick<LeaseExpirerParts, "onExpired"> {
   readonly raft: Pick<Raft, "role" | "term">;
@@ -39,12 +43,13 @@ export interface HousekeeperParts extends Pick<LeaseExpirerParts, "onExpired"> {
   readonly levels: Pick<FeatureLevels, "reach" | "obstacleTo">;
   readonly logTime: Pick<LogTime, "nowMs">;
   readonly stamper: Pick<Stamper, "isCorrectionDue">;
-  readonly memory: Pick<KeyMemory, "isFull">;
+  /** Whether the memory of this or another voter needs a compaction. */
+  readonly needsMemory: () => boolean;
   readonly clock: Clock;
 }
 
 /**
- * The leader's background work: compacts history that exceeds the settings, and expires leases.
+ * The leader's background work: compacts history that exceeds the settings, and expires leases and sessions.
  *
  * Its second job is to advance log time while nobody writes, by a KV_CHANGE_SETTINGS that changes nothing. Leases and
  * the age of history depend on that, and so does the correction of times that a wrong clock has given to changes.
@@ -80,11 +85,11 @@ export class Housekeeper {
 
   /** This server leads, history is beyond a limit, and no compaction is still being cleaned up. */
   get hasToCompact(): boolean {
-    const { raft, machine, logTime, memory } = this.parts;
+    const { raft, machine, logTime, needsMemory } = this.parts;
     const nowMs = logTime.nowMs();
     if (raft.role !== "leader" || nowMs === undefined || !machine.store.isClean || this.isHeldUp)
       return false;
-    return this.budget.isExceeded || this.budget.goal(nowMs, memory.isFull) > 0;
+    return this.budget.isExceeded || this.budget.goal(nowMs, needsMemory()) > 0;
   }
 
   /** Starts any work that is due, if this server is the leader. Call periodically. */
@@ -98,6 +103,8 @@ export class Housekeeper {
     const logTimeMs = this.parts.logTime.nowMs();
     if (logTimeMs === undefined) return;
     if (!this.isWriting) this.compactIfDue(logTimeMs);
+    if (!this.isWriting && logTimeMs > machine.sessions.archiveExpiryMs)
+      void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, EXPIRE_SESSIONS));
     if (!this.isWriting) this.recordTimeIfDue(logTimeMs);
   }
 
@@ -118,11 +125,11 @@ export class Housekeeper {
   }
 
   private compact(logTimeMs: number): void {
-    const { raft, machine, memory } = this.parts;
+    const { raft, machine, needsMemory } = this.parts;
     // The leadership can end while the check waits for the disk.
     if (raft.role !== "leader" || machine.isInstalling) return;
     this.isAging = this.budget.isAging;
-    const revision = this.budget.goal(logTimeMs, memory.isFull);
+    const revision = this.budget.goal(logTimeMs, needsMemory());
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
   }
 
@@ -144,7 +151,8 @@ export class Housekeeper {
   /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */
   private get timeStepMs(): number {
     if (this.parts.machine.leases.size > 0 || this.parts.stamper.isCorrectionDue) return HOUSEKEEPING_MS;
-    return this.isAging ? IDLE_TIME_STEP_MS : Number.POSITIVE_INFINITY;
+    const hasArchive = Number.isFinite(this.parts.machine.sessions.archiveExpiryMs);
+    return this.isAging || hasArchive ? IDLE_TIME_STEP_MS : Number.POSITIVE_INFINITY;
   }
 
   /** Submits an internal write. Its result is ignored, because the next check sees the effect. */

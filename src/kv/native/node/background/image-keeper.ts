@@ -5,7 +5,7 @@ import { IMAGE_CHANGES_MIN, IMAGE_CHANGES_SHARE, IMAGE_RETRY_MS } from "../../po
 import type { HashKey } from "../../store/index/key-hash.ts";
 import { type KeyImage, readKeyImage } from "../../store/index/key-image.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
-import type { KeyMemory } from "../key-memory.ts";
+import type { StateMemory } from "../state-memory.ts";
 
 const debug = logFor("kv:images");
 
@@ -34,7 +34,7 @@ export interface ImageKeeperParts {
     | "reclaimer"
     | "writeImage"
   >;
-  readonly memory: Pick<KeyMemory, "isFull">;
+  readonly memory: Pick<StateMemory, "isFull">;
   readonly clock: Clock;
   /**
    * The minimum number of changes between images. Default: as many as can be replayed in under two seconds.

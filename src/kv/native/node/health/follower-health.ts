@@ -4,6 +4,7 @@ import {
   KV_ALARM_BEHIND,
   KV_ALARM_BLOCKED,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
 } from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
@@ -13,8 +14,9 @@ import { Lag } from "./lag.ts";
 
 const FOLLOWER_CHECK_MS = 1_000;
 const ALARM_AFTER_CHECKS = 10;
-/** The alarms with which a member reports that it has no memory for more state. See RAFT_HEALTH in `idl/raft.x`. */
-export const STATE_FROZEN: number = KV_ALARM_MEMORY_FULL | KV_ALARM_AT_LIMIT;
+/** The alarms with which a member describes its full memory to the leader. See RAFT_HEALTH in `idl/raft.x`. */
+export const AT_MEASURED_LIMIT: number = KV_ALARM_MEMORY_FULL | KV_ALARM_AT_LIMIT;
+export const NEEDS_COMPACTION: number = KV_ALARM_MEMORY_FULL | KV_ALARM_HISTORY_WAITS;
 
 /** The health of a voter that keeps up with the log, but whose release does not report its health. */
 const UNREPORTED = { state: "unreported", cause: "none" } as const;
@@ -41,7 +43,7 @@ interface Voter {
  */
 export class FollowerHealth {
   /** A voter that has reported that it has no memory for more state, or 0 if there is none. */
-  frozenVoter: ServerId = 0;
+  voterAtMeasuredLimit: ServerId = 0;
   private readonly parts: FollowerHealthParts;
   /** The voters that were reachable at the last check in this term. */
   private voters = new Map<ServerId, Voter>();
@@ -57,6 +59,12 @@ export class FollowerHealth {
   get isAnyLagging(): boolean {
     if (this.parts.raft.role !== "leader") return false;
     return [...this.voters].some(([server, { lag }]) => lag.isLate(this.matchIndexOf(server)));
+  }
+
+  /** Whether a voter that keeps up with the log, and so knows of the last compaction, asks for another one. */
+  get needsCompaction(): boolean {
+    const server = this.voterWith(NEEDS_COMPACTION);
+    return server !== 0 && this.keepsUp(server);
   }
 
   /** If nothing can commit without a voter that refuses entries for lack of space, the message of such a voter. */
@@ -82,7 +90,7 @@ export class FollowerHealth {
         ?.healthAlarms()
         .then((alarms) => {
           voter.alarms = alarms;
-          this.findFrozenVoter();
+          this.voterAtMeasuredLimit = this.voterWith(AT_MEASURED_LIMIT);
         });
     }
   }
@@ -108,7 +116,7 @@ export class FollowerHealth {
     const { raft, clock } = this.parts;
     if (raft.role !== "leader" || raft.term !== this.checkedTerm) {
       this.voters.clear();
-      this.frozenVoter = 0;
+      this.voterAtMeasuredLimit = 0;
       this.nextCheckMs = 0;
     }
     if (raft.role !== "leader" || clock.nowMs() < this.nextCheckMs) return;
@@ -140,14 +148,15 @@ export class FollowerHealth {
         );
       voter.wasLagging = isLagging;
     }
-    this.findFrozenVoter();
+    this.voterAtMeasuredLimit = this.voterWith(AT_MEASURED_LIMIT);
     this.askForAlarms();
   }
 
-  private findFrozenVoter(): void {
-    const isFrozen = ({ alarms }: Voter): boolean =>
-      typeof alarms === "number" && (alarms & STATE_FROZEN) === STATE_FROZEN;
-    this.frozenVoter = [...this.voters].find(([, voter]) => isFrozen(voter))?.[0] ?? 0;
+  /** Returns a voter that has reported all these alarms, or 0 if there is none. */
+  private voterWith(wanted: number): ServerId {
+    for (const [server, { alarms }] of this.voters)
+      if (typeof alarms === "number" && (alarms & wanted) === wanted) return server;
+    return 0;
   }
 
   private matchIndexOf(server: ServerId): LogIndex {

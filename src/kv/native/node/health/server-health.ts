@@ -24,11 +24,11 @@ import { FIT, type Health, healthOf } from "../../../protocol/health.ts";
 import type { Log } from "../../log/log.ts";
 import { POLL_TICKS, TICK_MS } from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
-import type { KeyMemory } from "../key-memory.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
+import type { StateMemory } from "../state-memory.ts";
 import { Backlog } from "./backlog.ts";
-import { STATE_FROZEN } from "./follower-health.ts";
+import { AT_MEASURED_LIMIT, NEEDS_COMPACTION } from "./follower-health.ts";
 import { Lag } from "./lag.ts";
 import { SyncDelays } from "./sync-delays.ts";
 
@@ -49,9 +49,9 @@ export interface ServerHealthParts {
   readonly raft: Pick<Raft, "role" | "commitIndex" | "configuration">;
   readonly log: Pick<Log, "shortage" | "hasRoomFor" | "durableIndex" | "lastIndex">;
   readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
-  readonly memory: Pick<KeyMemory, "isFull" | "isExhausted">;
-  /** Whether the measured memory has no room for more state. Default: it has. */
-  readonly isStateFrozen?: () => boolean;
+  readonly memory: Pick<StateMemory, "isFull" | "isAtMeasuredLimit" | "needsCompaction" | "keys">;
+  /** Whether the history of an earlier compaction is still being removed. */
+  readonly isReclaiming: () => boolean;
   readonly peers: Pick<Peers, "isOneWay">;
   readonly disk: DiskCondition | undefined;
   readonly room: Pick<DiskRoom, "isUsedUp">;
@@ -91,17 +91,28 @@ export class ServerHealth {
 
   /** The KV_ALARM_ flags that encode the health, for clients and for the leader. */
   get alarms(): number {
-    const { memory, isStateFrozen } = this.parts;
+    const { memory } = this.parts;
     return (
       (this.faultAlarms() || this.delayAlarms()) |
-      (memory.isFull || isStateFrozen?.() === true ? KV_ALARM_MEMORY_FULL : 0) |
+      (memory.isFull ? KV_ALARM_MEMORY_FULL : 0) |
       (this.shortage === "space" ? 0 : this.lowSpaceAlarms())
     );
   }
 
-  /** The same for the leader, which also needs to know whether this server can take more state. */
+  /** The same for the leader, which also needs to know what to do about full memory. */
   get alarmsForLeader(): number {
-    return this.alarms | (this.parts.isStateFrozen?.() === true ? STATE_FROZEN : 0);
+    const { isAtMeasuredLimit } = this.parts.memory;
+    return (
+      this.alarms |
+      (isAtMeasuredLimit ? AT_MEASURED_LIMIT : 0) |
+      (this.needsCompaction ? NEEDS_COMPACTION : 0)
+    );
+  }
+
+  /** Whether this server's memory needs a compaction, beyond any whose effect is still to come. */
+  get needsCompaction(): boolean {
+    const { memory, isReclaiming } = this.parts;
+    return memory.needsCompaction && !memory.keys.isBlocked && !isReclaiming();
   }
 
   /** The resource that this server lacks, or null if there is no shortage. */
@@ -139,7 +150,7 @@ export class ServerHealth {
    */
   lackFor(bytes: number, entries: number): Resource | null {
     const { memory, log, storeShortage } = this.parts;
-    if (memory.isExhausted) return "memory";
+    if (memory.keys.isBlocked) return "memory";
     const storeLack = this.backlog.isFull ? storeShortage() : null;
     const lack = log.hasRoomFor(bytes, entries) ? storeLack : log.shortage;
     if (lack !== null) this.hasRefused = true;
@@ -178,7 +189,7 @@ export class ServerHealth {
       (this.isUnreachable() ? KV_ALARM_UNREACHABLE : 0) |
       (shortage === "space" ? KV_ALARM_DISK_FULL : 0) |
       (shortage === "files" ? KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL : 0) |
-      (memory.isExhausted || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
+      (memory.keys.isBlocked || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
       (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0)
     );
   }

@@ -1,5 +1,5 @@
 import type { Arena } from "./arena.ts";
-import { chunkOf, unitOf } from "./ref.ts";
+import { chunkOf, UNIT_BYTES, unitOf } from "./ref.ts";
 
 /** The maximum number of revisions in a block. */
 const CAPACITY_MAX = 1024;
@@ -23,9 +23,20 @@ function capacityFor(count: number): number {
  */
 export class ChangeChains {
   private readonly arena: Arena;
+  private units = 0;
 
   constructor(arena: Arena) {
     this.arena = arena;
+  }
+
+  /** The memory of all chains. */
+  get sizeBytes(): number {
+    return this.units * UNIT_BYTES;
+  }
+
+  /** Counts a chain that has been loaded into the arena. */
+  adopt(chain: number): void {
+    for (let block = chain; block !== 0; block = this.before(block)) this.units += this.unitsOf(block);
   }
 
   /** Appends a revision, and returns the new chain. */
@@ -130,6 +141,7 @@ export class ChangeChains {
     const capacity = capacityFor(count + 1);
     const block = this.arena.copyTo(this.arena, chain, 1 + count, 1 + capacity);
     this.arena.release(chain, 1 + count);
+    this.units += capacity - count;
     this.setSize(block, capacity, count);
     return block;
   }
@@ -146,12 +158,14 @@ export class ChangeChains {
     const oldCapacity = this.capacityOf(block);
     const capacity = Math.min(oldCapacity, capacityFor(count));
     if (capacity < oldCapacity) this.arena.release(block + 1 + capacity, oldCapacity - capacity);
+    this.units -= oldCapacity - capacity;
     this.setSize(block, capacity, count);
   }
 
   private releaseFrom(chain: number): void {
     for (let block = chain; block !== 0; ) {
       const before = this.before(block);
+      this.units -= this.unitsOf(block);
       this.arena.release(block, this.unitsOf(block));
       block = before;
     }
@@ -159,6 +173,7 @@ export class ChangeChains {
 
   private newBlock(before: number, capacity: number): number {
     const block = this.arena.allocate(1 + capacity);
+    this.units += 1 + capacity;
     const words = this.arena.words[chunkOf(block)]!;
     words[unitOf(block) * 2] = before;
     words[unitOf(block) * 2 + 1] = capacity << 16;

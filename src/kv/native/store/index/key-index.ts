@@ -153,6 +153,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const deleted: number[] = [];
     for (let at = 0; at < refs.length; at++) {
       const ref = refs[at]!;
+      this.chains.adopt(this.entries.chain(ref));
       hashes[at] = this.hashAt(ref);
       const lives = this.exists(ref);
       (lives ? living : deleted).push(ref);
