@@ -176,7 +176,8 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   history_debt: {
     title: "history that awaits removal",
     unit: "bytes",
-    advice: "this passes after a backup or a change of history-size; if it lasts, give the server a faster disk, or write less",
+    advice:
+      "this passes after a backup or a change of history-size; if it lasts, give the server a faster disk, or write less",
   },
   stamps: { title: "times and authors of changes", unit: "bytes", isShared: true, isSlowToRead: true },
   leases: { title: "leases", unit: "count", advice: FEWER_LEASES, isShared: true },

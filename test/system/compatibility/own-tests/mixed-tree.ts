@@ -21,7 +21,7 @@ export const FROM_RELEASE: readonly string[] = [
   "bench",
   "tsconfig.json",
 ];
-const FROM_BUILD = ["bin", "clients", "page", "man", "src", "dist"];
+const FROM_BUILD = ["kv_server", "kv_client", "bin", "clients", "page", "man", "src", "dist"];
 /**
  * These start programs and the virtual machine of the NFS tests, and assert nothing. Today's versions are used, because the
  * release's do not suit conda-forge's Node.js, which is linked dynamically and has no startup snapshot.
