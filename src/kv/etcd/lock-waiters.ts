@@ -24,6 +24,23 @@ export interface LockWaiter {
   grantedMs?: number | undefined;
 }
 
+/**
+ * Whether a read shows that a waiter must still wait for the same reason. New waiters join at the end, so that holds
+ * while the waiter's key and its predecessor exist. With a limit above 1, it holds until the waiter is among the
+ * holders. Rejects with `Refused`.
+ */
+export async function isBlocked(
+  reader: EtcdReader,
+  { standing, lease, holders }: LockWaiter,
+): Promise<boolean> {
+  const { place, behind } = standing;
+  if ((await holders?.read())?.has(toLatin1(place))) return false;
+  const keys = holders === undefined ? [place, behind] : [place];
+  const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
+  const pairs = responses.map((response) => pairsIn(response)[0]);
+  return pairs[0]?.lease === lease && !pairs.includes(undefined);
+}
+
 /** The waiters for one lock, and the watch that they share. Keys are in latin1. */
 interface WatchedQueue {
   readonly byPlace: Map<string, LockWaiter>;
@@ -145,16 +162,6 @@ export class LockWaiters {
     for (const place of places ?? []) this.remove(queue, queue.byPlace.get(place));
   }
 
-  /** Whether a read shows that the waiter must still wait for the same reason. Rejects with `Refused`. */
-  private async isBlocked({ standing, holders }: LockWaiter): Promise<boolean> {
-    const { place, behind } = standing;
-    if ((await holders?.read())?.has(toLatin1(place))) return false;
-    const keys = holders === undefined ? [place, behind] : [place];
-    const reader = new EtcdReader(this.parts, this.parts.etcd.newCall());
-    const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
-    return responses.every((response) => pairsIn(response).length > 0);
-  }
-
   /**
    * Polls the waiter's key and those ahead of it until the queue's watch exists, because the watch misses earlier
    * deletions. Starting the watch at a past revision would take up to 100 ms, unlike a read.
@@ -167,7 +174,8 @@ export class LockWaiters {
     });
     while (!waiter.outdated.signal.aborted) {
       const isLastRead = isWatched;
-      if (!(await this.isBlocked(waiter).catch(() => false))) return this.remove(queue, waiter);
+      const reader = new EtcdReader(this.parts, etcd.newCall());
+      if (!(await isBlocked(reader, waiter).catch(() => false))) return this.remove(queue, waiter);
       if (isLastRead) return;
       await sleep(etcd.clock, UNWATCHED_POLL_MS);
     }
@@ -211,8 +219,8 @@ export class LockWaiters {
         try {
           for await (const response of connection.stream(WATCH, [{ create }], envelope, end.signal)) {
             if (response.canceled) return;
-            // Record the revision that the watch has reached. A gRPC proxy may omit it, and infinity then stands for
-            // unknown.
+            // Record the revision that the watch has reached. A fragment or a gRPC proxy may omit it, and infinity
+            // then stands for unknown.
             queue.revision = Number(response.header?.revision) || Number.POSITIVE_INFINITY;
             if (response.created) onCreated();
             for (const { kv } of response.events) {

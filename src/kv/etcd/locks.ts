@@ -40,7 +40,7 @@ import { keepAlive } from "./leases.ts";
 import { type BarrierParts, barrierAt, locksPaused, promised } from "./lock-barriers.ts";
 import { holderOfAny } from "./lock-entries.ts";
 import { frontOfQueue, limitOf, limitOfQueue, limitRecordOps, readAtOnce } from "./lock-limits.ts";
-import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
+import { isBlocked, type LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -92,10 +92,11 @@ export function lockWaitAnswers(
       await call.pauseFor(() =>
         waits.run(context, (gone) => new Deadline(parts.etcd.clock, waitMs, gone).withSignal(wait)),
       );
-      let result = outdated.aborted
-        ? undefined
-        : await unchangedStanding(new EtcdReader(parts, call), waiter, validMs);
-      if (result === undefined) {
+      const check = new EtcdReader(parts, call);
+      let result: KvLockResult;
+      if (!outdated.aborted && (await isBlocked(check, waiter))) {
+        result = okWith({ ...waiter.standing, validMs, revision: check.revision });
+      } else {
         ({ result } = await readAtOnce(parts, call, (reader) => standing(reader, args.place, validMs)));
         // If the queue has changed but its watch did not report that, restart the watch: its member or connection
         // hangs.
@@ -290,26 +291,6 @@ async function renewPlace(
   if (!("ok" in result)) return found;
   const [validMs = 0] = await keepAlive(parts.etcd, call, [lease]);
   return { ...found, result: validMs === 0 ? LOST : okWith({ ...result.ok, validMs }) };
-}
-
-/**
- * Returns a waiter's cached queue position, or undefined if it is outdated. New waiters join at the end, so the
- * position is valid while the waiter's key and its predecessor exist. With a limit above 1, it is valid until the
- * waiter is among the holders.
- */
-async function unchangedStanding(
-  reader: EtcdReader,
-  waiter: LockWaiter,
-  validMs: number,
-): Promise<KvLockResult | undefined> {
-  const { place, behind } = waiter.standing;
-  const holders = await waiter.holders?.read();
-  const keys = holders === undefined ? [place, behind] : [place];
-  const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
-  const [own, predecessor] = responses.map((response) => pairsIn(response)[0]);
-  const isBlocked = holders === undefined ? predecessor !== undefined : !holders.has(toLatin1(place));
-  if (own?.lease !== waiter.lease || !isBlocked) return undefined;
-  return okWith({ ...waiter.standing, validMs, revision: reader.revision });
 }
 
 function firstAbort(signals: readonly AbortSignal[]): Promise<void> {

@@ -23,7 +23,7 @@ test("a waiter that has no watch yet is woken once its predecessor cannot be rea
   let isReachable = true;
   const parts = scriptedEtcd(() => {
     if (!isReachable) throw timedOut("etcd");
-    return rangeOf([keyValue(AHEAD)]);
+    return rangeOf([keyValue(AHEAD, { lease: 1 })]);
   });
   const { outdated } = new LockWaiters(parts).add(STANDING, "1");
   await parts.time.advance(1_000);
@@ -38,7 +38,7 @@ for (const limit of [1, 2])
     let isDeleted = false;
     const parts = scriptedEtcd(({ key }) => {
       if (!Buffer.from(key!).equals(place)) return rangeOf([keyValue(AHEAD)]);
-      return rangeOf(isDeleted ? [] : [keyValue(String(place))]);
+      return rangeOf(isDeleted ? [] : [keyValue(String(place), { lease: 1 })]);
     });
     const { outdated } = new LockWaiters(parts).add(STANDING, "1", limit);
     await parts.time.advance(1_000);
