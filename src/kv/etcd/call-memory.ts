@@ -1,4 +1,4 @@
-import { KvField, KvOpKind, type KvTxnArgs } from "../gen/kv.ts";
+import { KV_WATCH_PREVIOUS, KvField, KvOpKind, type KvTxnArgs, type KvWatchArgs } from "../gen/kv.ts";
 import { type MemoryAccount, type MemoryShare, UNLIMITED_SHARE } from "../platform/memory-account.ts";
 import type { KvName } from "../protocol/procedures.ts";
 import type { Gauges } from "../protocol/resources.ts";
@@ -18,6 +18,7 @@ const READS: ReadonlySet<KvName> = new Set(["get", "range", "list", "listData", 
 
 /** Whether a call reads data, and so waits for room. Plain writes, deletes, locks, leases and reports never wait. */
 export function readsData(name: KvName, args: unknown): boolean {
+  if (name === "watch") return ((args as KvWatchArgs).flags & KV_WATCH_PREVIOUS) !== 0;
   if (name !== "txn") return READS.has(name);
   return (args as KvTxnArgs).branches.some(
     ({ checks, ops }) =>

@@ -1,12 +1,9 @@
 import type { KeySpan } from "../protocol/arguments.ts";
-import { bytesOf } from "../protocol/model/pairs.ts";
 import { SpanIndex } from "../protocol/model/span-index.ts";
 import { EtcdError } from "./errors.ts";
 import { FEED_KEPT_BYTES, FEED_STALLED_MS } from "./policy.ts";
-import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
-
-/** The memory overhead of an event, excluding its key and value. */
-const EVENT_BYTES = 400;
+import type { EtcdRevision } from "./revision-collector.ts";
+import { revisionsFrom, type WatchParts } from "./revisions.ts";
 
 /** A subscriber that receives each revision that changes a key in its ranges. */
 export interface FeedListener {
@@ -35,9 +32,7 @@ export class ChangeFeed {
   private readonly listening = new Map<() => void, FeedListener>();
   private limitBytes: number;
   private stream = new AbortController();
-  private lag:
-    | { readonly through: number; readonly sinceMs: number; readonly patienceMs: number }
-    | undefined;
+  private lag: { readonly through: number; sinceMs: number; readonly patienceMs: number } | undefined;
 
   /** @param present etcd's current revision, after which the feed starts */
   constructor(parts: WatchParts, present: number, withPrevious: boolean) {
@@ -90,8 +85,8 @@ export class ChangeFeed {
     else if (lag?.through !== through)
       this.lag = { through, sinceMs: nowMs, patienceMs: FEED_STALLED_MS + 8 * this.parts.etcd.roundTripMs };
     else if (nowMs - lag.sinceMs >= lag.patienceMs) {
-      // Restart the stalled watch with twice the timeout, because a very large message may just need more time to
-      // arrive.
+      // Restart the stalled watch with twice the timeout, because etcd may just need more time to build a very large
+      // message.
       this.lag = { through, sinceMs: nowMs, patienceMs: 2 * lag.patienceMs };
       this.stream.abort();
     }
@@ -121,6 +116,7 @@ export class ChangeFeed {
         try {
           for await (const revisions of revisionsFrom(connection, envelope, this.parts, query)) {
             hasWorked = true;
+            if (this.lag !== undefined) this.lag.sinceMs = etcd.clock.nowMs();
             this.take(revisions);
           }
           // Reconnect if the feed is still running. The stream then ended because it stalled, so
@@ -137,10 +133,12 @@ export class ChangeFeed {
     for (const revision of revisions) {
       for (const { pair } of revision.events)
         this.index.forEach(pair.key, (listener) => listener.onRevision(revision));
+      if (revision.dropped !== undefined)
+        for (const listener of this.listening.values()) listener.onRevision(revision);
       this.through = revision.revision;
       if (revision.events.length === 0) continue;
       this.kept.push(revision);
-      this.keptBytes += memoryOf(revision);
+      this.keptBytes += revision.memoryBytes;
     }
     if (this.keptBytes > this.limitBytes) this.dropOlderHalf();
     for (const [wake, revision] of this.waiting) if (revision <= this.through) wake();
@@ -148,17 +146,9 @@ export class ChangeFeed {
 
   private dropOlderHalf(): void {
     let count = 0;
-    while (this.keptBytes > this.limitBytes / 2) this.keptBytes -= memoryOf(this.kept[count++]!);
+    while (this.keptBytes > this.limitBytes / 2) this.keptBytes -= this.kept[count++]!.memoryBytes;
     // A compaction may already have moved `after` beyond the dropped revisions.
     this.after = Math.max(this.after, this.kept.splice(0, count).at(-1)!.revision);
     for (const listener of this.listening.values()) listener.onShrink?.();
   }
-}
-
-export function memoryOf({ events }: EtcdRevision): number {
-  return events.reduce(
-    (sum, { pair, previous }) =>
-      sum + EVENT_BYTES + bytesOf(pair) + (previous === null ? 0 : bytesOf(previous)),
-    0,
-  );
 }

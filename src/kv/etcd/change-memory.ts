@@ -1,10 +1,7 @@
 import { type MemoryAccount, type MemoryShare, UNLIMITED_SHARE } from "../platform/memory-account.ts";
-import { FEED_KEPT_BYTES, WATCH_MESSAGE_LEAST_BYTES } from "./policy.ts";
+import { FEED_KEPT_BYTES } from "./policy.ts";
 
-/** A watch message is in memory three times: as chunks, as the joined message, and as its events. */
-const MESSAGE_COPIES = 3;
-
-/** Divides the share `etcdCache` between the change feeds, the catch-up watches and the watch messages that arrive. */
+/** Divides the share `etcdCache` between the change feeds, the catch-up watches and the changes that arrive. */
 export class ChangeMemory {
   private readonly share: MemoryShare;
   private readonly keptBytes: () => number;
@@ -25,15 +22,9 @@ export class ChangeMemory {
     return this.usedBytes > this.share.limitBytes;
   }
 
-  /** Whether a watch message should be received whole. It takes at most half of the room, which other shares see too. */
-  hasRoomFor(messageBytes: number): boolean {
-    if (messageBytes <= WATCH_MESSAGE_LEAST_BYTES) return true;
-    return MESSAGE_COPIES * messageBytes <= (this.share.limitBytes - this.usedBytes) / 2;
-  }
-
-  /** Counts a message that has begun to arrive. A negative size removes it again. */
-  addArriving(messageBytes: number): void {
-    this.arrivingBytes += MESSAGE_COPIES * messageBytes;
+  /** Counts changes that a watch has received, and has not passed on. A negative size removes them again. */
+  addArriving(bytes: number): void {
+    this.arrivingBytes += bytes;
   }
 
   private get usedBytes(): number {

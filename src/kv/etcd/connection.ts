@@ -3,12 +3,13 @@ import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../platform/ports.ts";
 import { dial, type EtcdTls } from "./dial.ts";
 import { EtcdError, etcdErrorOf, isFromLearner, strayText, unreachable } from "./errors.ts";
-import { GrpcFailure } from "./grpc-messages.ts";
+import { GrpcFailure, MessageSplitter } from "./grpc-messages.ts";
 import { DEADLINE_EXCEEDED, type GrpcCall, GrpcSession } from "./grpc-session.ts";
 import { CONNECT_BACKOFF_MS, DEAD_AFTER_MS, SEEK_INTERVAL_MS } from "./policy.ts";
 import { type Method, WATCH } from "./protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import { traitsOf, type VersionTraits } from "./versions.ts";
+import { WatchSplitter } from "./watch-splitter.ts";
 
 /** The metadata and requirements that accompany a request. */
 export interface Envelope {
@@ -106,6 +107,7 @@ export class EtcdConnection {
 
   /**
    * Sends the requests on a stream, and yields responses until `signal` is aborted. Throws if the stream ends first.
+   * A watch's responses come in fragments, of which only the first has a header.
    */
   async *stream<Request, Response extends Done__Output>(
     method: Method<Request, Response>,
@@ -115,6 +117,7 @@ export class EtcdConnection {
   ): AsyncGenerator<Response, void> {
     if (signal.aborted) return;
     const startMs = this.clock.nowMs();
+    const isWatch = method.path === WATCH.path;
     let failure: EtcdError | undefined;
     try {
       const call = this.callOf(method, envelope);
@@ -122,13 +125,14 @@ export class EtcdConnection {
         call,
         requests.map(method.encode),
         signal,
+        isWatch ? new WatchSplitter(call.limitBytes) : new MessageSplitter(call.limitBytes),
       ))
         yield this.responseIn(message, method, envelope);
     } catch (error) {
       failure = this.noteFailure(error, envelope);
       throw failure;
     } finally {
-      const ms = method.path === WATCH.path ? undefined : this.clock.nowMs() - startMs;
+      const ms = isWatch ? undefined : this.clock.nowMs() - startMs;
       this.meter?.record(method.name, failure?.code ?? "OK", ms);
     }
   }

@@ -13,8 +13,26 @@ export class GrpcFailure {
   }
 }
 
+export function tooLarge(bytes: number): GrpcFailure {
+  return new GrpcFailure(`the response has ${bytes} bytes, which is above the limit`, true);
+}
+
+/**
+ * Returns the length that the prefix at `at` announces.
+ * @throws GrpcFailure if the message is compressed
+ */
+export function messageLength(bytes: Buffer, at: number): number {
+  if (bytes[at] !== 0) throw new GrpcFailure("the response is compressed, or is not gRPC", true);
+  return bytes.readUInt32BE(at + 1);
+}
+
+export interface Splitter {
+  /** Returns the messages that `chunk` completes, without their prefixes. Throws `GrpcFailure`. */
+  push(chunk: Buffer): Buffer[];
+}
+
 /** Splits the body of a gRPC response into its messages. */
-export class MessageSplitter {
+export class MessageSplitter implements Splitter {
   private readonly limitBytes: number;
   private readonly accepts: ((bytes: number) => boolean) | undefined;
   private chunks: Buffer[] = [];
@@ -44,11 +62,9 @@ export class MessageSplitter {
     for (;;) {
       this.neededBytes = PREFIX_BYTES;
       if (bytes.length - at < PREFIX_BYTES) break;
-      const length = bytes.readUInt32BE(at + 1);
-      if (bytes[at] !== 0) throw new GrpcFailure("the response is compressed, or is not gRPC", true);
+      const length = messageLength(bytes, at);
       this.isAccepted ||= length <= this.limitBytes && this.accepts?.(length) !== false;
-      if (!this.isAccepted)
-        throw new GrpcFailure(`the response has ${length} bytes, which is above the limit`, true);
+      if (!this.isAccepted) throw tooLarge(length);
       this.neededBytes += length;
       if (bytes.length - at < this.neededBytes) break;
       messages.push(bytes.subarray(at + PREFIX_BYTES, at + this.neededBytes));

@@ -9,7 +9,7 @@ import {
 import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import type { Clock } from "../platform/ports.ts";
-import { GrpcFailure, MessageSplitter } from "./grpc-messages.ts";
+import { GrpcFailure, MessageSplitter, type Splitter } from "./grpc-messages.ts";
 import { PING_INTERVAL_MS, SILENCE_MAX_MS } from "./policy.ts";
 
 /** The method and options of a gRPC call. */
@@ -123,6 +123,7 @@ export class GrpcSession {
     call: GrpcCall,
     requests: readonly Uint8Array[],
     signal: AbortSignal,
+    splitter: Splitter,
   ): AsyncGenerator<Buffer, void> {
     await new Promise<void>((resolve) => this.whenConnected(resolve));
     if (signal.aborted) return;
@@ -137,7 +138,6 @@ export class GrpcSession {
     signal.addEventListener("abort", cancel);
     try {
       stream.write(Buffer.concat(requests));
-      const splitter = new MessageSplitter(call.limitBytes, call.accepts);
       for await (const chunk of stream.iterator({ destroyOnReturn: false }))
         for (const message of splitter.push(chunk)) if (!signal.aborted) yield message;
     } catch (error) {

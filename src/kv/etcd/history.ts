@@ -1,10 +1,11 @@
 import { KvStatus } from "../gen/kv.ts";
 import type { ResourceUse } from "../protocol/resources.ts";
-import { type ChangeFeed, memoryOf } from "./change-feed.ts";
+import type { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { WINDOW_BYTES } from "./grpc-session.ts";
 import { PASS_IDLE_MS, PASSES_MAX, RUNNING_PASSES_MAX } from "./policy.ts";
-import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
+import { type EtcdRevision, memoryOf } from "./revision-collector.ts";
+import { revisionsFrom, type WatchParts } from "./revisions.ts";
 import type { WatchAnswer } from "./watch-answer.ts";
 
 const TOO_MANY = "too many watchers are catching up with etcd's history; retry later";
@@ -16,14 +17,14 @@ interface Subscriber {
 }
 
 /**
- * A catch-up watch: an etcd watch that passes through old revisions. A message from etcd can fill many responses, so
- * the pass keeps its latest message, and pauses until a call needs the next message.
+ * A catch-up watch: an etcd watch that passes through old revisions. A batch of them can fill many responses, so
+ * the pass keeps its latest batch, and pauses until a call needs the next one.
  */
 interface Pass {
   readonly withPrevious: boolean;
   readonly subscribers: Set<Subscriber>;
   readonly end: AbortController;
-  /** The revisions of the latest message: all after `after`, up to `through`. */
+  /** The revisions of the latest batch: all after `after`, up to `through`. */
   latest: readonly EtcdRevision[];
   latestBytes: number;
   after: number;
@@ -53,11 +54,11 @@ export class EtcdHistory {
     return { used: running.length, limit: RUNNING_PASSES_MAX, refusals: this.refusals };
   }
 
-  /** The memory of the catch-up watches. An open stream also holds its decoded message, and buffers the next. */
+  /** The memory of the catch-up watches. An open stream also buffers what etcd sends next. */
   get keptBytes(): number {
     let bytes = 0;
     for (const { latestBytes, end } of this.passes)
-      bytes += end.signal.aborted ? latestBytes : 2 * latestBytes + WINDOW_BYTES;
+      bytes += end.signal.aborted ? latestBytes : latestBytes + WINDOW_BYTES;
     return bytes;
   }
 
@@ -174,7 +175,7 @@ export class EtcdHistory {
       for await (const revisions of revisionsFrom(connection, envelope, this.parts, query)) {
         if (revisions.length === 0) continue;
         pass.latest = revisions;
-        pass.latestBytes = revisions.reduce((sum, revision) => sum + memoryOf(revision), 0);
+        pass.latestBytes = memoryOf(revisions);
         pass.after = pass.through;
         pass.through = revisions.at(-1)!.revision;
         pass.usedMs = etcd.clock.nowMs();

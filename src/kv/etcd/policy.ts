@@ -150,8 +150,6 @@ assertPolicy(
 
 /** The largest size of the cache of recent changes, which serves watchers between calls. Older changes come from etcd. */
 export const FEED_KEPT_BYTES: number = 32 << 20;
-/** A watch message of this size is always received whole. A larger one is requested in fragments if memory is short. */
-export const WATCH_MESSAGE_LEAST_BYTES: number = 4 << 20;
 /** A watch counts as stalled if etcd has newer revisions but has sent none for this long. */
 export const FEED_STALLED_MS = 2_000;
 /** A change feed ends after being unused for this long. No call waits that long. */
@@ -163,7 +161,7 @@ export const FEED_IDLE_MS: number = 2 * KV_WAIT_MAX_MS;
 export const HIDDEN_AFTER_MS = 500;
 /** The limit on concurrent catch-up watches. For each of them, etcd loads all later revisions into memory. */
 export const RUNNING_PASSES_MAX = 3;
-/** The limit on catch-up watches, including paused watches, each of which keeps a message in memory. */
+/** The limit on catch-up watches, including paused watches, each of which keeps a batch of revisions in memory. */
 export const PASSES_MAX = 6;
 /** A paused catch-up watch ends if no call has used it for this long. */
 export const PASS_IDLE_MS = 30_000;

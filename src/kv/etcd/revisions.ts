@@ -1,34 +1,21 @@
-import { EventType } from "../gen/etcd.ts";
-import { type KvEvent, KvEventKind } from "../gen/kv.ts";
+import { EventType, type WatchResponse__Output } from "../gen/etcd.ts";
+import { KvEventKind } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
 import type { ChangeMemory } from "./change-memory.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
-import { etcdErrorOf, hasCode, watchCompactedAt } from "./errors.ts";
+import { etcdErrorOf, watchCompactedAt } from "./errors.ts";
 import { ACCESS_KEY, isReserved, uniqueRangeOfAllKeys } from "./keys.ts";
-import { type EtcdPair, pairOf } from "./pair.ts";
+import { FEED_KEPT_BYTES } from "./policy.ts";
 import { RANGE, WATCH } from "./protocol.ts";
 import type { EtcdParts } from "./reader.ts";
-
-/** An event whose pairs include their leases. */
-export interface EtcdChange extends KvEvent {
-  readonly pair: EtcdPair;
-  readonly previous: EtcdPair | null;
-}
+import { type EtcdRevision, memoryOf, ownedPair, RevisionCollector } from "./revision-collector.ts";
 
 const TOKEN_CHECK_TIMEOUT_MS = 2_000;
-/** The key of a longer value gets a buffer of its own. */
-const SHORT_VALUE_BYTES = 1_024;
 
 export interface WatchParts extends EtcdParts {
   readonly random: Random;
   /** The memory for changes. Without it, only the fixed limits apply. */
   readonly changeMemory?: ChangeMemory;
-}
-
-/** All changes of one revision, without those of reserved keys. */
-export interface EtcdRevision {
-  readonly revision: number;
-  readonly events: EtcdChange[];
 }
 
 export interface RevisionsQuery {
@@ -39,7 +26,7 @@ export interface RevisionsQuery {
 }
 
 /**
- * Yields all of etcd's revisions after `query.after`, complete and in order, in batches.
+ * Yields all of etcd's revisions after `query.after`, in order and in batches. An empty batch shows that etcd is sending.
  *
  * It watches all keys, so that the gateway knows which revision it has reached. A watch of fewer keys is silent whether
  * or not it has caught up, and in etcd 3.4 a progress notification can overtake events.
@@ -51,63 +38,52 @@ export async function* revisionsFrom(
   parts: WatchParts,
   query: RevisionsQuery,
 ): AsyncGenerator<EtcdRevision[], void> {
-  let { after } = query;
+  const { rights, changeMemory } = parts;
+  const { epoch } = rights;
   const { timeline } = parts.etcd.pin;
   const before = timeline.progress;
-  const { changeMemory } = parts;
-  /** The sizes of the messages that have begun to arrive, and have not been decoded. */
-  const arriving: number[] = [];
-  const forget = (count: number): void => {
-    for (const bytes of arriving.splice(0, count)) changeMemory?.addArriving(-bytes);
+  const revisions: RevisionCollector[] = [];
+  let countedBytes = 0;
+  const count = (bytes: number): void => {
+    changeMemory?.addArriving(bytes - countedBytes);
+    countedBytes = bytes;
   };
-  // Watch without etcd's `fragment` option first, because splitting a message of many small events
-  // costs etcd minutes of CPU time.
-  for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
-    const accepts = (bytes: number): boolean => {
-      if (!fragment && changeMemory?.hasRoomFor(bytes) === false) return false;
-      changeMemory?.addArriving(bytes);
-      arriving.push(bytes);
-      return true;
-    };
-    try {
-      for await (const [revisions, isWhole] of watchAll(
-        connection,
-        { ...envelope, accepts },
-        parts,
-        { ...query, after },
-        fragment,
-      )) {
-        forget(1);
-        after = revisions.at(-1)?.revision ?? after;
-        if (revisions.length > 0) timeline.advance(before, after);
-        yield revisions;
-        if (fragment && isWhole && revisions.length > 0) break;
+  try {
+    for await (const { events, fragment } of watchAll(connection, envelope, parts, query)) {
+      const hasRoom = countedBytes === 0 || changeMemory?.isOverdrawn !== true;
+      for (const { type, kv, prevKv } of events) {
+        const pair = ownedPair(kv);
+        const revision = pair.modRevision;
+        if (revision <= query.after) continue;
+        if (revisions.at(-1)?.revision !== revision) revisions.push(new RevisionCollector(revision));
+        const kind = type === EventType.PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
+        if (!isReserved(pair.key)) revisions.at(-1)!.add(kind, pair, prevKv, hasRoom);
+        else if (ACCESS_KEY.equals(pair.key))
+          rights.watched(type === EventType.PUT ? pair : undefined, revision, epoch);
       }
-    } catch (error) {
-      if (fragment || !hasCode(error, "RESPONSE_TOO_LARGE")) throw error;
-    } finally {
-      forget(arriving.length);
+      // A batch is a whole message if the memory allows, so that many watchers can share a catch-up watch.
+      let batch: EtcdRevision[] = [];
+      if (!fragment) batch = revisions.splice(0);
+      else if (!hasRoom || memoryOf(revisions) > (changeMemory?.feedLimitBytes ?? FEED_KEPT_BYTES))
+        batch = revisions.splice(0, revisions.length - 1);
+      count(memoryOf(revisions));
+      if (batch.length > 0) timeline.advance(before, batch.at(-1)!.revision);
+      yield batch;
     }
+  } finally {
+    count(0);
   }
 }
 
-/** Yields the revisions that each response completes, and whether it was the end of a message. */
+/** Yields the responses of a watch of all keys, and throws if etcd cancels it. */
 async function* watchAll(
   connection: EtcdConnection,
   envelope: Envelope,
-  { rights, random }: WatchParts,
+  { random }: WatchParts,
   { after, withPrevious, signal }: RevisionsQuery,
-  fragment: boolean,
-): AsyncGenerator<[EtcdRevision[], boolean], void> {
+): AsyncGenerator<WatchResponse__Output, void> {
   // Start one revision early: etcd lets a watch start at the compacted revision, whose deletions it may have lost.
-  const create = {
-    ...uniqueRangeOfAllKeys(random),
-    startRevision: Math.max(1, after),
-    prevKv: withPrevious,
-    fragment,
-  };
-  const revisions: EtcdRevision[] = [];
-  const { epoch } = rights;
+  const create = { ...uniqueRangeOfAllKeys(random), startRevision: Math.max(1, after), prevKv: withPrevious };
   for await (const response of connection.stream(WATCH, [{ create }], envelope, signal)) {
     if (response.compactRevision !== "0") throw watchCompactedAt(Number(response.compactRevision));
     if (response.canceled) {
@@ -118,30 +94,6 @@ async function* watchAll(
         await connection.ask(RANGE, { key: ACCESS_KEY, countOnly: true }, envelope, TOKEN_CHECK_TIMEOUT_MS);
       throw error;
     }
-    for (const { type, kv, prevKv } of response.events) {
-      const pair = owned(kv);
-      const revision = pair.modRevision;
-      if (revision <= after) continue;
-      if (revisions.at(-1)?.revision !== revision) revisions.push({ revision, events: [] });
-      const kind = type === EventType.PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
-      if (!isReserved(pair.key))
-        revisions.at(-1)!.events.push({ kind, pair, previous: prevKv.length === 0 ? null : owned(prevKv) });
-      else if (ACCESS_KEY.equals(pair.key))
-        rights.watched(type === EventType.PUT ? pair : undefined, revision, epoch);
-    }
-    yield [
-      revisions.splice(0, response.fragment ? revisions.length - 1 : revisions.length),
-      !response.fragment,
-    ];
+    yield response;
   }
-}
-
-/**
- * Decodes a copy of a KeyValue, because a view would keep the whole message in memory. The copy has its own memory: a
- * small Buffer would keep a whole slab of Node's pool for as long as the feed caches the change.
- */
-function owned(keyValue: Uint8Array): EtcdPair {
-  const pair = pairOf(new Uint8Array(keyValue));
-  // A response without values must not keep a large value in memory through its key.
-  return pair.value.length <= SHORT_VALUE_BYTES ? pair : { ...pair, key: new Uint8Array(pair.key) };
 }

@@ -16,7 +16,8 @@ import { PROGRESS_KEY } from "./keys.ts";
 import { FEED_IDLE_MS, HIDDEN_AFTER_MS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { EtcdReader } from "./reader.ts";
-import type { EtcdRevision, WatchParts } from "./revisions.ts";
+import type { EtcdRevision } from "./revision-collector.ts";
+import type { WatchParts } from "./revisions.ts";
 import type { Waits } from "./waits.ts";
 import { WatchAnswer } from "./watch-answer.ts";
 
@@ -110,6 +111,11 @@ export class EtcdWatchers {
       else
         await this.wait(call, answer, feed, { ...args, waitMs: Math.max(0, endMs - clock.nowMs()) }, signal);
     });
+    if (answer.lacksValues) {
+      // KV_LOG makes many watches in one call, and keeps one response of them.
+      call.claim?.keepOnly(this.limitBytes);
+      await answer.readLackingValues(new EtcdReader(this.parts, call));
+    }
     call.revision = Math.max(call.revision, feed.through);
     return answer.result();
   }

@@ -177,7 +177,6 @@ export interface WatchCreateRequest {
   readonly startRevision?: number | string;
   readonly filters?: ReadonlyArray<keyof typeof WatchCreateRequestFilter>;
   readonly prevKv?: boolean;
-  readonly fragment?: boolean;
 }
 
 export function encodeWatchCreateRequest(writer: Writer, message: WatchCreateRequest): Writer {
@@ -186,7 +185,6 @@ export function encodeWatchCreateRequest(writer: Writer, message: WatchCreateReq
   if (message.startRevision !== undefined) writer.uint32(24).int64(integerOf(message.startRevision));
   if (message.filters !== undefined) for (const item of message.filters) writer.uint32(40).int32(WatchCreateRequestFilter[item]);
   if (message.prevKv !== undefined) writer.uint32(48).bool(message.prevKv);
-  if (message.fragment !== undefined) writer.uint32(64).bool(message.fragment);
   return writer;
 }
 

@@ -7,7 +7,7 @@ import { GrpcSession } from "../../../src/kv/etcd/grpc-session.ts";
 import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
 import { WatcherSlots } from "../../../src/kv/front/watcher-slots.ts";
-import { KvConsistency, KvStatus, KvWhen } from "../../../src/kv/gen/kv.ts";
+import { KV_WATCH_PREVIOUS, KvConsistency, KvStatus, KvWhen } from "../../../src/kv/gen/kv.ts";
 import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
 import { callHandler } from "../../../src/kv/protocol/handlers.ts";
@@ -167,6 +167,26 @@ testWithEtcd(
       assert.ok(used <= limit! && limit! <= 2 * MIB);
       assert.is(await keysSince(2), KEYS.length);
     }),
+);
+
+testWithEtcd("a large deletion is not kept whole, and each watcher gets its previous value", {}, (etcd) =>
+  withGateway(etcd.urls, async ({ engine, call }) => {
+    const watch = async (from: number, key: string) => {
+      const spans = [{ start: B(key), end: B(`${key}\0`) }];
+      return granted((await call("watch", { ...watchFrom(from), spans, flags: KV_WATCH_PREVIOUS })).result);
+    };
+    const cachedBytes = () => engine.gauges.etcd_change_cache!()!.used;
+    const { next } = await watch(0, "none");
+    await call("watch", watchFrom(next));
+    const before = cachedBytes();
+    await etcd.ctl("del", "--prefix", "k/");
+    for (const [at, key] of KEYS.entries()) {
+      const { events } = await watch(next, key);
+      assert.ok(Buffer.alloc(MIB, at).equals(events[0]!.previous!.value), key);
+    }
+    assert.ok(cachedBytes() > before && cachedBytes() < before + 6 * MIB);
+    assert.is(engine.gauges.etcd_results!()!.used, 0);
+  }),
 );
 
 test.run();

@@ -58,7 +58,7 @@ export function keyValue(
   ]);
 }
 
-function field(tag: number, number: number): Buffer {
+export function field(tag: number, number: number): Buffer {
   const bytes = [tag];
   let rest = number;
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes.push(0x80 + (rest % 0x80));
