@@ -1,5 +1,5 @@
 // test-mostly-waits
-// test-budget-s: 35
+// test-budget-s: 50
 // test-limit-ms: 400000
 /** The short form of `npm run ageing`. */
 import { test } from "uvu";

@@ -3,14 +3,6 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-// Imitate a tiny container, so that about 9,500 leases fill the memory for leases. That limit is computed first, while the
-// server's modules load. The server's memory account asks later, and must get the truth, because it measures the process.
-const { constrainedMemory } = process;
-process.constrainedMemory = () => {
-  process.constrainedMemory = constrainedMemory;
-  return 16 * 2 ** 20;
-};
-
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc");
 

@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { KvV1Client } from "../../../src/kv/gen/kv.ts";
 import { certificates } from "../../../src/kv/index.ts";
 import { parseAddress, RpcClient } from "../../../src/oncrpc/index.ts";
@@ -14,6 +14,7 @@ import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { grantPrefixes, type Tenants, tenantCerts, tenantsAt } from "../../support/tenants.ts";
 
 const PROBE = pathToFileURL(join(ROOT, "test", "faults", "ageing", "probe.mjs"));
+const MEMBER = new URL("./few-leases-server.ts", import.meta.url);
 const NODE_FLAGS = ["--max-old-space-size=96", `--import=${PROBE}`];
 const FLAGS = ["--http-data", "--max-connections=64", "--request-timeout-ms=60000"];
 const MEMBER_FLAGS = ["--election-timeout-ms=5000", "--log-retain-mib=1", "--key-memory-mib=16"];
@@ -91,7 +92,7 @@ export interface Site {
 
 type UseSite = (site: Site) => Promise<void>;
 
-export async function withMembers(use: UseSite, executable: string = KV_SERVER): Promise<void> {
+export async function withMembers(use: UseSite, executable: string = fileURLToPath(MEMBER)): Promise<void> {
   const ports = await freePorts(6);
   const httpPorts = ports.splice(3);
   const seats = ports.map((port, at) => ({
@@ -100,7 +101,8 @@ export async function withMembers(use: UseSite, executable: string = KV_SERVER):
     flags: [`--http=${httpPorts[at]}`],
   }));
   const flags = [...FLAGS, ...MEMBER_FLAGS, `--certs=${await tenantCerts("localhost")}`];
-  const cluster = await RealCluster.prepare({ seats, flags, nodeFlags: NODE_FLAGS, executable });
+  const nodeFlags = executable.endsWith(".ts") ? ["--import=tsx", ...NODE_FLAGS] : NODE_FLAGS;
+  const cluster = await RealCluster.prepare({ seats, flags, nodeFlags, executable });
   try {
     for (const server of cluster.servers) {
       server.certs = await tenantCerts("root");
