@@ -75,8 +75,11 @@ async function runFiles(files: readonly TestFile[], reach: Reach, memoryBytes: n
     console.log(describe(outcome));
     outcomes.push(outcome);
   };
+  const run = async (group: TestFile[]): Promise<void> => runJob(await jobOf(group, groups, bundles), tell);
+  const exclusive = groups.filter((group) => group.some((file) => file.isExclusive));
+  for (const group of exclusive) await run(group);
   await runAll(
-    groups.map((group) => async () => runJob(await jobOf(group, groups, bundles), tell)),
+    groups.filter((group) => !exclusive.includes(group)).map((group) => () => run(group)),
     thisMachine(memoryBytes),
   );
   return outcomes;

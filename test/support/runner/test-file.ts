@@ -17,6 +17,8 @@ export class TestFile {
   readonly mostlyWaits: boolean;
   /** `// test-priority`: the file checks the product's default timeouts, so other files must not starve it. */
   readonly needsPriority: boolean;
+  /** `// test-exclusive`: the file needs priority, but would then starve other files. No other file runs beside it. */
+  readonly isExclusive: boolean;
   /** `// test-computes`: the file's own process works for seconds, so that `BUNDLE_FLAGS` pay. */
   readonly computes: boolean;
   /** `// test-alone`: the file changes or measures its process, and must not share it. */
@@ -40,6 +42,7 @@ export class TestFile {
     this.budgetSeconds = Number(asked("budget-s") ?? DEFAULT_BUDGET_S);
     this.mostlyWaits = asked("mostly-waits") !== undefined;
     this.needsPriority = asked("priority") !== undefined;
+    this.isExclusive = asked("exclusive") !== undefined;
     this.computes = asked("computes") !== undefined;
     this.runsAlone = asked("alone") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;

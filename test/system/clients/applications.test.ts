@@ -1,5 +1,6 @@
 // test-mostly-waits
 // test-priority
+// test-exclusive
 // test-limit-ms: 400000
 // test-budget-s: 60
 /**
