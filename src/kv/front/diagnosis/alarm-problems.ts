@@ -179,5 +179,5 @@ export function alarmProblems(up: readonly UpReport[]): Problem[] {
 function adviceAtMeasuredLimit({ resources }: UpReport): string | undefined {
   const keys = resources?.find(({ name }) => name === "key_memory");
   if (keys === undefined || keys.limit === null || keys.used > keys.limit) return undefined;
-  return "its keys are within their limit, but its memory is full; the cluster compacts its history if that helps (with history-size=none, run kv_client compact); otherwise delete keys, close unused clients, or give it more memory";
+  return "its keys are within their limit, but its memory is full; the cluster compacts its history if that helps (with history-size=none, run kv_client compact); otherwise delete keys, close unused clients, or give it more memory; restart it if it stays full after deletes";
 }

@@ -27,11 +27,11 @@ export function memoryLimits(totalBytes: number): MemoryLimits {
 }
 
 /**
- * Returns the default limit for keys. Under the limit of a parent group, they may use all that Node.js and the margins
+ * Returns the default limit for keys. Under the limit of a parent group, they may use all that the guarantees
  * leave, because releases up to 1.2.0 did not see such a limit, and their stores can exceed half of it.
  */
 export function defaultKeyBytes({ ownBytes }: Pick<MemoryLimit, "ownBytes">, plan: MemoryPlan): number {
-  const usableBytes = Math.max(plan.totalBytes / 2, plan.shortBytes - plan.runtimeBytes);
+  const usableBytes = Math.max(plan.totalBytes / 2, plan.commonBytes);
   return Math.min(ownBytes / 2, usableBytes, ARENA_LIMIT_BYTES);
 }
 

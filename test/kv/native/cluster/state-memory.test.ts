@@ -1,3 +1,4 @@
+// test-budget-s: 25
 /** Keys and leases on one account, in a cluster. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

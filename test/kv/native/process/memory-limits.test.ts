@@ -41,7 +41,7 @@ test("keys get half of the process's own limit, and what the margins leave of a 
   const limitsMib = [512, 600, 24_000].map(
     (ownMib) => defaultKeyBytes({ ownBytes: ownMib * MIB }, plan) / MIB,
   );
-  assert.equal(limitsMib, [256, 300, 384]);
+  assert.equal(limitsMib, [256, 300, 322]);
 });
 
 test.run();
