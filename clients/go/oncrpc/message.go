@@ -121,7 +121,7 @@ func (r *recordReader) next() (record []byte, err error) {
 		word := binary.BigEndian.Uint32(mark)
 		start, length := len(record), int(word&^lastFragment)
 		if length > room-start {
-			return nil, &Error{ErrBadReply, true, fmt.Errorf("the record exceeds the limit of %d bytes", r.limit)}
+			return nil, &Error{ErrBadReply, true, fmt.Errorf("the record exceeds the limit of %d bytes (Options.RecordLimit)", r.limit)}
 		}
 		record = slices.Grow(record, length)[:start+length]
 		if err = r.fill(record[start:]); err != nil {

@@ -98,7 +98,7 @@ class RecordReader:
             mark = int.from_bytes(received[:4], "big")
             length = mark & ~_LAST_FRAGMENT
             if self._record_bytes + length > self._limit:
-                raise RpcError("BAD_REPLY", f"the record exceeds the limit of {self._limit} bytes", True)
+                raise RpcError("BAD_REPLY", f"the record exceeds the limit of {self._limit} bytes (record_limit)", True)
             end = 4 + length
             if len(received) < end:
                 break

@@ -15,7 +15,7 @@ import {
   type Slot,
   spansOf,
 } from "./difference.ts";
-import { type Interface, isDeclared } from "./interface.ts";
+import { type Interface, isDeclared, type NamedValue } from "./interface.ts";
 import { type Matching, matchByName } from "./namesakes.ts";
 import { compareNumbered, namesOf } from "./numbered.ts";
 import { unnamedArgument } from "./positions.ts";
@@ -66,7 +66,13 @@ class FileComparison {
     );
     this.compareDefinedTypes(types);
     this.comparePartsOfAccepted(types.pairs);
-    this.compareConstants();
+    const constants = matchByName(
+      this.files,
+      (file) => file.constants,
+      (old, candidates) => candidates.find(({ value }) => value === old.value),
+    );
+    this.compareConstants(constants);
+    this.compareMovedValues(types, constants);
   }
 
   private compareVersions(): void {
@@ -204,12 +210,7 @@ class FileComparison {
   }
 
   /** A constant that is not a bound may be a flag or a code in an integer field, so a new value changes a meaning. */
-  private compareConstants(): void {
-    const { pairs, removed } = matchByName(
-      this.files,
-      (file) => file.constants,
-      (old, candidates) => candidates.find(({ value }) => value === old.value),
-    );
+  private compareConstants({ pairs, removed }: Matching<ConstantModel>): void {
     const report = (old: ConstantModel, difference: Difference): void => {
       const flow = this.files.old.isBesideProgram(old) ? IN_CALLS : IN_DATA;
       this.changes.add([difference], old.name, flow, [old.name]);
@@ -226,6 +227,33 @@ class FileComparison {
         message: `constant ${old.name} was removed`,
         spans: { old: old.span },
       });
+  }
+
+  /** Reports each name that has left its definition, and has another number in the one that it has joined. */
+  private compareMovedValues(types: Matching<NamedType>, constants: Matching<ConstantModel>): void {
+    const namesakes = new Map(types.pairs.map((pair) => [pair.old, pair.new]));
+    const bounds = mapBoth(this.files, (file) => file.bounds());
+    const current = new Map<string, NamedValue[]>();
+    for (const value of this.files.new.namedValues)
+      current.set(value.name, [...(current.get(value.name) ?? []), value]);
+    const kept = new Set(constants.pairs.map(({ old }) => old));
+    // The comparisons of constants and of enums have reported the names that stay in their definition.
+    const hasStayed = (old: NamedValue, value: NamedValue): boolean =>
+      old.kind === "const"
+        ? kept.has(old)
+        : value.kind === "member" && [namesakes.get(old.owner), this.successors.get(old.owner)].includes(value.owner);
+    for (const old of this.files.old.namedValues) {
+      const candidates = current.get(old.name) ?? [];
+      const isSame = (value: NamedValue): boolean => String(value.value) === String(old.value);
+      const [moved] = candidates;
+      if (moved === undefined || candidates.some((value) => isSame(value) || hasStayed(old, value))) continue;
+      if (bounds.old.has(old) || bounds.new.has(moved)) continue;
+      const message = `${old.name} changed from ${old.value} (${originOf(old)}) to ${moved.value} (${originOf(moved)})`;
+      const definition = old.kind === "const" ? old : old.owner;
+      const flow = this.files.old.isBesideProgram(definition) ? IN_CALLS : IN_DATA;
+      const difference = { effect: "reinterpreted", message, spans: spansOf({ old, new: moved }) } as const;
+      this.changes.add([difference], old.name, flow, [old.name, definition.name]);
+    }
   }
 
   /** Whether a constant is a bound, or in both files another name for the same bound. */
@@ -255,6 +283,10 @@ function argumentsOf({ name, args, argNames, span }: ProcedureModel, hasSeveral:
     doc: [],
   }));
   return { kind: "struct", name: `${name}_args`, fields, span, doc: [] };
+}
+
+function originOf(value: NamedValue): string {
+  return value.kind === "const" ? "a constant" : `in ${describe(value.owner)}`;
 }
 
 function definitionsOf(types: Both<NamedType>): Both<Slot> {

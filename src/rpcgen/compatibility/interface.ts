@@ -8,6 +8,7 @@ import { depthFirst } from "../resolve/depth-first.ts";
 import {
   type ConstantModel,
   importedModules,
+  type EnumMemberModel,
   type Model,
   type NamedType,
   type ProcedureModel,
@@ -25,6 +26,7 @@ export interface ProgramVersion extends Numbered {
   readonly version: VersionModel;
 }
 
+export type NamedValue = ConstantModel | EnumMemberModel;
 type Definition = NamedType | ConstantModel;
 type GeneratedNames = Readonly<Record<string, string>>;
 
@@ -69,6 +71,11 @@ export class Interface {
 
   get isEmpty(): boolean {
     return this.versions.length + this.types.length + this.constants.length === 0;
+  }
+
+  /** The constants and enum members, which share one set of names in C. */
+  get namedValues(): NamedValue[] {
+    return [...this.constants, ...this.types.flatMap((type) => (type.kind === "enum" ? type.members : []))];
   }
 
   /** The generated names of a procedure that depend on the other procedures, by what they name. */

@@ -232,6 +232,29 @@ test("without a program, a type is renamed only if a new type can read its data"
   assert.is(kindsOf(old + service, service), "rename");
 });
 
+test("a name that moves to another definition changes a meaning if its number changes", () => {
+  const file = (definitions: string) => `${definitions} ${program("int A(int) = 1;")}`;
+  const meanings = (old: string, current: string) =>
+    messagesOf(file(old), file(current)).filter((message) => message.startsWith("meaning"));
+  assert.equal(meanings("const BUSY = 1;", "enum status { BUSY };"), [
+    "meaning: BUSY changed from 1 (a constant) to 0 (in enum status)",
+  ]);
+  assert.equal(meanings("enum status { BUSY };", "const BUSY = 1;"), [
+    "meaning: BUSY changed from 0 (in enum status) to 1 (a constant)",
+  ]);
+  assert.is(meanings("enum a { X, BUSY }; enum b { Y };", "enum a { X }; enum b { Y, BUSY = 5 };").length, 1);
+  assert.is(meanings("enum status { OK, BUSY };", "enum status { BUSY, OK };").length, 2);
+  assert.equal(meanings("const BUSY = 1;", "enum status { BUSY = 1 };"), []);
+  assert.equal(meanings("const N = 1; typedef int t<N>;", "enum e { N = 2 }; typedef int t<N>;"), []);
+});
+
+test("two constants of one name that are merged change the meaning of the one that loses its value", () => {
+  const files = (...values: number[]) =>
+    new Interface(values.map((value, at) => new Source(`const BUSY = ${value};`, `${at}.x`)), {});
+  const { changes } = compareInterfaces({ old: files(1, 2), new: files(1) });
+  assert.is(changes[0]!.message, "BUSY changed from 2 (a constant) to 1 (a constant)");
+});
+
 test("a constant's new value changes a meaning, unless it is a bound", () => {
   const file = (max: number, flag: number) =>
     `const MAX = ${max}; const FLAG = ${flag}; typedef opaque data<MAX>;`;
