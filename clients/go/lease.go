@@ -139,15 +139,39 @@ func (c *Client) revoke(ctx context.Context, id LeaseID, options callOptions) er
 	return err
 }
 
+// grant creates a lease. After an attempt that may still arrive, it uses a new id, because that late copy could otherwise
+// recreate the lease when it has ended (rule 6.19).
 func (c *Client) grant(ctx context.Context, ttl time.Duration, endsWithKeys bool) (wire.KvLease, error) {
-	args := wire.KvLeaseGrantArgs{TtlMs: milliseconds(ttl), EndsWithKeys: endsWithKeys}
-	_, err := rand.Read(args.Lease[:])
-	// A gateway to etcd ignores the first bit.
-	args.Lease[0] &= 0x7f
-	if err == nil {
-		_, err = call(ctx, c, procLeaseGrant, args, callOptions{})
+	args := wire.KvLeaseGrantArgs{Lease: newLeaseID(), TtlMs: milliseconds(ttl), EndsWithKeys: endsWithKeys}
+	var abandoned []wire.KvLease
+	mayArrive := false
+	proc := procLeaseGrant
+	proc.send = func(stub wire.KvV1Client, ctx context.Context, _ wire.KvLeaseGrantArgs) (wire.KvLeaseGrantRes, error) {
+		if mayArrive {
+			abandoned = append(abandoned, args.Lease)
+			args.Lease = newLeaseID()
+		}
+		res, err := procLeaseGrant.send(stub, ctx, args)
+		mayArrive = err != nil || res.Result.Status == wire.KV_UNCERTAIN
+		return res, err
+	}
+	_, err := call(ctx, c, proc, args, callOptions{})
+	if err == nil && len(abandoned) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, cleanupGrace)
+		defer cancel()
+		// If this fails, the empty leases expire.
+		_, _ = call(ctx, c, procLeaseRevoke, wire.KvLeaseRevokeArgs{Leases: abandoned}, callOptions{})
 	}
 	return args.Lease, err
+}
+
+func newLeaseID() (id wire.KvLease) {
+	if _, err := rand.Read(id[:]); err != nil {
+		panic(err)
+	}
+	// A gateway to etcd ignores the first bit.
+	id[0] &= 0x7f
+	return id
 }
 
 func milliseconds(d time.Duration) uint32 {

@@ -68,7 +68,8 @@ export function etcdLeaseAnswers(
       const id = leaseIdOf(lease);
       await confirmRights(parts, call);
       for (;;) {
-        const granting = etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
+        // A copy that waits in a paused member could recreate the lease, so only the client retries, with a new id.
+        const granting = etcd.ask(call, "once", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
         if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) {
           await recordGrant(etcd, call, id, { isRecorded: !rights.access.isOpen, endsWithKeys });
           return { status: KvStatus.KV_OK };

@@ -38,8 +38,9 @@ export interface Touched {
  *     inSession   a second change, unless it comes with the same session and sequence
  *     sameEnd     nothing more than the first time: the call is idempotent, and a late copy undoes nothing
  *                 that matters
+ *     recreates   a late copy brings back what has ended meanwhile, so only the client retries, with a new id
  */
-export type Again = "nothing" | "inSession" | "sameEnd";
+export type Again = "nothing" | "inSession" | "sameEnd" | "recreates";
 
 /**
  * The reason why a call must not wait behind others:

@@ -108,6 +108,8 @@ export type ResOf<N extends KvName> = Awaited<ReturnType<KvV1Handlers[N]>>;
 export interface KvCall extends Pick<Procedure<never, unknown>, "proc"> {
   /** The feature level that the call needs. Default: level 1. */
   readonly since?: number | undefined;
+  /** Whether a server leaves the retry of an uncertain attempt to the client. */
+  readonly recreates?: boolean | undefined;
 }
 
 /** The procedures whose calls become entries of the log. `native/state/writes.ts` implements them. */
@@ -343,7 +345,7 @@ export const PROCEDURES: {
   },
   // A lease has no recorded owner: any writer who knows its id can renew or revoke it. A gateway also checks the
   // keys of a lease that Sundial did not grant (`etcd/lease-permissions.ts`).
-  leaseGrant: { call: KV_LEASE_GRANT, ...LEASE_DEFAULTS, cost: costs.none, problem: unfitGrant },
+  leaseGrant: { call: KV_LEASE_GRANT, ...LEASE_DEFAULTS, again: "recreates", cost: costs.none, problem: unfitGrant },
   leaseRenew: {
     call: KV_LEASE_RENEW,
     ...LEASE_DEFAULTS,

@@ -5,6 +5,7 @@ import type { SimulatedHistory } from "../../support/simulated/history.ts";
 import type { WatchingProgram } from "../../support/watching-program.ts";
 import { compactNowAndThen, limitHistory } from "./compactions.ts";
 import { Dice } from "./dice.ts";
+import { endLeases } from "./lease-ends.ts";
 import { beginLocking } from "./lockers.ts";
 import { Program } from "./program.ts";
 import { readRanges } from "./read-ranges.ts";
@@ -73,7 +74,7 @@ export class Workload {
     this.clients.push(...ended);
     const lockers = beginLocking(cluster, scenario, () => this.isOver);
     this.locks = lockers.witness;
-    this.clients.push(...lockers.ended);
+    this.clients.push(...lockers.ended, endLeases(cluster, scenario, () => this.isOver));
   }
 
   /** Resolves when all have an answer to what they asked last. */

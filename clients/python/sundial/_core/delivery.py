@@ -6,6 +6,7 @@ import asyncio
 import math
 import random
 import time
+from collections.abc import Callable
 from typing import Generic
 
 from .. import xdr
@@ -71,12 +72,14 @@ async def call(
     wait: float = 0,
     try_timeout: float = math.inf,
     args_without_wait: Args | None = None,
+    new_args: Callable[[], Args] | None = None,
     route: Route | None = None,
 ) -> Res:
     """Tries the servers in turn until one of them returns a result.
 
     `wait` is the time for which the arguments ask the server to wait. `try_timeout` limits the first attempts.
     `args_without_wait` replaces the arguments after a failed attempt.
+    `new_args` makes the arguments that follow an attempt which may have been applied.
     If the task is cancelled after a write was sent, the cause of the CancelledError is an UncertainError.
     """
     data = _encode(procedure, args)
@@ -88,6 +91,7 @@ async def call(
                 await direct.move_to_loop()
             delivery = _Delivery(operation, procedure, data, wait, try_timeout)
             delivery.args_without_wait = args_without_wait
+            delivery.new_args = new_args
             delivery.report = report
             delivery.route = route
             response = await delivery.run(loan)
@@ -154,6 +158,7 @@ class _Delivery(Generic[Args, Res]):
         self._written_cluster = 0
         self.is_uncertain = False
         self.args_without_wait: Args | None = None
+        self.new_args: Callable[[], Args] | None = None
         self.report: CallReport | None = None
         self.route: Route | None = None
 
@@ -186,7 +191,10 @@ class _Delivery(Generic[Args, Res]):
                     self._record_failure(endpoint, failure)
                     if self._must_give_up():
                         raise self._error() from failure
+                    may_arrive = failure.may_have_run
                 endpoint = await self._next_server(endpoint)
+                if may_arrive and self.new_args is not None:
+                    self._args = _encode(self._procedure, self.new_args())
         except asyncio.CancelledError as cancelled:
             if self.is_uncertain and self._operation.kind == "call":
                 cancelled.__cause__ = _uncertain("the call was cancelled")

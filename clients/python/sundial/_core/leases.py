@@ -27,16 +27,24 @@ class LeaseHold(Hold):
 
 
 async def grant(operation: Operation, ttl: float, *, ends_with_keys: bool = False) -> bytes:
-    args = kv.KvLeaseGrantArgs(new_lease_id(), ttl_milliseconds(ttl), ends_with_keys)
+    """Creates a lease. A retry has a new id, so that a late copy cannot recreate the lease (rule 6.19)."""
+    ids: list[bytes] = []
+
+    def new_args() -> kv.KvLeaseGrantArgs:
+        ids.append(new_lease_id())
+        return kv.KvLeaseGrantArgs(ids[-1], ttl_milliseconds(ttl), ends_with_keys)
+
     try:
-        result = (await call(operation, procedures.LEASE_GRANT, args)).result
+        result = (await call(operation, procedures.LEASE_GRANT, new_args(), new_args=new_args)).result
     except (asyncio.CancelledError, ClosedError, UnavailableError):
         if operation.has_sent:
-            revoke_unused(operation.engine, args.lease)
+            revoke_unused(operation.engine, *ids)
         raise
     if result.status != kv.KvStatus.KV_OK:
         raise refusal(result)
-    return args.lease
+    if abandoned := ids[:-1]:
+        revoke_unused(operation.engine, *abandoned)
+    return ids[-1]
 
 
 async def renew(operation: Operation, lease: bytes, try_timeout: float = math.inf) -> float:
@@ -48,16 +56,16 @@ async def renew(operation: Operation, lease: bytes, try_timeout: float = math.in
     return result.ok.ttl_ms[0] / 1000
 
 
-async def revoke(operation: Operation, lease: bytes) -> bool:
-    """Returns False if the lease did not exist."""
-    result = (await call(operation, procedures.LEASE_REVOKE, kv.KvLeaseRevokeArgs([lease], False))).result
+async def revoke(operation: Operation, *leases: bytes) -> bool:
+    """Returns False if none of the leases existed."""
+    result = (await call(operation, procedures.LEASE_REVOKE, kv.KvLeaseRevokeArgs(list(leases), False))).result
     if result.ok is None:
         raise refusal(result)
     return result.ok.ended > 0
 
 
-def revoke_unused(engine: Engine, lease: bytes) -> asyncio.Task[None]:
-    return engine.start(Operation(engine, "cleanup", CLEANUP_WAIT), lambda cleanup: revoke(cleanup, lease))
+def revoke_unused(engine: Engine, *leases: bytes) -> asyncio.Task[None]:
+    return engine.start(Operation(engine, "cleanup", CLEANUP_WAIT), lambda cleanup: revoke(cleanup, *leases))
 
 
 async def create(operation: Operation, ttl: float) -> LeaseHold:

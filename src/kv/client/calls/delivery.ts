@@ -72,6 +72,8 @@ export class Delivery implements TimeoutExtender {
   /** The server of the current attempt. */
   endpoint: Endpoint;
   attemptStartedMs: number;
+  /** Called before the retry of an attempt that may have been applied. It can change the arguments in place. */
+  onUncertainRetry: (() => void) | undefined;
   private attempt: Attempt | undefined;
   /** The cluster id of the current attempt's server, or 0 if it is unknown. */
   private attemptCluster = 0;
@@ -447,6 +449,7 @@ export class Delivery implements TimeoutExtender {
       );
       await servers.pauses.wait(Math.min(delayMs, remainingMs / 2), this.limits.signal);
     }
+    if (failure.mayBeApplied) this.onUncertainRetry?.();
     this.attemptStartedMs = this.servers.world.nowMs();
   }
 

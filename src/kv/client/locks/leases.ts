@@ -67,8 +67,8 @@ export class KvLeases {
     const { core } = this;
     const { keepAlive = true, endsWithKeys = false } = LEASE_OPTIONS.check(options);
     const validMs = checkedTtl(ttlMs);
-    const lease = newLeaseId(core.world);
     if (!keepAlive) {
+      const lease = newLeaseId(core.world);
       const id = await this.create(lease, validMs, endsWithKeys, core.delivery(KV_LEASE_GRANT, options));
       return new KvLease(id, validMs, undefined, () => this.revoke(id));
     }
@@ -76,9 +76,9 @@ export class KvLeases {
       for (const deadline = core.deadlineOf(options); ; ) {
         core.lifecycle.requireOpen();
         const held = { since: now(core.world), validMs };
-        // Grant the same id in each iteration, which restarts the lease's TTL or recreates the lease if it has expired.
+        // A lease that is no longer fresh has no keys, and expires soon.
         const id = await this.create(
-          lease,
+          newLeaseId(core.world),
           validMs,
           endsWithKeys,
           core.controlDelivery(KV_LEASE_GRANT, limitsWithin(deadline)),
@@ -89,18 +89,40 @@ export class KvLeases {
     });
   }
 
-  /** @internal Creates a lease from eight random bytes, and returns its id. The lease is not renewed. */
+  /**
+   * @internal Creates a lease, and returns its id. The lease is not renewed.
+   * @param lease  the id from `newLeaseId`. It is overwritten with a new one after an attempt that may still arrive, because
+   *   that late copy could otherwise recreate the lease when it has ended (rule 6.19).
+   */
   async create(
-    lease: Uint8Array,
+    lease: Buffer,
     ttlMs: number,
     endsWithKeys: boolean,
     delivery: Delivery = this.core.delivery(KV_LEASE_GRANT, {}),
   ): Promise<string> {
-    // Clear the id's top bit. An etcd gateway drops that bit, and would list the lease under a different id.
-    lease[0]! &= 0x7f;
+    const { core } = this;
+    const abandoned: Uint8Array[] = [];
+    delivery.onUncertainRetry = () => {
+      abandoned.push(Buffer.from(lease));
+      lease.set(newLeaseId(core.world));
+    };
+    await this.createAs(lease, ttlMs, endsWithKeys, delivery);
+    if (abandoned.length > 0) {
+      const cleanup = core.controlDelivery(KV_LEASE_REVOKE, { inBackground: true });
+      await core.lifecycle.cleanUp(cleanup.carryOut(KV_LEASE_REVOKE, { leases: abandoned, onlyLate: false }));
+    }
+    return lease.toString("hex");
+  }
+
+  /** @internal Creates a lease whose id is fixed. The id's top bit must be clear. */
+  async createAs(
+    lease: Uint8Array,
+    ttlMs: number,
+    endsWithKeys: boolean,
+    delivery: Delivery = this.core.delivery(KV_LEASE_GRANT, {}),
+  ): Promise<void> {
     const { result } = await delivery.carryOut(KV_LEASE_GRANT, { lease, ttlMs, endsWithKeys });
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    return Buffer.from(lease).toString("hex");
   }
 
   /**
@@ -217,7 +239,7 @@ export class KvLeases {
   }
 }
 
-/** Returns a random lease id that `KvLeases.create` does not change. */
+/** Returns a random lease id. Its top bit is clear, because a gateway drops it, and would list the lease under another id. */
 export function newLeaseId(world: ClientWorld): Buffer {
   const lease = Buffer.from(world.bytes(ID_BYTES));
   lease[0]! &= 0x7f;

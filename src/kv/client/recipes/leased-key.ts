@@ -57,7 +57,9 @@ export class LeasedKey {
     this.lease = id.toString("hex");
     // Send the grant without the abort signal. A cancelled grant could still arrive after the lease's revocation.
     const delivery = core.controlDelivery(KV_LEASE_GRANT, { ...limits, signal: undefined });
-    this.granting = leases.create(id, this.ttlMs, false, delivery);
+    this.granting = leases.create(id, this.ttlMs, false, delivery).finally(() => {
+      this.lease = id.toString("hex");
+    });
     await new Deadline(core.world, Number.POSITIVE_INFINITY, limits.signal).race(this.granting);
     throwIfAborted(limits);
     const lease = await this.granting;
@@ -84,9 +86,10 @@ export class LeasedKey {
   }
 
   async revoke(limits: KvCallOptions = {}): Promise<void> {
+    if (this.lease === undefined) return;
+    await this.granting?.catch(() => {});
     const { lease } = this;
     if (lease === undefined) return;
-    await this.granting?.catch(() => {});
     await revokeLease(this.store.core.controlDelivery(KV_LEASE_REVOKE, limits), lease);
     this.lease = undefined;
   }

@@ -31,11 +31,10 @@ async function grant(request: ApiRequest): Promise<Reply> {
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.required("ttlMs", fields.integer("ttlMs")));
   fields.end();
-  const id = newLeaseId(request, ttlMs, false);
   await idempotency?.claim(`grant ${ttlMs}`);
   // Grant the lease. A retry with the same Idempotency-Key uses the same id, which restarts the TTL
   // or recreates an ended lease.
-  await create(request, id, ttlMs, false);
+  const id = await create(request, newLeaseId(request, ttlMs, false), ttlMs, false);
   return { status: 201, headers: { location: leftoverOf(id).url }, json: { id, ttlMs } };
 }
 
@@ -62,14 +61,14 @@ export async function withOwnLease(
 
 async function grantAndPut(
   request: ApiRequest,
-  id: string,
+  firstId: string,
   ttlMs: number,
   put: (lease: string) => Promise<Reply>,
 ): Promise<Reply> {
   const { kv, idempotency, timeoutMs } = request;
   // A lease from an earlier request with this Idempotency-Key may have a key, so it must never be revoked here.
-  if (idempotency !== undefined && (await kv.leases.renew(id, { timeoutMs })) !== undefined) return put(id);
-  await create(request, id, ttlMs, true);
+  if (idempotency !== undefined && (await kv.leases.renew(firstId, { timeoutMs })) !== undefined) return put(firstId);
+  const id = await create(request, firstId, ttlMs, true);
   try {
     return await put(id);
   } catch (error) {
@@ -90,15 +89,27 @@ async function grantAndPut(
 
 function newLeaseId({ kv, idempotency }: ApiRequest, ttlMs: number, endsWithKeys: boolean): string {
   const id = idempotency?.leaseId(ttlMs, endsWithKeys) ?? kv.randomLeaseId();
-  // Clear the id's top bit now, as `KvLeases.create` will, because the final id is needed before that call.
+  // A gateway drops the top bit, and would list the lease under another id.
   id[0]! &= 0x7f;
   return id.toString("hex");
 }
 
-async function create({ kv }: ApiRequest, id: string, ttlMs: number, endsWithKeys: boolean): Promise<void> {
-  await kv.leases.create(Buffer.from(id, "hex"), ttlMs, endsWithKeys).catch((error: unknown) => {
-    throw problemOf(error)?.code === "UNCERTAIN" ? uncertainWith(leftoverOf(id), error) : error;
-  });
+/** Creates a lease, and returns its id. Without an Idempotency-Key, that can differ from `firstId`. */
+async function create(
+  { kv, idempotency }: ApiRequest,
+  firstId: string,
+  ttlMs: number,
+  endsWithKeys: boolean,
+): Promise<string> {
+  const lease = Buffer.from(firstId, "hex");
+  try {
+    if (idempotency === undefined) await kv.leases.create(lease, ttlMs, endsWithKeys);
+    else await kv.leases.createAs(lease, ttlMs, endsWithKeys);
+  } catch (error) {
+    const isUncertain = problemOf(error)?.code === "UNCERTAIN";
+    throw isUncertain ? uncertainWith(leftoverOf(lease.toString("hex")), error) : error;
+  }
+  return lease.toString("hex");
 }
 
 function leftoverOf(id: string): Leftover {

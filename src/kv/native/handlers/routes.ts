@@ -83,14 +83,14 @@ function handlerFor(
     const sinceWith = PROCEDURES[name].sinceWith as
       | ((args: ArgsOf<WriteName>) => number | undefined)
       | undefined;
-    const written = { proc: call.proc, since };
+    const written = { proc: call.proc, since, recreates: again === "recreates" };
     const isLock = joinsLockQueue(name);
     const submit = (args: ArgsOf<WriteName>, context: KvContext, rightsVersion: number): unknown => {
       const { argBytes } = context;
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(obstacle);
       if (parts.raft.role === "leader") parts.reserve.admitted(argBytes.length);
-      const exactlyOnce = again === "sameEnd" || ("session" in args && hasSession(args));
+      const exactlyOnce = again !== "inSession" || ("session" in args && hasSession(args));
       const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
       const user = userOf(context, parts.machine.access);
       const reply =

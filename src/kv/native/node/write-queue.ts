@@ -463,11 +463,12 @@ export class WriteQueue {
 
   /**
    * Retries a write that may have been applied. Gives up instead if this machine was suspended for so long that the
-   * session may have expired, because the write could then be applied twice.
+   * session may have expired, because the write could then be applied twice. The retry of a grant is left to the client.
    */
   private tryAgainUncertain(write: PendingWrite): void {
     write.uncertain = true;
-    if (this.options.clock.timeOfDayMs() - write.takenAtMs >= KV_SESSION_MIN_MS) giveUp(write);
+    const isTooOld = this.options.clock.timeOfDayMs() - write.takenAtMs >= KV_SESSION_MIN_MS;
+    if (isTooOld || write.procedure.recreates === true) giveUp(write);
     else this.tryAgain(write);
   }
 }

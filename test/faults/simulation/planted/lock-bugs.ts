@@ -3,6 +3,20 @@ import type { PlantedBug } from "./planted-bug.ts";
 /** What can be got wrong with locks, and with the leases that end them. */
 export const LOCK_BUGS: readonly PlantedBug[] = [
   {
+    name: "lease: a client repeats a grant with the same id",
+    file: "src/kv/client/calls/delivery.ts",
+    find: "if (failure.mayBeApplied) this.onUncertainRetry?.();",
+    replace: "",
+    rule: "an ended lease stays ended",
+  },
+  {
+    name: "lease: a server repeats a grant",
+    file: "src/kv/native/node/write-queue.ts",
+    find: " || write.procedure.recreates === true",
+    replace: "",
+    rule: "an ended lease stays ended",
+  },
+  {
     name: "lock: whoever waits has it",
     file: "src/kv/native/state/locks.ts",
     find: "held: behind === undefined,",

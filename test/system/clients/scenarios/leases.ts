@@ -1,6 +1,7 @@
 import * as assert from "uvu/assert";
 import { CAPPED_TTL_MS, CAPPED_VALID_MS, capLockValidity } from "../../../support/capped-validity.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { RawPeer } from "../../../support/raw-peer.ts";
 import { TcpProxy } from "../../../support/tcp-proxy.ts";
 import {
   addressesOf,
@@ -25,6 +26,31 @@ export const LEASE_SCENARIOS: Scenarios = {
       "count l/ → 0",
       "leased l/1 → error GONE",
     );
+  },
+
+  async "6.19: a late copy of a grant does not recreate the lease"({ drive, proxy, port, kv }) {
+    const ttlMs = LONG + 2_000;
+    const client = drive();
+    // The first lease opens the connections, so that the lost reply is that of the next grant.
+    await client.says(`expiring late/first ${LONG} → #`);
+    proxy.passed.length = 0;
+    proxy.loseNextReply();
+    await client.says(`expiring late/key ${ttlMs} → #`);
+    const { lease } = (await kv.entry("late/key"))!;
+    const withTtl = async () => {
+      const found = [];
+      for await (const one of kv.leases.list()) if (one.ttlMs === ttlMs) found.push(one);
+      return found;
+    };
+    await eventually("the abandoned lease is gone", async () => (await withTtl()).length === 1 || undefined);
+    await kv.delete("late/key");
+    const late = await RawPeer.connect({ host: "127.0.0.1", port });
+    late.send(proxy.passed.find(({ from }) => from === "client")!.bytes);
+    await late.receive(1).finally(() => late.destroy());
+    const [copy] = await withTtl();
+    assert.ok(copy, "the late copy was a grant");
+    await kv.leases.revoke(copy.id);
+    assert.is.not(copy.id, lease!.id);
   },
 
   async "6.6: a put with a time that is refused leaves no lease"({ drive, kv }) {

@@ -1,0 +1,35 @@
+import { KvError } from "../../../src/kv/index.ts";
+import { violated } from "../../../src/kv/platform/invariant.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import { Dice } from "./dice.ts";
+import type { Scenario } from "./scenario.ts";
+
+/** A lease that a late copy has recreated stays long enough to be seen. */
+const TTL_MS = 60_000;
+const PAUSE_MS_MAX = 100;
+
+/** In one run of three, a program grants and revokes leases, and checks that none of them comes back. */
+export async function endLeases(
+  cluster: SimulatedCluster,
+  { seed }: Scenario,
+  isOver: () => boolean,
+): Promise<void> {
+  const dice = new Dice(seed, "lease ends");
+  if (!dice.oneIn(3)) return;
+  const servers = cluster.servers.map(({ address }) => address);
+  const kv = cluster.kvClient(dice.random, { servers, timeoutMs: 10_000, tryTimeoutMs: 300 });
+  const ended = new Set<string>();
+  while (!isOver()) {
+    await new Promise<void>((resolve) => cluster.clock.after(dice.between(1, PAUSE_MS_MAX), resolve));
+    try {
+      const { id } = await kv.leases.grant(TTL_MS, { keepAlive: false });
+      await kv.leases.revoke(id);
+      ended.add(id);
+      for await (const lease of kv.leases.list())
+        if (ended.has(lease.id)) violated("an ended lease stays ended", { leases: ended.size });
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+    }
+  }
+  kv.close();
+}
