@@ -39,7 +39,7 @@ type link struct {
 	dialing *dialing
 }
 
-// dialing is an attempt to connect. Its other fields are set when done is closed.
+// dialing is a wait for a connection. Its other fields are set when done is closed.
 type dialing struct {
 	done chan struct{}
 	conn *liveness.Conn
@@ -101,21 +101,37 @@ func (c *Client) startConnecting(l *link) *dialing {
 	if l.dialing != nil && (!isClosed(l.dialing.done) || l.openConn() != nil) {
 		return l.dialing
 	}
-	attempt := &dialing{done: make(chan struct{})}
-	l.dialing = attempt
-	go func() {
-		defer close(attempt.done)
-		attempt.conn, attempt.err = c.dial(l.server)
-		l.conn.Store(attempt.conn)
-		if attempt.err != nil {
+	l.dialing = &dialing{done: make(chan struct{})}
+	go c.connectLink(l)
+	return l.dialing
+}
+
+// connectLink dials, and ends the link's wait. A slow handshake ends several waits, so that their calls can move on.
+func (c *Client) connectLink(l *link) {
+	isDialing := true
+	endWait := func(conn *liveness.Conn, err error, continues bool) {
+		if err != nil {
 			c.leave(l.server)
 		}
-	}()
-	return attempt
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if !isDialing {
+			return
+		}
+		isDialing = continues
+		l.conn.Store(conn)
+		l.dialing.conn, l.dialing.err = conn, err
+		close(l.dialing.done)
+		if continues {
+			l.dialing = &dialing{done: make(chan struct{})}
+		}
+	}
+	conn, err := c.dial(l.server, func(err error) { endWait(nil, err, true) })
+	endWait(conn, err, false)
 }
 
 // dial connects and checks the server's cluster id, so that no write is sent to another cluster.
-func (c *Client) dial(server *server) (*liveness.Conn, error) {
+func (c *Client) dial(server *server, onSilence func(error)) (*liveness.Conn, error) {
 	c.resolveServers.Do(func() {
 		for _, other := range c.servers() {
 			if other != server {
@@ -123,7 +139,7 @@ func (c *Client) dial(server *server) (*liveness.Conn, error) {
 			}
 		}
 	})
-	conn, err := server.Dial(server.listed)
+	conn, err := server.Dial(server.listed, onSilence)
 	if err != nil {
 		return nil, err
 	}

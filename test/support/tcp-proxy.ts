@@ -32,6 +32,8 @@ export class TcpProxy {
   bytesPerSecond: number = Number.POSITIVE_INFINITY;
   /** If true, connections are accepted, but all bytes are discarded. */
   isHung = false;
+  /** How long a new connection waits until its bytes are read, as at a busy server. */
+  acceptDelayMs = 0;
   /** The port that new connections go to. */
   targetPort: number | undefined;
   /** Can change the server's bytes in place before they are passed on. */
@@ -107,6 +109,10 @@ export class TcpProxy {
   }
 
   private join(client: Socket, server: Socket): void {
+    if (this.acceptDelayMs > 0) {
+      client.pause();
+      setTimeout(() => client.resume(), this.acceptDelayMs).unref();
+    }
     this.pass("client", client, server);
     this.pass("server", server, client);
   }

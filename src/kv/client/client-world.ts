@@ -28,6 +28,8 @@ export interface ServerLink extends Link {
   readonly callsInFlight: number;
   /** When response data last arrived, apart from the few bytes of pings and other small responses. */
   readonly lastDataMs: number;
+  /** Whether the link gives a new connection more time, because the server may be slow. */
+  readonly isPatient?: boolean | undefined;
   /** The IP address and port of the latest connection. */
   readonly peer?: string | undefined;
   /** Whether the client's certificate was replaced after the latest connection had presented it. */

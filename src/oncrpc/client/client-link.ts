@@ -14,6 +14,7 @@ export interface ClientLinkOptions extends ClientConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly backoff: BackoffOptions;
   readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
+  readonly keepsHandshake?: (() => boolean) | undefined;
 }
 
 /** Receives the events of a {@link ClientLink}. */
@@ -24,7 +25,7 @@ export interface ClientLinkOwner {
    * @throws RpcProtocolError if the record is invalid, which closes the connection
    */
   onRecord(record: Uint8Array): void;
-  /** Called when the connection is lost (`wasUp` is true), or an attempt to connect fails. */
+  /** Called when the connection is lost (`wasUp` is true), or an attempt to connect fails or times out. */
   onLinkDown(error: RpcTransportError, wasUp: boolean): void;
   /** Reports an unexpected exception. It never throws. */
   onError(error: unknown): void;
@@ -57,6 +58,8 @@ export class ClientLink {
   /** The number of connections that have failed or ended since the last reply. It determines the backoff. */
   private failures = 0;
   private notBeforeMs = 0;
+  /** The round trips that the current attempt has finished. */
+  private steps = 0;
 
   constructor(transport: ClientTransport, options: ClientLinkOptions, owner: ClientLinkOwner) {
     this.transport = transport;
@@ -95,11 +98,7 @@ export class ClientLink {
     const attempt = new AbortController();
     this.attempt = attempt;
     const { connectTimeoutMs } = this.options;
-    this.timer = setTimeout(() => {
-      const message = `cannot connect to ${this.transport.target}: no answer within ${connectTimeoutMs} ms`;
-      attempt.abort();
-      this.connectFailed(attempt, new RpcTransportError("CONNECT_TIMEOUT", message, false));
-    }, timerDelay(connectTimeoutMs));
+    this.timer = setTimeout(() => this.timedOut(attempt), timerDelay(connectTimeoutMs));
     log("connecting to %s", this.transport.target);
     try {
       const onStep = this.stepReporter(attempt);
@@ -111,14 +110,27 @@ export class ClientLink {
     }
   }
 
+  private timedOut(attempt: AbortController): void {
+    const { connectTimeoutMs, keepsHandshake } = this.options;
+    const message = `cannot connect to ${this.transport.target}: no answer within ${connectTimeoutMs} ms`;
+    const error = new RpcTransportError("CONNECT_TIMEOUT", message, false);
+    if (this.steps > 0 && keepsHandshake?.() === true) {
+      this.timer?.refresh();
+      this.owner.onLinkDown(error, false);
+    } else {
+      attempt.abort();
+      this.connectFailed(attempt, error);
+    }
+  }
+
   private stepReporter(attempt: AbortController): () => void {
     const { onConnectStep } = this.options;
-    let steps = 0;
+    this.steps = 0;
     let startedMs = performance.now();
     return () => {
       if (onConnectStep === undefined || attempt !== this.attempt) return;
       this.timer?.refresh();
-      const returned: unknown = onConnectStep(steps++, performance.now() - startedMs);
+      const returned: unknown = onConnectStep(this.steps++, performance.now() - startedMs);
       // If `onConnectStep` returns a promise, only report its rejection. Unlike an exception, it may come too late to
       // fail the connection attempt.
       if (isPromise(returned)) returned.then(undefined, (error) => this.owner.onError(error));

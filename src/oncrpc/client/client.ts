@@ -61,6 +61,11 @@ export interface RpcClientOptions extends RecordReaderOptions {
    * applies to each round trip.
    */
   readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
+  /**
+   * @internal Called when a round trip of connecting has timed out, except the first. The calls that wait fail in any case.
+   * If this returns true, connecting continues, for another `connectTimeoutMs`.
+   */
+  readonly keepsHandshake?: (() => boolean) | undefined;
   /** @internal Whether a connection keeps the buffers of large calls for later calls. Default: false. */
   readonly reusesOutput?: boolean | undefined;
   /** Called each time a connection opens. */
@@ -330,6 +335,12 @@ export class RpcClient implements RpcCaller, RpcSender {
     this.waiters = [];
     for (const waiter of waiters) waiter.resolve();
     contain(() => this.options.onConnect?.(), connection.fail);
+  }
+
+  /** @internal Fails the calls in flight as if the connection were lost, but keeps the connection. */
+  failCalls(cause: Error): void {
+    const message = `connection to ${this.target} lost: ${cause.message}`;
+    this.failAll((name) => new RpcTransportError("CONNECTION_LOST", `${name}: ${message}`, true, cause));
   }
 
   private linkDown(error: RpcTransportError, wasUp: boolean): void {

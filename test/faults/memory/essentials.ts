@@ -1,8 +1,6 @@
 /** What must keep working when memory is short: renewals, deletes, small reads and `status`. */
-import { KvConsistency, KvStatus, type KvV1Client, KvWhen } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvLease, KvLock } from "../../../src/kv/index.ts";
-import { eventually, HopelessError } from "../../support/eventually.ts";
-import { newId, type Response } from "../ageing/requests.ts";
+import { eventually } from "../../support/eventually.ts";
 import type { Clients } from "./clients.ts";
 import type { LimitedServer } from "./limited-server.ts";
 import type { Site } from "./site.ts";
@@ -68,23 +66,15 @@ export class Essentials {
 }
 
 async function checkServer({ server, store, lease, pinned }: Holder, newcomers: Clients): Promise<void> {
-  const read = { key: Buffer.from(SMALL_KEY), revision: 0, consistency: KvConsistency.KV_LINEARIZABLE };
-  const spareKey = store.takeSpareKey();
-  const deletion = {
-    key: Buffer.from(spareKey),
-    session: newId(),
-    sequence: 1,
-    condition: { when: KvWhen.KV_ALWAYS },
-  };
   const checks: Record<string, () => Promise<unknown>> = {
     "a renewal": async () => {
       if ((await pinned.leases.renew(lease.id)) === undefined) throw new Error("the lease has expired");
     },
-    "a small read": () => callAsNewcomer(newcomers, server, (stub) => stub.get(read)),
-    "a delete": async () => {
-      await callAsNewcomer(newcomers, server, (stub) => stub.delete(deletion));
-      store.ledger.valueSizes.set(spareKey, undefined);
+    "a small read": async () => {
+      if ((await newcomers.kv([server], PATIENCE_MS).get(SMALL_KEY)) === undefined)
+        throw new Error("the key is missing");
     },
+    "a delete": () => store.deleteSpareKey(newcomers.kv([server], PATIENCE_MS)),
     status: () => eventually("a response", () => server.status(), PATIENCE_MS),
   };
   await Promise.all(
@@ -92,23 +82,4 @@ async function checkServer({ server, store, lease, pinned }: Holder, newcomers: 
       check().catch((cause) => Promise.reject(new Error(`${name} failed on ${server.name}`, { cause }))),
     ),
   );
-}
-
-/**
- * Repeats a call for an existing key on a new connection, until it succeeds. `KvClient` would abandon every handshake
- * that takes two seconds, which an overloaded machine causes by itself.
- */
-async function callAsNewcomer(
-  newcomers: Clients,
-  server: LimitedServer,
-  call: (stub: KvV1Client) => Promise<Response>,
-): Promise<void> {
-  const stub = newcomers.stub(server, PATIENCE_MS);
-  const attempt = async (): Promise<true> => {
-    const { result } = await call(stub);
-    if (result.status === KvStatus.KV_OK) return true;
-    if (result.status === KvStatus.KV_NOT_FOUND) throw new HopelessError("an acknowledged write was lost");
-    throw new Error(JSON.stringify(result));
-  };
-  await eventually("a successful response", attempt, PATIENCE_MS);
 }

@@ -5,8 +5,7 @@ import type { Essentials } from "./essentials.ts";
 import { type Action, LOADS, type LoadContext, type LoadName } from "./loads.ts";
 import { runPool, timeLimit, waitAtMost } from "./pool.ts";
 
-/** With more, handshakes on a busy machine exceed the timeout of `KvClient`, which then repeats them endlessly. */
-const CONNECTS_IN_FLIGHT = 8;
+const CONNECTS_IN_FLIGHT = 32;
 const CONNECT_LIMIT_MS = 40_000;
 /** A server that is short of memory may admit no more clients. The burst then begins with those that it has. */
 const CONNECT_STALL_MS = 5_000;

@@ -43,9 +43,12 @@ export class Store {
     this.ledger.valueSizes.set(key, value.length);
   }
 
-  /** Returns a small key that the caller may delete. */
-  takeSpareKey(): string {
-    return take(this.spareKeys);
+  /** Deletes one of the keys that exist for this purpose. */
+  async deleteSpareKey(kv: KvClient): Promise<void> {
+    const key = take(this.spareKeys);
+    if ((await kv.delete(key)) === undefined)
+      throw new Error(`an acknowledged write was lost: ${key} is missing`);
+    this.ledger.valueSizes.set(key, undefined);
   }
 
   /** Returns a key with `WATCHED_VALUE` that the caller may change or delete. */

@@ -101,9 +101,13 @@ export class SimulatedLink implements RawLink {
     if (this.traffic?.target === target && !this.traffic.isDropped) this.lose(undefined);
   }
 
+  failCalls(cause: Error | undefined): void {
+    this.failAll(() => new RpcTransportError("CONNECTION_LOST", `${this.to}: connection lost`, true, cause));
+  }
+
   private lose(cause: Error | undefined): void {
     this.disconnect();
-    this.failAll(() => new RpcTransportError("CONNECTION_LOST", `${this.to}: connection lost`, true, cause));
+    this.failCalls(cause);
     this.events.onDisconnect?.();
   }
 

@@ -160,6 +160,9 @@ func (c *Conn) monitor() {
 			}
 		}
 		if err := c.awaitData(); err != nil {
+			if c.socket.receivedBytes.Load() == 0 {
+				c.peer.silentConnections.Add(1)
+			}
 			c.abandon(err)
 		}
 	}
@@ -254,7 +257,7 @@ func (c *Conn) probe(ctx context.Context) {
 		resolved = address.String()
 	}
 	for ctx.Err() == nil {
-		probe, err := c.peer.open(ctx, resolved)
+		probe, err := c.peer.open(ctx, resolved, nil)
 		if err == nil {
 			for probe.IsOpen() {
 				probe.ping()

@@ -20,6 +20,8 @@ import (
 const (
 	// connectStepTimeout limits each round trip of connecting. It allows for one lost SYN.
 	connectStepTimeout = 2 * time.Second
+	// slowConnectTimeout is how much longer a new connection is kept if the server may be slow.
+	slowConnectTimeout = 15 * time.Second
 	// A longer sample comes from a pause or a queue, and does not reflect the distance.
 	maxRoundTrip = time.Second
 )
@@ -41,6 +43,8 @@ type Peer struct {
 	// signsOfLife increases whenever any connection receives data from the server.
 	signsOfLife atomic.Uint64
 	roundTrip   atomic.Int64
+	// silentConnections counts the new connections in a row that were closed because they stayed silent.
+	silentConnections atomic.Int32
 }
 
 // RoundTrip returns the estimated round-trip time, or 0 before the first sample.
@@ -54,8 +58,25 @@ func (p *Peer) addRoundTrip(elapsed time.Duration) {
 }
 
 // Dial opens a monitored connection, which is closed when ctx is done.
-func (p *Peer) Dial(ctx context.Context) (*Conn, error) {
-	conn, err := p.open(ctx, "")
+//
+// The first new connection that stays silent is closed, because the next may reach another server behind the same name
+// or proxy. If that is silent too, the server may just be slow, and further handshakes would slow it more. Dial then
+// keeps waiting, and calls onSilence whenever the usual time has passed, so that calls can move on.
+func (p *Peer) Dial(ctx context.Context, onSilence func(error)) (*Conn, error) {
+	quickAttempts := int32(1)
+	if p.host.HasSeveralServers() {
+		quickAttempts = 2
+	}
+	isPatient := p.silentConnections.Load() >= quickAttempts
+	if !isPatient {
+		onSilence = nil
+	}
+	conn, err := p.open(ctx, "", onSilence)
+	if isPatient {
+		p.silentConnections.Store(0)
+	} else if errors.Is(err, errServerHangs) {
+		p.silentConnections.Add(1)
+	}
 	if err == nil {
 		go conn.monitor()
 	}
@@ -63,7 +84,8 @@ func (p *Peer) Dial(ctx context.Context) (*Conn, error) {
 }
 
 // open connects without monitoring. If resolved is not empty, it replaces the lookup of the server's host name.
-func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
+// With onSilence, it is patient, and also waits for the response to a first call.
+func (p *Peer) open(ctx context.Context, resolved string, onSilence func(error)) (*Conn, error) {
 	conn := &Conn{peer: p}
 	handshakeDone := make(chan struct{})
 	defer close(handshakeDone)
@@ -73,7 +95,7 @@ func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
 			return nil, err
 		}
 		conn.socket = newSocket(ctx, raw, p)
-		go conn.socket.limitHandshake(handshakeDone)
+		go conn.socket.limitHandshake(handshakeDone, onSilence)
 		return conn.socket, nil
 	}
 	options := oncrpc.Options{Dialer: tcp.DialFunc(dial)}
@@ -83,7 +105,12 @@ func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
 		conn.chain = credentials.Chain
 	}
 	var err error
-	if conn.rpc, err = oncrpc.Dial(ctx, p.Address, wire.KV_PROGRAM, wire.KV_V1, options); err != nil {
+	conn.rpc, err = oncrpc.Dial(ctx, p.Address, wire.KV_PROGRAM, wire.KV_V1, options)
+	if err == nil && onSilence != nil {
+		// Any response will do. If the connection fails instead, so does the next call.
+		_ = wire.KvV1Client{RPC: conn.rpc}.Null(conn.socket.open)
+	}
+	if err != nil {
 		if conn.socket != nil && resolved == "" {
 			p.host.Avoid(conn.socket.RemoteAddr())
 		}

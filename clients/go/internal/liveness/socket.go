@@ -37,6 +37,7 @@ func (s *socket) Read(buffer []byte) (int, error) {
 		// The first response measures the whole path, whereas the TCP handshake may end at a proxy.
 		if s.receivedBytes.Load() == 0 {
 			s.peer.addRoundTrip(time.Since(s.connectedAt))
+			s.peer.silentConnections.Store(0)
 		}
 		s.receivedBytes.Add(int64(count))
 		s.owesReply.Store(false)
@@ -69,13 +70,25 @@ func (s *socket) explain(operation string, err error) error {
 	return &net.OpError{Op: operation, Err: context.Cause(s.open)}
 }
 
-// limitHandshake closes the socket if the server falls silent before done is closed.
-func (s *socket) limitHandshake(done <-chan struct{}) {
+// limitHandshake closes the socket if the server falls silent before done is closed. With onSilence, it calls that
+// instead, until slowConnectTimeout has passed too.
+func (s *socket) limitHandshake(done <-chan struct{}, onSilence func(error)) {
+	for waited := time.Duration(0); s.fallsSilent(done); waited += connectStepTimeout {
+		if onSilence == nil || waited >= slowConnectTimeout {
+			s.abandon(errServerHangs)
+			return
+		}
+		onSilence(errServerHangs)
+	}
+}
+
+// fallsSilent waits until nothing has arrived for connectStepTimeout. It returns false if done is closed first.
+func (s *socket) fallsSilent(done <-chan struct{}) bool {
 	for silence := time.Duration(0); silence < connectStepTimeout; {
 		before := s.receivedBytes.Load()
 		select {
 		case <-done:
-			return
+			return false
 		case <-time.After(checkInterval):
 		}
 		silence += checkInterval
@@ -83,5 +96,5 @@ func (s *socket) limitHandshake(done <-chan struct{}) {
 			silence = 0
 		}
 	}
-	s.abandon(errServerHangs)
+	return true
 }

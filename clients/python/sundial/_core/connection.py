@@ -83,7 +83,7 @@ class Connection(asyncio.Protocol):
         self.is_closed = False
         self._link: Link | None = None
         self._attaching: asyncio.Task[object] | None = None
-        self._dial = Dial(endpoint, loop_delay, self._attach, self.close)
+        self._dial = Dial(endpoint, loop_delay, self._attach, self.close, self._fail_calls)
 
     @property
     def is_available(self) -> bool:
@@ -165,6 +165,8 @@ class Connection(asyncio.Protocol):
 
     def leave_address(self) -> None:
         """Moves new calls to another server of the same host name, if any. Calls in flight can still finish."""
+        if self._dial.is_patient:
+            return
         if self.accepts_calls and self._dial.target is not None and self._endpoint.host.has_several_servers:
             self.retire()
 
@@ -216,6 +218,9 @@ class Connection(asyncio.Protocol):
             self._liveness.stop()
         if self._transport is not None:
             self._transport.abort()
+        self._fail_calls(failure)
+
+    def _fail_calls(self, failure: RpcError) -> None:
         if failure.code == "TIMEOUT" and self.replaces is None:
             self._on_timeout()
         for attempt in list(self._sent.values()):

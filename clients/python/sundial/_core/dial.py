@@ -23,6 +23,8 @@ from .tls import Tls
 
 #: The transaction id of the last request of the handshakes.
 STATUS_XID = 1
+# In seconds. How much longer a new connection is kept if the server may be slow.
+_SLOW_CONNECT_TIMEOUT = 15
 
 # A server rejects a certificate by closing the connection, but so does a server that stops (rule 9.6).
 _REJECTION_HINT = (
@@ -44,6 +46,10 @@ class Dial:
     """Starts when it is created. `on_link` then takes over the socket, or `on_failure` must call `cancel`.
 
     The handshakes need about 25 iterations of an event loop, so they run on a helper thread if the loop is busy.
+
+    The first new connection that stays silent fails, because the next may reach another server behind the same name or
+    proxy. If that is silent too, the server may just be slow, and further handshakes would slow it more. The handshakes
+    then continue, and `on_silence` is called whenever the usual time has passed, so that calls can move on.
     """
 
     def __init__(
@@ -52,11 +58,16 @@ class Dial:
         loop_delay: LoopDelay,
         on_link: Callable[[Link], None],
         on_failure: Callable[[RpcError], None],
+        on_silence: Callable[[RpcError], None],
     ) -> None:
         self._endpoint = endpoint
         self._loop_delay = loop_delay
         self._on_link = on_link
         self._on_failure = on_failure
+        self._on_silence = on_silence
+        #: Whether the handshakes get more time, because the server may be slow.
+        self.is_patient = endpoint.silent_connections >= (2 if endpoint.host.has_several_servers else 1)
+        self._patience_left: float = _SLOW_CONNECT_TIMEOUT
         self._loop = asyncio.get_running_loop()
         self._timer: RoundTripTimer | None = None
         #: The connected socket, and the address that has accepted it.
@@ -104,6 +115,8 @@ class Dial:
             tls = await self._endpoint.secure(self.sock, self._restart_timer)
             self._restart_timer()
             link = Link(self.sock, self.target, tls, await self._confirm_cluster(self.sock, tls))
+            self._endpoint.silent_connections = 0
+            self.is_patient = False
             is_handed_over = call_from_thread(self._loop, self._on_link, link)
             self._is_done = True
         except RpcError as error:
@@ -139,7 +152,17 @@ class Dial:
     def _restart_timer(self) -> None:
         self._stop_timer()
         timeout = 2 + 2 * self._endpoint.rtt
-        self._timer = RoundTripTimer(timeout, lambda: self._fail(RpcError("TIMEOUT", "the server hangs")))
+        self._timer = RoundTripTimer(timeout, lambda: self._time_out(timeout))
+
+    def _time_out(self, waited: float) -> None:
+        failure = RpcError("TIMEOUT", "the server hangs")
+        if self.is_patient and self._patience_left > 0:
+            self._patience_left -= waited
+            self._restart_timer()
+            call_from_thread(self._loop, self._on_silence, failure)
+        else:
+            self._endpoint.silent_connections = 0 if self.is_patient else self._endpoint.silent_connections + 1
+            self._fail(failure)
 
     def _stop_timer(self) -> None:
         if self._timer is not None:

@@ -4,8 +4,8 @@
  */
 import { setMaxListeners } from "node:events";
 import { realClock } from "../../../kv/front/real-ports.ts";
-import { connectInSteps } from "../../../kv/platform/liveness/connect-in-steps.ts";
-import { CONNECT_STEP_TIMEOUT_MS } from "../../../kv/platform/liveness/policy.ts";
+import { connectInSteps, StepTimeoutError } from "../../../kv/platform/liveness/connect-in-steps.ts";
+import { CONNECT_STEP_TIMEOUT_MS, SLOW_CONNECT_MS } from "../../../kv/platform/liveness/policy.ts";
 import { type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { ByteStream, ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { RelayedSide } from "./relayed-side.ts";
@@ -77,24 +77,23 @@ export class Relay implements HealthListener {
 
   private async reach(): Promise<{ stream: ByteStream; at: number } | undefined> {
     const { transports, closing, preferred } = this;
-    const problems: string[] = [];
-    for (let i = 0; i < transports.length && !closing.signal.aborted; i++) {
-      const at = (preferred + i) % transports.length;
-      if (this.avoided.has(at)) continue;
+    const problems = new Map<number, string>();
+    const order = transports.map((_, offset) => (preferred + offset) % transports.length);
+    const attempts = order.map((at) => ({ at, timeoutMs: CONNECT_STEP_TIMEOUT_MS }));
+    for (const { at, timeoutMs } of attempts) {
+      if (closing.signal.aborted || this.avoided.has(at)) continue;
       try {
-        const stream = await connectInSteps(
-          transports[at]!,
-          realClock,
-          CONNECT_STEP_TIMEOUT_MS,
-          closing.signal,
-        );
+        const stream = await connectInSteps(transports[at]!, realClock, timeoutMs, closing.signal);
         this.preferred = at;
         return { stream, at };
       } catch (error) {
-        problems.push(`${transports[at]!.target}: ${(error as Error).message}`);
+        problems.set(at, `${transports[at]!.target}: ${(error as Error).message}`);
+        // A server that has accepted the connection may just be slow. It gets more time if no other server responds.
+        const maybeSlow = error instanceof StepTimeoutError && error.wasAccepted;
+        if (maybeSlow && timeoutMs < SLOW_CONNECT_MS) attempts.push({ at, timeoutMs: SLOW_CONNECT_MS });
       }
     }
-    if (!closing.signal.aborted) this.events.onFailed(problems.join("; "));
+    if (!closing.signal.aborted) this.events.onFailed([...problems.values()].join("; "));
     return undefined;
   }
 }

@@ -1,5 +1,6 @@
 import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
+import { hasSeveralServers } from "../../../oncrpc/stream/look-up.ts";
 import { processClock } from "../process-clock.ts";
 import { PeerPath } from "./peer-path.ts";
 import { CONNECT_STEP_TIMEOUT_MS } from "./policy.ts";
@@ -25,7 +26,7 @@ export class RpcLinks {
     events: WatchedLinkEvents,
     clock: LivenessClock = processClock,
   ): WatchedLink {
-    const path = this.paths.get(address) ?? new PeerPath();
+    const path = this.paths.get(address) ?? new PeerPath(() => hasSeveralServers(address.replace(/:\d+$/, "")));
     this.paths.set(address, path);
     const open = (rawEvents: RawLinkEvents): RpcClient =>
       new RpcClient(transport, { ...this.options, ...rawEvents });

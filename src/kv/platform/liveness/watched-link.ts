@@ -10,6 +10,7 @@ import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CallOptions, Procedure, RpcCaller } from "../../../oncrpc/procedure.ts";
 import { KV_NULL } from "../../gen/kv.ts";
 import type { Drain, Link, LinkEvents, PeerLink } from "../ports.ts";
+import { ConnectPatience } from "./connect-patience.ts";
 import type { PeerPath } from "./peer-path.ts";
 import {
   BACKLOG_CALLS,
@@ -38,12 +39,16 @@ export interface RawLink extends RpcCaller {
   /** The current connection's byte counters, or undefined while there is no connection. */
   readonly traffic: ConnectionTraffic | undefined;
   readonly callsInFlight: number;
+  /** Fails the calls in flight as if the connection were lost, but keeps the connection. */
+  failCalls(cause: Error): void;
   close(): void;
 }
 
 export interface RawLinkEvents extends LinkEvents {
   /** One round trip of connecting has finished. Step 0 is the TCP handshake. */
   onConnectStep(step: number, elapsedMs: number): void;
+  /** Returns whether a handshake continues after its timeout has failed the calls that waited for it. */
+  keepsHandshake?(): boolean;
 }
 
 /** The time from a ping until the server's next sign of life. */
@@ -88,6 +93,7 @@ export class WatchedLink implements PeerLink {
   private readonly onSilence: WatchedLinkEvents["onSilence"];
   private readonly checkMs: number;
   private readonly raw: RawLink;
+  private readonly patience: ConnectPatience;
   private latestTraffic: ConnectionTraffic | undefined;
   private earlierReceivedBytes = 0;
   /** The time of the latest check that found a download in progress. */
@@ -114,7 +120,9 @@ export class WatchedLink implements PeerLink {
     this.clock = clock;
     this.onSilence = events.onSilence;
     this.checkMs = events.onSilence === undefined ? LIVENESS_CHECK_MS : REPORTING_CHECK_MS;
+    this.patience = new ConnectPatience(path, clock);
     this.raw = this.openWith({
+      keepsHandshake: () => this.patience.keepsConnection(),
       reusesOutput: events.reusesOutput,
       onConnect: () => {
         this.earlierReceivedBytes = this.receivedBytes;
@@ -131,6 +139,11 @@ export class WatchedLink implements PeerLink {
 
   get connected(): boolean {
     return this.raw.traffic !== undefined;
+  }
+
+  /** Whether the link gives a new connection more time, because the server may be slow. */
+  get isPatient(): boolean {
+    return this.patience.isPatient && (this.raw.traffic?.receivedBytes ?? 0) === 0;
   }
 
   get peer(): string | undefined {
@@ -189,7 +202,7 @@ export class WatchedLink implements PeerLink {
     return this.raw.callsInFlight > 0 || this.raw.traffic?.owesReply === true;
   }
 
-  private openWith(events: LinkEvents): RawLink {
+  private openWith(events: Omit<RawLinkEvents, "onConnectStep">): RawLink {
     const onConnectStep = (step: number, elapsedMs: number): void => {
       this.path.addRoundTrip(elapsedMs);
       // The TCP handshake (step 0) is no sign of life, because the kernel completes it even if the server hangs.
@@ -221,6 +234,7 @@ export class WatchedLink implements PeerLink {
     this.isMeasuring = false;
     if (traffic !== undefined && traffic.receivedBytes !== this.seen.receivedBytes) {
       this.dataSeenMs = this.lastDataMs;
+      if (this.seen.receivedBytes === 0) this.patience.reset();
       this.seen.receivedBytes = traffic.receivedBytes;
       this.path.signsOfLife += 1;
       this.endSilence();
@@ -244,14 +258,14 @@ export class WatchedLink implements PeerLink {
     const hangsAfterMs = probeAfterMs + PROBE_MS + FIRST_CALL_ROUND_TRIPS * roundTripMs;
     const wasHeardElsewhere = serverSilentMs < connectionSilentMs;
     if (this.hasReached(serverSilentMs, hangsAfterMs)) {
-      this.abandon(traffic, new ServerHangsError());
+      this.endCalls(traffic, new ServerHangsError());
     } else if (wasHeardElsewhere && this.hasReached(connectionSilentMs, this.deadAfterMs())) {
-      this.abandon(traffic, new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
+      this.endCalls(traffic, new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
     } else if (!this.hasPinged && this.hasReached(connectionSilentMs, pingAfterMs)) {
       this.hasPinged = true;
       this.call(KV_NULL, undefined).catch(ignore);
       this.onSilence?.(this.silenceOf(traffic));
-    } else if (!this.isProbing && this.hasReached(serverSilentMs, probeAfterMs)) {
+    } else if (!this.isProbing && !this.isPatient && this.hasReached(serverSilentMs, probeAfterMs)) {
       void this.sendProbe();
     }
   }
@@ -271,6 +285,16 @@ export class WatchedLink implements PeerLink {
         this.path.signsOfLife === signsOfLife,
       abandon: () => this.abandon(traffic, new ServerHangsError()),
     };
+  }
+
+  /** Fails the calls of a silent connection, and closes it unless its server may just be slow to take it. */
+  private endCalls(traffic: ConnectionTraffic, cause: Error): void {
+    if (traffic.receivedBytes > 0 || !this.patience.keepsConnection()) {
+      this.abandon(traffic, cause);
+      return;
+    }
+    this.raw.failCalls(cause);
+    this.endSilence();
   }
 
   private abandon(traffic: ConnectionTraffic, cause: Error): void {

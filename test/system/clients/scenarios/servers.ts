@@ -49,6 +49,25 @@ export const SERVER_SCENARIOS: Scenarios = {
     }
   },
 
+  async "2.1: a server that is slow to take each connection is reached, with few connections"(stage) {
+    const secure = await stage.secureServer();
+    const cases = [2_500, 8_000].flatMap((delayMs) => [
+      { delayMs, port: stage.port, options: {} },
+      { delayMs, port: secure.port, options: { certs: secure.folder("admin") } },
+    ]);
+    const reach = async ({ delayMs, port, options }: (typeof cases)[number]) => {
+      const proxy = await TcpProxy.listen(port);
+      try {
+        proxy.acceptDelayMs = delayMs;
+        await stage.drive({ ...options, timeoutMs: 30_000 }, addressesOf(proxy.port)).says("get slow → -");
+        assert.ok(proxy.connections <= 4, `${proxy.connections} connections at ${delayMs} ms`);
+      } finally {
+        await proxy.close();
+      }
+    };
+    await Promise.all(cases.map(reach));
+  },
+
   "1.3: another cluster at the address is neither read nor written": ({ drive, proxy }) =>
     withCluster({ size: 1 }, async (other) => {
       const client = drive();
