@@ -16,6 +16,7 @@ export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
   ["compaction", "size/compaction.ts"],
   ["memory-limit", "size/memory-limit.ts"],
   ["large", "large/main.ts"],
+  ["large-messages", "large-messages.ts"],
   ["aged", "aged/main.ts"],
   ["entries", "entries.ts"],
   ["gateway-costs", "gateway-costs.ts"],

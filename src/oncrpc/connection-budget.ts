@@ -30,8 +30,8 @@ export interface ConnectionBudget {
 export interface Upload {
   /** Reports how much has arrived, and returns whether to read more. */
   mayContinue(receivedBytes: number): boolean;
-  /** Whether room is reserved for the whole request. It is not while the upload waits, or after it has stalled. */
-  readonly isRunning: boolean;
+  /** The room that is reserved for the request. Its buffer may grow to this size. */
+  readonly reservedBytes: number;
   /** Frees the room, because the request has started or will never be complete. */
   end(): void;
 }

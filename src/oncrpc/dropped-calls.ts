@@ -1,4 +1,5 @@
 import { contain, warn } from "./contain.ts";
+import { STALLED_PEER_MS } from "./policy.ts";
 
 /** The least time between two reports with the same cause, because any peer can trigger them. */
 const REPORT_INTERVAL_MS = 60_000;
@@ -59,6 +60,15 @@ export function evictedReplies(peer: string): DroppedCall {
     cause: "memory",
     peer,
     message: "there is no memory left for unread replies; raise limits.allUnsentLimitBytes",
+  };
+}
+
+/** Describes the call or the replies of a peer that was closed because it made no progress. */
+export function stalledPeer(peer: string, limit: "unfinishedLimitBytes" | "allUnsentLimitBytes"): DroppedCall {
+  return {
+    cause: "memory",
+    peer,
+    message: `it made no progress for ${STALLED_PEER_MS} ms, and others waited because the buffers are full; raise limits.${limit}`,
   };
 }
 

@@ -3,7 +3,7 @@ import type { SecuredCall } from "./gss-context.ts";
 
 /**
  * A result that is computed only when its reply is written. A client that requests large results without reading them
- * therefore costs only the memory of its requests.
+ * therefore costs only the memory of its requests. A large result is computed again if it has had to wait for room.
  */
 export class LateResult<Result> {
   readonly make: () => Result | EncodedResult;

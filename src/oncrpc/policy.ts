@@ -131,10 +131,17 @@ export const READ_AHEAD_BYTES: number = 512 * 1024;
  */
 export const OVERTAKING_FACTOR = 4;
 
-/** A `ConnectionBudget` decides when a record above this size is read. One read from a socket returns at most this much. */
+/** A record above this size is read only when there is room for it. One read from a socket returns at most this much. */
 export const UPLOAD_BYTES: number = 64 * 1024;
 /** The size that is assumed for such a record if its last fragment has not begun. */
 export const FRAGMENTED_UPLOAD_BYTES: number = 1024 * 1024;
+/** A reply above this size waits while the server's room for replies is full. */
+export const LARGE_REPLY_BYTES: number = 64 * 1024;
+/**
+ * A peer is closed after this time without progress, if others wait for its room. Those are then served before a C client
+ * gives up, at 25 s. A shorter time would close slow readers, whose progress the kernel shows in steps of a megabyte.
+ */
+export const STALLED_PEER_MS = 15_000;
 /** The memory of the grown encoding buffers that all connections together keep for their next replies. */
 export const KEPT_BUFFERS_BYTES: number = 4 * 1024 * 1024;
 /** The largest write on an ordinary TLS connection. It is one TLS record, which fits Node's smallest buffer. */

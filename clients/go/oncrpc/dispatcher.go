@@ -160,28 +160,42 @@ func (d *dispatcher) execute(call *servedCall, called procedure, from origin) er
 	}
 }
 
-// runWithRoom waits for room in the buffers. Unless calls are concurrent, the reply counts before the next call starts.
+// runWithRoom waits for the call's turn, and for room if its reply may be large. Unless calls are concurrent, the reply
+// counts before the next call starts.
 func (d *dispatcher) runWithRoom(call *servedCall, called procedure, conn *serverConn) (isRefusal bool, err error) {
-	if conn == nil {
-		return d.runInTurn(call, called)
+	// Ask only in the call's turn, because the call before it may be the procedure's first with a large reply.
+	d.beginTurn()
+	if conn != nil && called.hasLargeReplies.Load() {
+		d.endTurn()
+		conn.server.replies.admit()
+		if d.isConcurrent {
+			conn.server.replies.admitNext()
+		} else {
+			defer conn.server.replies.admitNext()
+		}
+		d.beginTurn()
 	}
-	buffers := conn.server.buffers
-	buffers.admit()
-	if d.isConcurrent {
-		buffers.admitNext()
-	} else {
-		defer buffers.admitNext()
+	defer d.endTurn()
+	isRefusal, err = d.run(call, called)
+	if conn != nil && conn.holdReply(len(call.reply.Data)) {
+		called.hasLargeReplies.Store(true)
 	}
-	isRefusal, err = d.runInTurn(call, called)
-	conn.hold(len(call.reply.Data))
 	return isRefusal, err
 }
 
-func (d *dispatcher) runInTurn(call *servedCall, called procedure) (isRefusal bool, err error) {
+func (d *dispatcher) beginTurn() {
 	if !d.isConcurrent {
 		d.turn.Lock()
-		defer d.turn.Unlock()
 	}
+}
+
+func (d *dispatcher) endTurn() {
+	if !d.isConcurrent {
+		d.turn.Unlock()
+	}
+}
+
+func (d *dispatcher) run(call *servedCall, called procedure) (isRefusal bool, err error) {
 	if d.serving.Err() != nil {
 		return false, errStopping
 	}

@@ -20,8 +20,10 @@ const (
 	uncountedBytes = 64 << 10
 	// Small fragments cost CPU time out of proportion to their size, so their number is limited.
 	smallFragmentBytes, smallFragmentsLimit = 512, 1024
-	// contendedStallTimeout replaces ServerLimits.StallTimeout for a connection that has a share of full buffers.
-	contendedStallTimeout = 5 * time.Second
+	// firstReservationBytes is the first step of a large call whose size is unknown. Most such calls need no second.
+	firstReservationBytes = 1 << 20
+	// contendedStallTimeout replaces ServerLimits.StallTimeout for a connection whose room others wait for.
+	contendedStallTimeout = 15 * time.Second
 	// lingerTime is how long input is discarded before a connection is closed.
 	lingerTime = 50 * time.Millisecond
 	notIdle    = math.MaxInt64
@@ -39,8 +41,10 @@ type serverConn struct {
 	in     *bufio.Reader
 	origin origin
 	// idleSince is a time of tcpServer.activity, or notIdle while a call waits for memory, runs or is answered.
-	idleSince       atomic.Int64
-	share           bufferShare
+	idleSince atomic.Int64
+	upload    upload
+	// replyBytes is the size of the reply that counts towards the server's room, or 0.
+	replyBytes      int64
 	isInsideRecord  bool
 	hasReadDeadline bool
 }
@@ -48,7 +52,6 @@ type serverConn struct {
 func newServerConn(server *tcpServer, socket *net.TCPConn) *serverConn {
 	c := &serverConn{server: server, socket: socket}
 	c.origin = origin{"tcp", addrPortOf(socket.RemoteAddr()), server.limits.RecordBytes, c}
-	c.share.abort = c.dropReply
 	c.in = bufio.NewReaderSize(c, readBufferBytes)
 	c.markIdle()
 	c.renewWriteDeadline()
@@ -72,12 +75,16 @@ func (c *serverConn) serve() {
 }
 
 func (c *serverConn) answerCalls() error {
-	defer c.hold(0)
+	defer c.releaseReply()
+	defer c.releaseCall()
 	var callBuffer, replyBuffer []byte
 	for {
 		call, err := c.readCall(callBuffer[:0])
 		if err != nil {
 			return err
+		}
+		if c.upload.reservedBytes > 0 {
+			c.server.uploads.complete(&c.upload, int64(len(call)))
 		}
 		callBuffer = reusable(call)
 		c.idleSince.Store(notIdle)
@@ -85,13 +92,14 @@ func (c *serverConn) answerCalls() error {
 		if err != nil {
 			return err
 		}
+		c.releaseCall()
 		if reply != nil {
 			replyBuffer = reusable(reply)
 			if err := c.writeReply(reply); err != nil {
 				return err
 			}
 		}
-		c.hold(0)
+		c.releaseReply()
 		c.markIdle()
 	}
 }
@@ -138,12 +146,11 @@ func (c *serverConn) readCall(record []byte) ([]byte, error) {
 func (c *serverConn) readFragment(record []byte, length int, isLast bool) ([]byte, error) {
 	for end := len(record) + length; len(record) < end; {
 		if len(record) == cap(record) {
-			size := min(max(2*len(record), smallFragmentBytes), c.server.limits.RecordBytes)
-			if isLast && size > uncountedBytes {
-				size = min(size, end)
+			limit := c.server.limits.RecordBytes
+			if isLast && end > uncountedBytes {
+				limit = end
 			}
-			c.reserve(size)
-			record = append(make([]byte, 0, size), record...)
+			record = c.grow(record, limit)
 		}
 		count, err := c.in.Read(record[len(record):min(end, cap(record))])
 		if err != nil {
@@ -217,30 +224,59 @@ func (c *serverConn) checkStall(stalled time.Duration) error {
 	if timeout := c.server.limits.StallTimeout; stalled >= timeout {
 		return violation{fmt.Errorf("it made no progress for %v (ServerLimits.StallTimeout)", timeout)}
 	}
-	if stalled >= contendedStallTimeout && c.share.bytes > 0 && c.server.buffers.isFull() {
+	if stalled >= contendedStallTimeout && c.isInTheWay() {
 		return violation{fmt.Errorf("it made no progress for %v, and %w", stalled, errBuffersFull)}
 	}
 	return nil
 }
 
-// reserve waits until the connection's call may grow to this size. Meanwhile, TCP holds back the client's data.
-func (c *serverConn) reserve(size int) {
-	if size > uncountedBytes {
+// isInTheWay reports whether other connections wait for room that this one holds.
+func (c *serverConn) isInTheWay() bool {
+	if c.replyBytes > 0 {
+		return c.server.replies.isWanted.Load()
+	}
+	return c.upload.reservedBytes > 0 && c.server.uploads.isWanted()
+}
+
+// grow returns the record in a buffer of twice its size, but at most limit. A large call first waits for room.
+func (c *serverConn) grow(record []byte, limit int) []byte {
+	size := min(max(2*len(record), smallFragmentBytes), limit)
+	if size <= uncountedBytes {
+		return append(make([]byte, 0, size), record...)
+	}
+	if int64(size) > c.upload.reservedBytes {
 		c.idleSince.Store(notIdle)
-		c.server.buffers.reserve(&c.share, size)
+		c.server.uploads.reserve(&c.upload, int64(min(max(size, firstReservationBytes), limit)))
+	}
+	oldBytes := int64(len(record))
+	record = append(make([]byte, 0, size), record...)
+	c.server.garbage.add(oldBytes)
+	return record
+}
+
+// releaseCall frees the room of a large call. Its record and the decoded copy are then garbage.
+func (c *serverConn) releaseCall() {
+	if bytes := c.upload.reservedBytes; bytes > 0 {
+		c.server.garbage.add(2 * bytes)
+		c.server.uploads.release(&c.upload)
 	}
 }
 
-// hold records that the connection holds only a reply of this size.
-func (c *serverConn) hold(size int) {
-	if size > uncountedBytes {
-		c.server.buffers.settle(&c.share, int64(size))
-	} else if c.share.bytes > 0 {
-		c.server.buffers.settle(&c.share, 0)
+// holdReply counts a reply if it is large, and reports whether it is. The handler's result is then garbage.
+func (c *serverConn) holdReply(size int) bool {
+	if size <= uncountedBytes {
+		return false
 	}
+	c.replyBytes = int64(size)
+	c.server.replies.add(c.replyBytes)
+	c.server.garbage.add(c.replyBytes)
+	return true
 }
 
-func (c *serverConn) dropReply() {
-	c.server.log.warnRarely("closed a connection", "peer", c.origin.peer, "reason", errBuffersFull)
-	c.socket.Close()
+func (c *serverConn) releaseReply() {
+	if c.replyBytes > 0 {
+		c.server.garbage.add(c.replyBytes)
+		c.server.replies.remove(c.replyBytes)
+		c.replyBytes = 0
+	}
 }

@@ -41,15 +41,15 @@ type ServerLimits struct {
 	// UDPReplyBytes is the maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR. The
 	// default is the 8,800 bytes that libtirpc's clients accept.
 	UDPReplyBytes int
-	// BufferedBytes is the total size of the calls and replies in memory. When it is reached, eight calls above 64 KiB
-	// may finish beyond it, and the others wait. While replies fill it, handlers wait for up to ten seconds. Then the
-	// replies that did not fit close their connections. The default is 256 MiB, and the minimum is twice RecordBytes.
+	// BufferedBytes is the memory for calls and replies above 64 KiB. Each kind gets half, but at most an eighth of the
+	// process's memory limit. Beyond that, such calls wait, except the oldest. Concurrent handlers can hold calls of this
+	// size in addition. The default is 256 MiB, and the minimum is twice RecordBytes.
 	BufferedBytes int64
 	// Connections is the maximum number of connections. At the limit, a new connection replaces the one that has been
 	// idle longest. Keep it well below the process's hard limit on open files. The default is 4,096.
 	Connections int
 	// StallTimeout closes a connection whose partly received call or unsent reply makes no progress for this long.
-	// The default is ten minutes. A connection that has a share of full buffers gets at most five seconds. A stall
+	// The default is ten minutes. A connection whose room others wait for gets at most 15 seconds. A stall
 	// may be noticed a few seconds late.
 	StallTimeout time.Duration
 	// StopTimeout is how long a stopping server waits for running handlers, and for clients to read their replies.

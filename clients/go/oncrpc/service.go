@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"sync/atomic"
 
 	"sundial.example/kv/xdr"
 )
@@ -23,6 +24,8 @@ type ProcedureFunc func(ctx context.Context, args *xdr.Reader, result *xdr.Write
 type procedure struct {
 	name string
 	run  ProcedureFunc
+	// hasLargeReplies is true once the procedure has returned a large reply. The size of the next one cannot be known.
+	hasLargeReplies *atomic.Bool
 }
 
 // NewService returns a dispatch table that has only procedure 0, which serves for pings (RFC 5531 §12.1).
@@ -36,7 +39,7 @@ func NewService(name string, prog, vers uint32) *Service {
 
 // Handle sets a procedure. It must not be called while the service is served.
 func (s *Service) Handle(number uint32, name string, run ProcedureFunc) {
-	s.procedures[number] = procedure{name, run}
+	s.procedures[number] = procedure{name, run, new(atomic.Bool)}
 }
 
 // Request describes the call that a handler is executing.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -15,7 +17,9 @@ const acceptRetryDelay = 50 * time.Millisecond
 // tcpServer accepts connections, and enforces the limits that they share.
 type tcpServer struct {
 	*server
-	buffers *bufferBudget
+	uploads *uploadRoom
+	replies *replyRoom
+	garbage *garbage
 	// activity is a clock that advances whenever a connection becomes idle.
 	activity atomic.Int64
 
@@ -24,8 +28,21 @@ type tcpServer struct {
 }
 
 func newTCPServer(s *server) *tcpServer {
-	buffers := newBufferBudget(s.limits.BufferedBytes)
-	return &tcpServer{server: s, buffers: buffers, connections: map[*serverConn]struct{}{}}
+	processBytes := min(cgroupMemoryLimit(os.DirFS("/")), debug.SetMemoryLimit(-1))
+	// The oldest call and its copies need room beyond these limits.
+	roomBytes := max(1, min(s.limits.BufferedBytes/2, processBytes/8))
+	uploads := &uploadRoom{limitBytes: roomBytes}
+	if s.isConcurrent {
+		// Handlers may wait for each other, so their calls must not soon keep further ones from arriving.
+		uploads.concurrentCallsBytes = min(s.limits.BufferedBytes, processBytes/4)
+	}
+	return &tcpServer{
+		server:      s,
+		uploads:     uploads,
+		replies:     newReplyRoom(roomBytes),
+		garbage:     &garbage{limitBytes: roomBytes},
+		connections: map[*serverConn]struct{}{},
+	}
 }
 
 func (t *tcpServer) serve(listener *net.TCPListener) {

@@ -131,6 +131,10 @@ func (r *Reader) Finish() error {
 	if len(r.rest) > 0 && !r.options.AllowTrailingBytes {
 		r.fail(ErrTrailing, "%d bytes are left over; Options.AllowTrailingBytes accepts that", len(r.rest))
 	}
+	if len(r.rest) == 0 {
+		// An empty slice would keep the whole input in memory.
+		r.rest = nil
+	}
 	return r.err
 }
 

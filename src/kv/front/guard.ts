@@ -41,7 +41,13 @@ export function observed(service: RpcService, observerOf: (name: KvName) => Call
   });
 }
 
-async function answerSeen(answer: () => unknown, end: CallEnd): Promise<unknown> {
+async function answerSeen(answer: () => unknown, onEnd: CallEnd): Promise<unknown> {
+  let hasEnded = false;
+  // A late result can be computed more than once.
+  const end: CallEnd = (status, outcome) => {
+    if (!hasEnded) onEnd(status, outcome);
+    hasEnded = true;
+  };
   const failed = (error: unknown): void => end(undefined, error);
   let answered: unknown;
   try {

@@ -80,11 +80,13 @@ export class PortMemory {
     fairness.refusedPool.fitInto(DELAYED_REFUSALS_SHARE * pollBytes);
     const requestBytes = this.requests.limitBytes;
     fairness.activePool.fitInto(requestBytes);
+    const responseBytes = this.responses.limitBytes;
     rpc.limitMemory({
       connectionsLimit: this.connectionsLimit.limit,
       guestsLimit: account.isShort ? SHORT_MEMORY_GUESTS : Number.POSITIVE_INFINITY,
       unfinishedLimitBytes: Math.max(uploads.limitBytes - this.readAheadBytes, uploads.guaranteedBytes),
-      allUnsentLimitBytes: this.responses.limitBytes,
+      allUnsentLimitBytes: responseBytes,
+      unsentCeilingBytes: responseBytes + this.responses.guaranteedBytes,
       allWaitingLimitBytes: requestBytes,
     });
     fairness.window.resultLimitBytes = RESULTS_SHARE * rpc.buffers.unread.limitBytes;

@@ -36,8 +36,15 @@ export interface CallOrigin {
   readonly isOpen: boolean;
   /** Whether the output buffer can take another reply. It is false while too many replies are unread. */
   readonly hasRoom: boolean;
+  /** Returns false if the call must wait for `room`, because its reply may be large and the server's room is full. */
+  mayStart(call: Uint8Array): boolean;
   /**
-   * Resolves when there is room for a reply again, or when the caller is gone. Call it only while there is no
+   * Returns undefined if a large reply can be written now. Otherwise it must be built again when the promise resolves,
+   * with the function that frees its reservation.
+   */
+  reserveReply?(bytes: number): Promise<() => void> | undefined;
+  /**
+   * Resolves when there may be room for a reply again, or when the caller is gone. Call it only while there is no
    * room.
    */
   room(): Promise<void>;
@@ -118,6 +125,8 @@ export class ServedCall implements CallContext {
   reservation: CallReservation | undefined;
   /** Whether the last attempt to write the reply has ended with `ResultNotReady`. */
   isPostponed = false;
+  /** Frees the room that is reserved for the reply, if it has had to wait for that. */
+  releaseReply: (() => void) | undefined;
   private oneWay = false;
   private observer: CallObserver | undefined;
   private began = 0;

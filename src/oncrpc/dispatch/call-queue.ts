@@ -13,13 +13,15 @@ import { CallSteps } from "./call-steps.ts";
  * A queued call counts as in flight, so the limits of its connection or UDP port also limit the queue.
  */
 export class CallQueue {
+  /** Returns whether a large call has received data since the last question. No call starts while that goes on. */
+  isInputArriving: () => boolean = () => false;
   private readonly execute: (message: Uint8Array, origin: CallOrigin) => void;
   private readonly procedureNameOf: (message: Uint8Array) => string;
   private readonly onDroppedCall: OnDroppedCall | undefined;
   private readonly blockage = new BlockageWatch();
   /** The calls that wait for each origin's next turn. */
   private readonly waiting = new Map<CallOrigin, Uint8Array[]>();
-  /** The origins that can take a turn, in order. An origin is absent while its peer has too many unread replies. */
+  /** The origins that can take a turn, in order. An origin is absent while there is no room for its replies. */
   private readonly ready = new Set<CallOrigin>();
   /** The origins whose calls must not start. */
   private readonly dropped = new WeakSet<CallOrigin>();
@@ -96,14 +98,15 @@ export class CallQueue {
       if (!mayBegin || this.state === "closed" || this.dropped.has(origin)) {
         this.onDroppedCall?.(unstartedCalls(origin.peer));
         origin.callEnded(bytes);
-      } else if (origin.isOpen && !origin.hasRoom) {
+      } else if (origin.isOpen && !(origin.hasRoom && origin.mayStart(message))) {
         this.postpone(origin, messages.slice(index));
         return;
       } else {
         await this.complete(message, origin, index + 1 < messages.length);
         origin.callEnded(bytes);
         // Let the reply be sent, and timers and signals be handled, before the next handler can block the process.
-        await new Promise((resolve) => setImmediate(resolve));
+        do await new Promise((resolve) => setImmediate(resolve));
+        while (this.isInputArriving());
       }
     }
   }

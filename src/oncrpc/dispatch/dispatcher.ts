@@ -26,6 +26,7 @@ import { leniencyFor, withEnumRemedy, withRpcDefaults } from "../message/lenienc
 import type { WriterLeniency } from "../message/lenient-writer.ts";
 import { encodeSuccessHeader, encodeVerifiedHeader } from "../message/reply-header.ts";
 import { PendingResult } from "../pending-result.ts";
+import { LARGE_REPLY_BYTES } from "../policy.ts";
 import { type Credential, type Procedure, Unanswered } from "../procedure.ts";
 import { hasEmptyVerifier, STARTTLS } from "../tls/tls-probe.ts";
 import { AuthGate, type CalledProcedure } from "./auth-gate.ts";
@@ -99,6 +100,8 @@ export class Dispatcher {
   private readonly reader: XdrReader;
   private readonly gss: GssGate | undefined;
   private readonly auth: AuthGate | undefined;
+  /** The procedures that have returned a large reply. */
+  private readonly largeRepliers = new Set<AnyProcedure>();
 
   constructor(table: DispatchTable, options: DispatcherOptions) {
     this.table = table;
@@ -111,7 +114,7 @@ export class Dispatcher {
     if (options.oneCallAtATime === true)
       this.queue = new CallQueue(
         (message, origin) => this.execute(message, origin),
-        (message) => this.procedureNameOf(message),
+        (message) => this.procedureOf(message)?.name ?? "an unknown procedure",
         options.onDroppedCall,
       );
     if (options.authenticate !== undefined)
@@ -145,11 +148,16 @@ export class Dispatcher {
     return status !== CallStatus.NOT_A_CALL;
   }
 
-  private procedureNameOf(message: Uint8Array): string {
+  /** Whether the called procedure has returned a large reply before. The size of its next reply cannot be known. */
+  mayHaveLargeReply(message: Uint8Array): boolean {
+    const procedure = this.procedureOf(message);
+    return procedure !== undefined && this.largeRepliers.has(procedure);
+  }
+
+  private procedureOf(message: Uint8Array): AnyProcedure | undefined {
     const { header } = this;
-    const isValid = header.read(message) === CallStatus.OK;
-    const row = isValid ? this.table.version(header.prog, header.vers)?.rows.get(header.proc) : undefined;
-    return row?.procedure.name ?? "an unknown procedure";
+    if (header.read(message) !== CallStatus.OK) return undefined;
+    return this.table.version(header.prog, header.vers)?.rows.get(header.proc)?.procedure;
   }
 
   private execute(message: Uint8Array, origin: CallOrigin): boolean {
@@ -343,6 +351,7 @@ export class Dispatcher {
     } catch (error) {
       call.origin.fail(error);
     }
+    if (call.releaseReply !== undefined && !call.isPostponed) call.releaseReply();
     callEnded(call);
   }
 
@@ -357,6 +366,7 @@ export class Dispatcher {
       const written = writeResult(writer, procedure.result, result, call.secured);
       const bytes = writer.position - start;
       if (bytes > origin.replyLimitBytes) throw tooLarge(procedure.name, bytes, origin.replyLimitBytes);
+      if (bytes > LARGE_REPLY_BYTES) this.requireRoom(procedure, call, bytes);
       call.ended(written, bytes);
     } catch (error) {
       writer.truncate(start);
@@ -367,7 +377,20 @@ export class Dispatcher {
     origin.endReply(start);
   }
 
-  /** Lets a call wait once more, because its late result is not ready. */
+  /** @throws ResultNotReady if a large reply must be discarded, and built again when there is room for it */
+  private requireRoom(procedure: AnyProcedure, call: ServedCall, bytes: number): void {
+    this.largeRepliers.add(procedure);
+    const reserved = call.releaseReply === undefined ? call.origin.reserveReply?.(bytes) : undefined;
+    if (reserved === undefined) return;
+    call.reservation?.executed();
+    throw new ResultNotReady(
+      reserved.then((release) => {
+        call.releaseReply = release;
+      }),
+    );
+  }
+
+  /** Lets a call wait once more, because its late result or the room for its reply is not ready. */
   private postpone(
     procedure: AnyProcedure,
     call: ServedCall,

@@ -114,11 +114,11 @@ export class RecordReader {
   }
 
   /**
-   * The factor by which a record's buffer may exceed the data received.
+   * Returns the size to which a fragment's buffer may grow when it must hold `neededBytes`.
    * @internal
    */
-  protected get growthFactor(): number {
-    return GROWTH_FACTOR;
+  protected capacityFor(neededBytes: number): number {
+    return Math.max(neededBytes * GROWTH_FACTOR, JOINED_BYTES_MIN);
   }
 
   /** The error in the stream, if there was one. Nothing after it can be read. */
@@ -232,7 +232,7 @@ export class RecordReader {
   private grow(needed: number): boolean {
     // Grow the buffer geometrically to keep copying linear, but not beyond the size in the fragment's header.
     const announced = this.joinedBytes + this.fragmentRemaining;
-    const ownBytes = Math.min(announced, Math.max(needed * this.growthFactor, JOINED_BYTES_MIN));
+    const ownBytes = Math.min(announced, this.capacityFor(needed));
     // Leave room for further fragments, but no more than the record has so far.
     const isShared = !this.isLastFragment && announced < SHARING_FRAGMENT_BYTES;
     const capacity = Math.max(ownBytes, isShared ? Math.min(this.earlierBytes, SHARED_BUFFER_BYTES) : 0);

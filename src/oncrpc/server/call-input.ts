@@ -7,12 +7,10 @@ import type { UnfinishedRecords } from "./unfinished-records.ts";
 
 /** A record that lacks more bytes than this was probably cut off by the network, and its mark is correct. */
 const SURPLUS_BYTES_MAX = 16;
-/** The buffer of a record for which room is reserved grows by this factor, so that its data is rarely copied twice. */
-const UPLOAD_GROWTH_FACTOR = 32;
 
 /**
- * Reads the records of one server connection, and tracks how long the current record has been incomplete. With a
- * `ConnectionBudget`, a large record is an `Upload`, which may have to wait for room.
+ * Reads the records of one server connection, and tracks how long the current record has been incomplete. A large
+ * record is an `Upload`, which may have to wait for room.
  */
 export class CallInput extends RecordReader implements Holding {
   /** The time at which the incomplete record began to arrive, or undefined between records. */
@@ -25,6 +23,8 @@ export class CallInput extends RecordReader implements Holding {
   private readonly onGivenUp: () => void;
   private isPaused = false;
   private resumedMs = 0;
+  /** When the upload last received data, or was resumed. */
+  private progressMs = 0;
   /** The number of bytes that the last complete record lacked until its last chunk arrived. */
   private lateBytes = 0;
 
@@ -42,7 +42,7 @@ export class CallInput extends RecordReader implements Holding {
     unfinished.add(this);
   }
 
-  /** An upload that makes progress within its reserved room is never given up. */
+  /** An upload within its reserved room is not given up to make room for the beginnings of others. */
   get heldSinceMs(): number | undefined {
     return this.hasRoomReserved ? undefined : this.beganMs;
   }
@@ -52,6 +52,15 @@ export class CallInput extends RecordReader implements Holding {
     if (this.uploads === undefined) return false;
     const announcedBytes = this.receivedBytes + this.missingBytes;
     return announcedBytes > (this.isFragmented ? UPLOAD_BYTES / 2 : UPLOAD_BYTES);
+  }
+
+  get hasRoomReserved(): boolean {
+    return this.reservedBytes > 0;
+  }
+
+  /** Since when the server has waited for the peer to fill its reserved room, or undefined if it does not wait. */
+  get quietSinceMs(): number | undefined {
+    return this.hasRoomReserved && !this.isPaused ? this.progressMs : undefined;
   }
 
   /** The start of the record timeout, or undefined if it is not running. It restarts when paused reading resumes. */
@@ -77,11 +86,13 @@ export class CallInput extends RecordReader implements Holding {
     if (records.length > 0) this.lateBytes = records.length === 1 && isInsideRecord ? missingBytes : 0;
     if (!isInsideRecord) this.beganMs = undefined;
     else if (!wasInsideRecord || records.length > 0) this.beganMs = performance.now();
-    if (this.upload !== undefined && records.length > 0) this.isUploadComplete = true;
+    if (this.upload === undefined) return records;
+    this.progressMs = performance.now();
+    if (records.length > 0) this.isUploadComplete = true;
     return records;
   }
 
-  /** Returns false if the incomplete record must wait for room. Call it only when all complete records have started. */
+  /** Returns false if the incomplete record must wait for room. It frees the room of a complete record. */
   mayContinue(): boolean {
     if (this.beganMs === undefined && this.upload === undefined) return true;
     if (this.isUploadComplete) this.endUpload();
@@ -90,9 +101,12 @@ export class CallInput extends RecordReader implements Holding {
     if (this.upload === undefined && !this.uploads!.hasMemory()) return false;
     const { receivedBytes } = this;
     const announcedBytes = receivedBytes + this.missingBytes;
-    this.upload ??= this.uploads!.beginUpload(
-      this.isFragmented ? Math.max(announcedBytes, FRAGMENTED_UPLOAD_BYTES) : announcedBytes,
-    );
+    if (this.upload === undefined) {
+      this.progressMs = performance.now();
+      this.upload = this.uploads!.beginUpload(
+        this.isFragmented ? Math.max(announcedBytes, FRAGMENTED_UPLOAD_BYTES) : announcedBytes,
+      );
+    }
     return this.upload.mayContinue(receivedBytes);
   }
 
@@ -112,11 +126,13 @@ export class CallInput extends RecordReader implements Holding {
   resume(): void {
     this.isPaused = false;
     this.resumedMs = performance.now();
+    this.progressMs = this.resumedMs;
   }
 
   postponeTimeout(stall: Stall): void {
     const sinceMs = this.lateSinceMs;
     if (sinceMs !== undefined) this.resumedMs = stall.postpone(sinceMs);
+    this.progressMs = stall.postpone(this.progressMs);
   }
 
   override close(): void {
@@ -130,13 +146,17 @@ export class CallInput extends RecordReader implements Holding {
     process.nextTick(this.onGivenUp);
   }
 
-  protected override get growthFactor(): number {
-    if (!this.isUpload) return super.growthFactor;
-    return this.hasRoomReserved ? UPLOAD_GROWTH_FACTOR : 1;
+  protected override capacityFor(neededBytes: number): number {
+    const { reservedBytes } = this;
+    if (reservedBytes >= neededBytes) return reservedBytes;
+    const usualBytes = super.capacityFor(neededBytes);
+    // An upload that is about to wait holds little more than it has received.
+    const mayWait = this.isUpload && neededBytes <= Math.max(reservedBytes, UPLOAD_BYTES) + UPLOAD_BYTES;
+    return mayWait ? Math.max(neededBytes, Math.min(usualBytes, UPLOAD_BYTES)) : usualBytes;
   }
 
-  private get hasRoomReserved(): boolean {
-    return this.upload?.isRunning === true && !this.isUploadComplete;
+  private get reservedBytes(): number {
+    return this.isUploadComplete ? 0 : (this.upload?.reservedBytes ?? 0);
   }
 
   private endUpload(): void {

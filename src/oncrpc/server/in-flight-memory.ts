@@ -47,6 +47,11 @@ export class InFlightMemory {
     this.onChanged = onChanged;
   }
 
+  /** The size of the calls that are in flight or wait to start. */
+  get usedBytes(): number {
+    return this.bytes + this.waitingBytes;
+  }
+
   get isFull(): boolean {
     return this.bytes >= this.limitBytes;
   }

@@ -4,16 +4,11 @@ import { BULK_TLS_AFTER_BYTES, TLS_PART_BYTES } from "../policy.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
 import { CorkedOutput, NEW_BUFFER_BYTES, PART_BYTES } from "../stream/corked-output.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
+import type { SharedMemory } from "./rpc-connection.ts";
 import type { UnreadOutput, UnreadReplies } from "./unread-replies.ts";
 
 /** Up to this many bytes of replies may be written before the server's memory accounting is updated. */
 const UNCOUNTED_BYTES = 16 * 1024;
-
-/** The memory that the outputs of all connections of a server share. */
-export interface SharedOutputMemory {
-  readonly unread: UnreadReplies;
-  readonly outputBuffers: OutputBuffers;
-}
 
 /**
  * The output of a server over one connection. Unread output counts towards the limit for all peers together.
@@ -24,6 +19,8 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   heldSinceMs: number | undefined;
   /** Memory held by work that is blocked until the peer reads. */
   behindBytes = 0;
+  /** Whether the limit on unread replies does not apply to this connection. */
+  isExempt = false;
   private readonly unread: UnreadReplies;
   private readonly buffers: OutputBuffers;
   private readonly budget: Pick<ConnectionBudget, "noteSending"> | undefined;
@@ -33,7 +30,6 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   /** The bytes that have been sent in small parts over TLS. */
   private smallPartsBytes = 0;
   private isBulk = false;
-  private isExempt = false;
   /** The writer position at which memory is next counted. */
   private nextCount = UNCOUNTED_BYTES;
   private isOver = false;
@@ -42,7 +38,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   constructor(
     stream: ByteStream,
     leniency: WriterLeniency,
-    { unread, outputBuffers }: SharedOutputMemory,
+    { unread, outputBuffers }: SharedMemory,
     budget: ReplyOutput["budget"],
     onGivenUp: () => void,
   ) {
@@ -126,8 +122,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   private get usedBytes(): number {
     if (this.isExempt) return 0;
     if (!this.isBlocked) return this.writer.position;
-    // `allUnsentLimitBytes` limits unsent bytes. An owner with a budget needs the memory instead.
-    return this.unsentBytes + this.behindBytes + (this.budget === undefined ? 0 : this.spentBytes);
+    return this.unsentBytes + this.spentBytes + this.behindBytes;
   }
 
   private count(): void {

@@ -11,13 +11,13 @@ import type { ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
-import { evictedReplies, unreadReplies, unstartedCalls } from "../dropped-calls.ts";
+import { evictedReplies, stalledPeer, unreadReplies, unstartedCalls } from "../dropped-calls.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { RecordQueue } from "../message/record-queue.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
-import { FLUSH_BYTES, OVERTAKING_FACTOR, READ_AHEAD_BYTES } from "../policy.ts";
+import { FLUSH_BYTES, OVERTAKING_FACTOR, READ_AHEAD_BYTES, STALLED_PEER_MS, UPLOAD_BYTES } from "../policy.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
@@ -29,10 +29,12 @@ import { ConnectionTimeouts, Expiry } from "./connection-timeouts.ts";
 import { ConnectionTls } from "./connection-tls.ts";
 import { droppedRecord } from "./dropped-record.ts";
 import { CALL_BYTES } from "./in-flight-memory.ts";
+import { LargeReplies } from "./large-replies.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
-import type { ServerLimits } from "./server-limits.ts";
+import { isOverdue, type ServerLimits } from "./server-limits.ts";
 import type { Stall } from "./stalls.ts";
+import type { UnreadReplies } from "./unread-replies.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -55,7 +57,7 @@ const SENT_AT_ONCE_BYTES = 14 * 1024;
  * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
  * `recordLimitBytes` of calls. Otherwise two sides that wait for each other would deadlock until their calls time out.
  *
- * With a `ConnectionBudget`, calls and replies also wait for CPU time and memory, and a large call waits unread.
+ * Large calls and replies also wait for the server's room (ADR 64). With a `ConnectionBudget`, all work waits for CPU time.
  */
 export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConnection {
   readonly kind: TransportKind;
@@ -68,6 +70,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private readonly limits: ServerLimits;
   private readonly reader: CallInput;
   private readonly output: ReplyOutput;
+  private readonly unread: UnreadReplies;
+  private largeReplies: LargeReplies | undefined;
   /** The TLS negotiation, or undefined if TLS is not offered or the stream is already encrypted. */
   private readonly securing: ConnectionTls | undefined;
   /** Starts TLS after the reply to an AUTH_TLS probe. It is undefined if TLS is not offered. */
@@ -121,9 +125,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.stream = new ContainedStream(stream, this.fail);
     this.owner = owner;
     this.limits = owner.limits;
-    this.load = new CallLoad(owner, this.wake);
+    this.unread = owner.unread;
+    this.load = new CallLoad(owner);
     this.budget = synchronous("budgetFor", owner.budgetFor?.(this, this.turn));
-    this.reader = new CallInput(owner.limits, owner.unfinished, this.budget, () =>
+    const uploads = this.budget ?? {
+      beginUpload: (bytes: number) => owner.uploads!.begin(bytes, this.wake),
+      hasMemory: () => true,
+    };
+    this.reader = new CallInput(owner.limits, owner.unfinished, uploads, () =>
       this.close(
         "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
       ),
@@ -184,8 +193,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (expiry === Expiry.WRITE)
       this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
     if (expiry !== undefined) this.close(expiry);
+    else this.closeIfInTheWay(nowMs);
     // Calls on other connections may have freed the memory that this one waits for.
-    else if (this.load.isLarge || this.load.needsUploadSlot(this.reader.heldBytes)) this.scheduleTurn();
+    if (this.isOpen && this.load.isLarge) this.scheduleTurn();
   }
 
   /** Excludes a stall of this process from all timeouts, because the peer could make no progress during it. */
@@ -298,7 +308,21 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   get hasRoom(): boolean {
-    return this.output.unsentBytes < this.limits.unsentLimitBytes;
+    return this.output.unsentBytes < this.unread.connectionLimitBytes;
+  }
+
+  mayStart(call: Uint8Array): boolean {
+    // An owner with budgets builds its replies late, so they wait in `reserveReply` instead.
+    if (!this.unread.isFull || this.budget !== undefined) return true;
+    if (!this.owner.dispatcher.mayHaveLargeReply(call)) return true;
+    this.unread.wait(this.turn);
+    return false;
+  }
+
+  reserveReply(bytes: number): Promise<() => void> | undefined {
+    if (!this.unread.isFull || this.budget === undefined || this.output.isExempt) return undefined;
+    this.largeReplies ??= new LargeReplies(this.unread);
+    return this.largeReplies.reserve(bytes);
   }
 
   room(): Promise<void> {
@@ -336,6 +360,26 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   onGone(listener: () => void): () => void {
     if (this.isPaused) this.scheduleTurn();
     return this.goneListeners.add(listener, this.hasPeerEnded || this.state === "closed");
+  }
+
+  /** Closes the connection if its peer makes no progress, and other connections wait for its room. */
+  private closeIfInTheWay(nowMs: number): void {
+    const { uploads, unfinished } = this.owner;
+    const hasStoppedReading = isOverdue(this.output.heldSinceMs, STALLED_PEER_MS, nowMs);
+    const holdsCalls = this.held.bytes > UPLOAD_BYTES || this.load.isLarge || this.reader.hasRoomReserved;
+    if (hasStoppedReading && this.unread.isWanted && !this.output.isExempt) {
+      this.unread.givenUp += 1;
+      this.owner.onDroppedCall(stalledPeer(this.peer, "allUnsentLimitBytes"));
+    } else if (
+      uploads?.isWanted === true &&
+      (isOverdue(this.reader.quietSinceMs, STALLED_PEER_MS, nowMs) || (hasStoppedReading && holdsCalls))
+    ) {
+      unfinished.givenUp += 1;
+      this.owner.onDroppedCall(stalledPeer(this.peer, "unfinishedLimitBytes"));
+    } else {
+      return;
+    }
+    this.close("the peer makes no progress, and others wait for its room");
   }
 
   private scheduleTurn(): void {
@@ -421,7 +465,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.output.flush();
       if (this.isFull()) return false;
     }
-    if (this.budget?.hasMemory() === false || !this.takeStep()) return false;
+    if (this.budget === undefined) {
+      // A `CallQueue` asks when the call's turn has come.
+      if (this.owner.dispatcher.queue === undefined && !this.mayStart(record)) return false;
+    } else if (!this.budget.hasMemory() || !this.takeStep()) {
+      return false;
+    }
     if (this.securing?.isAskedForBy(record) !== true) return true;
     // An AUTH_TLS probe waits until all earlier plaintext calls are answered and their replies are sent.
     this.output.flush();
@@ -524,9 +573,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private pauseOrResume(): void {
-    const hasMemory = this.load.updateUploadSlot(this.reader.heldBytes, this.held.bytes);
-    const mayRead =
-      this.held.length > 0 || this.isFull() ? this.readsAhead() : hasMemory && this.reader.mayContinue();
+    const mayRead = this.held.length > 0 || this.isFull() ? this.readsAhead() : this.reader.mayContinue();
     // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
     const mustPause = (!mayRead || this.mustWaitForMemory) && !seeksReplies;
@@ -544,13 +591,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   /** Whether to keep reading although no further call can start. */
   private readsAhead(): boolean {
+    const hasMemory = this.held.bytes < READ_AHEAD_BYTES && this.load.mayReadAhead;
+    if (this.budget !== undefined) return hasMemory && !this.reader.isUpload;
+    if (!this.reader.mayContinue()) return false;
     // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
     // and those handlers could wait forever.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    if ((!seeksEnd && this.budget === undefined) || this.reader.isUpload) return false;
-    return (
-      this.held.bytes < READ_AHEAD_BYTES && this.load.mayReadAhead(this.reader.heldBytes, this.held.bytes)
-    );
+    // An upload that has room must finish, because younger ones may wait for it.
+    return this.reader.hasRoomReserved || (seeksEnd && hasMemory);
   }
 
   private end(): void {
@@ -575,6 +623,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (wasSecuring) this.securing?.failed(reason, error);
     else if (this.held.length > 0) this.owner.onDroppedCall(unstartedCalls(this.peer));
     this.held.clear();
+    this.unread.cancelWait(this.turn);
+    this.largeReplies?.close();
     this.output.close();
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });

@@ -29,9 +29,9 @@ export interface ServerLimits {
    */
   readonly fragmentsLimit: number;
   /**
-   * The total memory for partly received records on all connections. When it runs out, the server closes the
-   * connections that have held the most memory for the longest time. With `oneCallAtATime`, large calls wait for
-   * memory instead. Default: 256 MiB.
+   * The total memory for partly received records on all connections. Calls above 64 KiB wait for room within it. If
+   * it runs out nevertheless, the server closes the connections that have held the most memory for the longest time.
+   * Default: 256 MiB.
    */
   readonly unfinishedLimitBytes: number;
   /**
@@ -62,9 +62,9 @@ export interface ServerLimits {
    */
   readonly unsentLimitBytes: number;
   /**
-   * The total memory for unsent replies, and the calls queued behind them, on all connections. When it runs out,
-   * the server closes the connections that have held the most memory for the longest time. Default: one eighth of
-   * V8's heap limit, and at least 64 MiB.
+   * The total memory for unsent replies, and the calls queued behind them, on all connections. At the limit,
+   * calls wait if their procedure has returned more than 64 KiB before. Default: one eighth of V8's heap limit, and at
+   * least 64 MiB.
    */
   readonly allUnsentLimitBytes: number;
   /**
@@ -104,6 +104,8 @@ export interface MemoryLimits
    * of it. Above it, the server closes the connections that hold most.
    */
   readonly allWaitingLimitBytes: number;
+  /** The memory for unsent replies, including those that cannot wait. Above it, the server closes connections. */
+  readonly unsentCeilingBytes: number;
 }
 
 export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {

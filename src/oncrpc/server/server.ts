@@ -41,7 +41,7 @@ import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.t
 import { ConnectionSlots } from "./connection-slots.ts";
 import { InFlightMemory } from "./in-flight-memory.ts";
 import { OutputBuffers } from "./output-buffers.ts";
-import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
+import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner, SharedMemory } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import {
   DEFAULT_SERVER_LIMITS,
@@ -53,7 +53,7 @@ import {
 import { StallDetector } from "./stalls.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
-import { UploadSlots } from "./upload-slots.ts";
+import { UploadRoom } from "./upload-room.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -149,8 +149,7 @@ export interface RpcServerStats {
   /** Connections that were refused because the server was full and no connection was idle. */
   readonly connectionsRefused: number;
   /**
-   * Connections that were closed to free memory, because `allUnsentLimitBytes` or `unfinishedLimitBytes` was
-   * exceeded.
+   * Connections that were closed to free the memory of `allUnsentLimitBytes` or `unfinishedLimitBytes`.
    */
   readonly connectionsGivenUp: number;
   /** Successful TLS handshakes. A failed handshake closes its connection and counts in `tlsHandshakesFailed`. */
@@ -221,11 +220,7 @@ export class RpcServer {
     this.owner = {
       dispatcher,
       limits: this.limits,
-      unfinished: new UnfinishedRecords(this.limits.unfinishedLimitBytes),
-      inFlight: new InFlightMemory(this.limits, () => this.updateReading()),
-      uploads: dispatcher.queue === undefined ? undefined : new UploadSlots(this.limits),
-      unread: new UnreadReplies(this.limits.allUnsentLimitBytes),
-      outputBuffers: new OutputBuffers(),
+      ...this.newMemory(dispatcher),
       budgetFor: options.budgetFor,
       tls: this.tls,
       xdr: options.xdr,
@@ -292,7 +287,7 @@ export class RpcServer {
    * The memory budgets for partly received calls, calls that wait to start, and unread replies.
    * @internal
    */
-  get buffers(): Pick<ServerConnectionOwner<RpcConnection>, "unfinished" | "inFlight" | "unread"> {
+  get buffers(): SharedMemory {
     return this.owner;
   }
 
@@ -304,7 +299,8 @@ export class RpcServer {
     const { unfinished, unread, inFlight } = this.owner;
     this.connections.setLimits(limits.connectionsLimit, limits.guestsLimit);
     unfinished.setLimit(Math.min(limits.unfinishedLimitBytes, this.limits.unfinishedLimitBytes));
-    unread.setLimit(Math.min(limits.allUnsentLimitBytes, this.limits.allUnsentLimitBytes));
+    const unsentBytes = Math.min(limits.allUnsentLimitBytes, this.limits.allUnsentLimitBytes);
+    unread.setLimits(unsentBytes, limits.unsentCeilingBytes - unsentBytes);
     inFlight.readAheadLimitBytes = limits.allWaitingLimitBytes / 4;
     const excessBytes = inFlight.waitingBytes - limits.allWaitingLimitBytes;
     if (excessBytes > 0) this.connections.freeWaitingCalls(excessBytes);
@@ -440,6 +436,23 @@ export class RpcServer {
     return this.closing;
   }
 
+  private newMemory({ queue }: Dispatcher): SharedMemory {
+    const { limits, options } = this;
+    const inFlight = new InFlightMemory(limits, () => this.updateReading());
+    const uploads =
+      options.budgetFor === undefined
+        ? new UploadRoom(limits, queue === undefined, () => inFlight.usedBytes)
+        : undefined;
+    if (queue !== undefined && uploads !== undefined) queue.isInputArriving = () => uploads.takeProgress();
+    return {
+      inFlight,
+      uploads,
+      unfinished: new UnfinishedRecords(limits.unfinishedLimitBytes),
+      unread: new UnreadReplies(limits, options.limits?.allUnsentLimitBytes === undefined),
+      outputBuffers: new OutputBuffers(),
+    };
+  }
+
   private async shutDown(): Promise<void> {
     for (const listener of this.listeners) listener.close();
     this.listeners.clear();
@@ -519,6 +532,8 @@ export class RpcServer {
     if (stall !== undefined) for (const connection of this.connections) connection.postponeTimeouts(stall);
     for (const connection of this.connections) contain(() => connection.sweep(nowMs), connection.fail);
     this.connections.sweep(nowMs);
+    // Many small calls can have held the room for uploads.
+    this.owner.uploads?.grant();
     for (const listener of this.udpListeners) listener.sweep(nowMs);
   }
 }

@@ -87,6 +87,10 @@ export class UdpCall implements CallOrigin, CallKey {
     return this.awaited > 0;
   }
 
+  mayStart(): boolean {
+    return true;
+  }
+
   room(): Promise<void> {
     return Promise.resolve();
   }

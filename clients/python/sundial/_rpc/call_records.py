@@ -33,6 +33,10 @@ class CallRecords:
         """Returns the size of the input that has not been taken. It is positive inside a record."""
         return len(self._chunk) - self._at + len(self._record) + (MARK_BYTES if self._missing else 0)
 
+    def expected_bytes(self) -> int:
+        """Returns the most that `held_bytes` can reach before the current record is complete."""
+        return (len(self._record) + self._missing if self._is_last else self._limit) + MARK_BYTES
+
     def is_one_record(self, chunk: bytes) -> bool:
         """Whether `chunk`, if it begins a record, is exactly one record of one fragment within the limit."""
         size = len(chunk) - MARK_BYTES

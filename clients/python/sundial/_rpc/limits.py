@@ -22,15 +22,14 @@ class ServerLimits:
     record_bytes: int = 128 << 20
     #: The maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR.
     udp_reply_bytes: int = STOCK_DATAGRAM_BYTES
-    #: The total memory for partly received calls and unsent replies. It is raised to twice `record_bytes`. When it
-    #: is full, eight calls above 64 KiB may finish beyond it, and the others wait. While replies fill it, handlers wait
-    #: for up to ten seconds. Then the replies that did not fit close their connections.
+    #: The memory for calls and replies above 64 KiB. It is raised to twice `record_bytes`. Each kind gets half, but at
+    #: most an eighth of the process's memory limit. Beyond that, such calls wait, except the oldest.
     buffered_bytes: int = 256 << 20
     #: The maximum number of connections. At the limit, a new connection replaces the one that has been idle longest.
     #: It also does so if the process has only 64 file descriptors left.
     connections: int = 4096
     #: A connection is closed if a partly received call or an unsent reply makes no progress for this long. It
-    #: gets at most five seconds while it has a share of full buffers.
+    #: gets at most 15 seconds while others wait for its room.
     stall_timeout: float = 600
     #: How long a stopping server waits for the running handler, and for clients to read their replies.
     stop_timeout: float = 5

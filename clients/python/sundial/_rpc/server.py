@@ -194,7 +194,7 @@ class Server:
                 check_at = now + interval
                 self._tcp.close_stalled(now)
             if self._tcp is not None:
-                self._tcp.answer_queued(now)
+                self._tcp.answer_queued()
 
     def _send_last_replies(self) -> None:
         for sock in self._sources:

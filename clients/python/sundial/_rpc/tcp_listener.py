@@ -9,21 +9,25 @@ import socket
 import time
 
 from .._sockets import format_address, peer_of
-from .buffer_budget import BufferBudget
 from .call_records import LAST_FRAGMENT, MARK, CallRecords
 from .descriptors import is_in_reserve
 from .dispatcher import MARK_BYTES, BadStream, Dispatcher
 from .limits import ClientWarnings, ServerLimits
+from .memory_limit import memory_limit
+from .reply_room import LARGE_REPLY_BYTES, ReplyRoom
+from .upload_room import UploadRoom
 
 # The size of a read. A connection may hold this much without counting towards ServerLimits.buffered_bytes.
 _CHUNK_BYTES = 65536
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 # In seconds.
 _ACCEPT_RETRY_DELAY = 0.05
-# In seconds. It replaces ServerLimits.stall_timeout for a connection that has a share of full buffers.
-_CONTENDED_STALL_TIMEOUT = 5
-# In seconds. The longest wait of a handler for room. It is well below the 25 s after which a C client gives up.
-_HANDLER_WAIT_MAX = 10
+# The first step of a large call's room. Most such calls need no second.
+_FIRST_RESERVATION_BYTES = 1 << 20
+# In seconds. It replaces ServerLimits.stall_timeout for a connection whose room others wait for.
+_CONTENDED_STALL_TIMEOUT = 15
+# In seconds. The selector reports room in a send buffer only when a third of it is free, so the server then tries to send.
+_CHECK_READER_AFTER = 1
 _BUFFERS_FULL = "the server's buffers are full (ServerLimits.buffered_bytes)"
 # The most input that is discarded before a connection is closed.
 _DISCARDED_CHUNKS_MAX = 128
@@ -48,32 +52,32 @@ class TcpListener:
         self.warnings = warnings
         self.connections: set[_Connection] = set()
         self.is_stopping = False
-        self.buffers = BufferBudget(limits)
-        #: The calls whose handlers wait for room, each with the end of its wait, oldest first.
-        self.queued: dict[_Connection, tuple[bytes, float]] = {}
+        # The oldest call and its copy need room beyond these limits.
+        room_bytes = min(max(limits.buffered_bytes // 2, limits.record_bytes), memory_limit() // 8)
+        self.uploads = UploadRoom(room_bytes)
+        self.replies = ReplyRoom(room_bytes)
+        #: The calls that wait for room for their replies, oldest first.
+        self.queued: dict[_Connection, bytes] = {}
         selector.register(sock, selectors.EVENT_READ, self._accept)
 
-    def answer_queued(self, now: float) -> None:
-        """Starts the handlers that have room. For an overdue handler, it drops the replies that did not fit."""
-        while self.queued and not self.is_stopping:
-            connection, (call, deadline) = next(iter(self.queued.items()))
-            if not self.buffers.is_full_of_replies():
-                del self.queued[connection]
-                connection.resume()
-                connection.advance(call)
-            elif now >= deadline:
-                self.buffers.newest_reply().abort(_BUFFERS_FULL)
-            else:
-                return
+    def answer_queued(self) -> None:
+        """Starts the calls whose replies have room."""
+        while self.queued and not self.replies.is_full and not self.is_stopping:
+            connection = next(iter(self.queued))
+            call = self.queued.pop(connection)
+            connection.resume()
+            connection.advance(call)
 
     def close_stalled(self, now: float) -> None:
         """Closes the connections that had made no progress for too long when the selector was last asked, at `now`."""
         timeout = self.limits.stall_timeout
         for connection in [one for one in self.connections if one.held_bytes and not one.is_waiting]:
+            if connection.unsent and now - connection.active_at > _CHECK_READER_AFTER:
+                connection.advance()
             stalled = now - connection.active_at
             if stalled > timeout:
                 connection.abort(f"it made no progress for {timeout} s (ServerLimits.stall_timeout)")
-            elif stalled > _CONTENDED_STALL_TIMEOUT and connection.counted_bytes and self.buffers.is_full():
+            elif stalled > _CONTENDED_STALL_TIMEOUT and connection.is_in_the_way:
                 connection.abort(f"it made no progress for {stalled:.0f} s, and {_BUFFERS_FULL}")
 
     def close_finished(self) -> None:
@@ -88,7 +92,7 @@ class TcpListener:
     def leave_to_parent(self) -> None:
         """Closes a forked child's descriptors of the connections, which stay open in the parent."""
         self.is_stopping = True
-        self.buffers.waiting.clear()
+        self.uploads.waiting.clear()
         self.queued.clear()
         while self.connections:
             self.connections.pop().close_descriptor()
@@ -125,7 +129,7 @@ class TcpListener:
 class _Connection:
     """Answers a client's calls in order. While a reply is unsent, it neither reads nor starts calls."""
 
-    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "counted_bytes", "held_bytes", "unsent")
+    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "held_bytes", "reserved_bytes", "unsent")
 
     def __init__(self, listener: TcpListener, sock: socket.socket, peer: tuple[str, int]) -> None:
         self._listener = listener
@@ -134,14 +138,22 @@ class _Connection:
         self._records = CallRecords(listener.limits.record_bytes)
         self.unsent = _NOTHING
         self.held_bytes = 0
-        self.counted_bytes = 0
+        self.reserved_bytes = 0
         self.active_at = time.monotonic()
         listener.selector.register(sock, selectors.EVENT_READ, self.advance)
 
     @property
     def is_waiting(self) -> bool:
         """Whether the call waits for memory. The socket is then not in the selector, and TCP holds back the data."""
-        return self in self._listener.buffers.waiting or self in self._listener.queued
+        return self in self._listener.uploads.waiting or self in self._listener.queued
+
+    @property
+    def is_in_the_way(self) -> bool:
+        """Whether other connections wait for room that this one holds."""
+        listener = self._listener
+        if self.unsent:
+            return listener.replies.is_held_by(self) and listener.replies.is_full and bool(listener.queued)
+        return self.reserved_bytes > 0 and bool(listener.uploads.waiting)
 
     def resume(self) -> None:
         self.active_at = time.monotonic()
@@ -159,7 +171,8 @@ class _Connection:
         if not self.is_waiting:
             listener.selector.unregister(self._socket)
         listener.queued.pop(self, None)
-        listener.buffers.release(self)
+        listener.uploads.release(self)
+        listener.replies.release(self)
         self.unsent = _NOTHING
         # The selector may already have reported this socket, and `advance` needs a valid size for its read.
         self.held_bytes = 0
@@ -182,14 +195,13 @@ class _Connection:
             elif self.unsent:
                 self._send_rest()
                 self._answer_buffered_calls()
-            elif not (chunk := self._socket.recv((self.counted_bytes or _CHUNK_BYTES) - self.held_bytes)):
+            elif not (chunk := self._socket.recv(_CHUNK_BYTES if self.reserved_bytes else _CHUNK_BYTES - self.held_bytes)):
                 self.close()
             elif not self.held_bytes and self._records.is_one_record(chunk):
                 # Nearly every read is exactly one call, which needs no buffering.
                 self._answer_or_queue(chunk[MARK_BYTES:])
             else:
-                self._records.feed(chunk)
-                self._answer_buffered_calls()
+                self._receive(chunk)
         except BlockingIOError:
             return
         except OSError:
@@ -198,18 +210,33 @@ class _Connection:
             self.abort(error)
         self.active_at = time.monotonic()
 
-    def _answer_buffered_calls(self) -> None:
-        while not self.unsent and not self._listener.is_stopping and (call := self._records.take()) is not None:
-            if not self._answer_or_queue(call):
+    def _receive(self, chunk: bytes) -> None:
+        """Takes a chunk. Of a large call, it also takes all else that has arrived, before another handler can run."""
+        while chunk:
+            self._records.feed(chunk)
+            if self._answer_buffered_calls() or not self.reserved_bytes or self.is_waiting:
                 return
+            self.active_at = time.monotonic()
+            chunk = self._socket.recv(_CHUNK_BYTES)
+        self.close()
+
+    def _answer_buffered_calls(self) -> bool:
+        """Returns whether a call was complete."""
+        had_call = False
+        while not self.unsent and not self._listener.is_stopping and (call := self._records.take()) is not None:
+            had_call = True
+            if not self._answer_or_queue(call):
+                return True
         self._count_memory()
+        return had_call
 
     def _answer_or_queue(self, call: bytes) -> bool:
-        """Returns False if the call was queued. It then keeps its share of the buffers."""
+        """Returns False if the call was queued. It then keeps its room."""
         listener = self._listener
-        if listener.queued or listener.buffers.is_full_of_replies():
-            listener.queued[self] = (call, time.monotonic() + _HANDLER_WAIT_MAX)
+        if (listener.queued or listener.replies.is_full) and listener.replies.may_have_large_reply(call):
+            listener.queued[self] = call
             listener.selector.unregister(self._socket)
+            listener.uploads.complete(self, len(call))
             return False
         self._answer(call)
         return True
@@ -217,10 +244,15 @@ class _Connection:
     def _answer(self, call: bytes) -> None:
         listener = self._listener
         reply = listener.dispatcher.dispatch(call, "tcp", self._peer, listener.limits.record_bytes)
+        if self.reserved_bytes:
+            listener.uploads.release(self)
         if reply is not None:
             self._send(reply)
-        if self.counted_bytes and not self.unsent:
-            listener.buffers.release(self)
+            if len(reply) > LARGE_REPLY_BYTES:
+                listener.replies.note_large_reply(call)
+                if self.unsent:
+                    # The view keeps the whole reply in memory.
+                    listener.replies.hold(self, len(reply))
 
     def _send(self, reply: bytearray) -> None:
         size = len(reply)
@@ -238,20 +270,15 @@ class _Connection:
         self.unsent = self.unsent[self._socket.send(self.unsent) :]
         if not self.unsent:
             self.unsent = _NOTHING
-            self._listener.buffers.release(self)
+            self._listener.replies.release(self)
             self._listener.selector.modify(self._socket, selectors.EVENT_READ, self.advance)
 
     def _count_memory(self) -> None:
-        """Counts the unsent reply, or else reserves room for the next read."""
-        buffers = self._listener.buffers
-        self.held_bytes = self._records.held_bytes()
-        if self.unsent:
-            # The view keeps the whole reply in memory.
-            self.held_bytes += memoryview(self.unsent.obj).nbytes
-        if self.held_bytes < _CHUNK_BYTES:
-            if self.counted_bytes:
-                buffers.release(self)
-        elif self.unsent:
-            buffers.hold_reply(self, self.held_bytes)
-        elif not buffers.reserve(self, self.held_bytes + _CHUNK_BYTES):
+        """Reserves more room if a large call has filled its own."""
+        held = self._records.held_bytes()
+        self.held_bytes = held + len(self.unsent)
+        if self.unsent or held < max(self.reserved_bytes, _CHUNK_BYTES):
+            return
+        wanted = max(2 * held, _FIRST_RESERVATION_BYTES)
+        if not self._listener.uploads.reserve(self, min(wanted, max(held + 1, self._records.expected_bytes()))):
             self._listener.selector.unregister(self._socket)

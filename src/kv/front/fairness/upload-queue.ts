@@ -180,6 +180,10 @@ class QueuedUpload implements Upload {
     return this.state === "running";
   }
 
+  get reservedBytes(): number {
+    return this.isRunning ? this.bytes : 0;
+  }
+
   mayContinue(receivedBytes: number): boolean {
     const hasNewData = receivedBytes > this.receivedBytes;
     this.receivedBytes = receivedBytes;

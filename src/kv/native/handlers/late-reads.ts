@@ -81,6 +81,7 @@ export class LateReads {
     let call: ColdCall | undefined;
     return new LateResult<Result | BusyAnswer>(() => {
       try {
+        if (call?.hasEnded) call = undefined;
         return call === undefined ? this.parts.cold.attempt(read) : this.repeat(call, read);
       } catch (error) {
         if (!(error instanceof RecordsNeeded)) throw error;

@@ -17,7 +17,7 @@ import type { LateReads } from "./late-reads.ts";
 export interface SnapshotAnswerParts extends AnswerHeaderParts {
   readonly machine: Pick<StateMachine, "revision">;
   readonly late: LateReads;
-  readonly snapshots: Pick<ClientSnapshots, "openNow" | "seek" | "read" | "history">;
+  readonly snapshots: Pick<ClientSnapshots, "openNow" | "seek" | "read" | "history" | "isOpen">;
 }
 
 const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
@@ -52,8 +52,15 @@ export function snapshotAnswers(
       return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
     },
     snapshotRead: (args, context) => {
+      // The last piece closes the snapshot, so it cannot be read again if its response has to wait for room.
+      let last: KvSnapshotReadRes | undefined;
+      const piece = (from: KvSnapshotReadArgs): KvSnapshotReadRes => {
+        const response = last ?? read(from);
+        if (!snapshots.isOpen(from.id)) last = response;
+        return response;
+      };
       const answer = (from: KvSnapshotReadArgs): LateResult<KvSnapshotReadRes> =>
-        parts.late.answer(context, () => read(from), BACKGROUND);
+        parts.late.answer(context, () => piece(from), BACKGROUND);
       return snapshots.seek(args)?.then(answer) ?? answer(args);
     },
   };

@@ -1,4 +1,5 @@
 import { EncodedResult } from "../../../oncrpc/late-result.ts";
+import { LARGE_REPLY_BYTES } from "../../../oncrpc/policy.ts";
 import { encodeXdr } from "../../../xdr/index.ts";
 import type { WatcherSlots } from "../../front/watcher-slots.ts";
 import {
@@ -248,12 +249,19 @@ function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: num
 
 /** Caches encoded watch results, so that a result that many watchers share is encoded only once. */
 const encoded = new WeakMap<Found, Uint8Array>();
+/** The one large result in that cache. Responses that wait for room must not keep theirs. */
+let largeFound: WeakRef<Found> | undefined;
 
 function encodedOnce(parts: WatchAnswerParts, flags: number, found: Found): Uint8Array {
   const known = encoded.get(found);
   if (known !== undefined) return known;
   const result = watchResult(parts.machine.store, parts.limits.rangeBytes, flags, found);
   const bytes = encodeXdr(kvWatchResCodec, { header: answerHeader(parts), result });
+  if (bytes.length > LARGE_REPLY_BYTES) {
+    const previous = largeFound?.deref();
+    if (previous !== undefined) encoded.delete(previous);
+    largeFound = new WeakRef(found);
+  }
   encoded.set(found, bytes);
   return bytes;
 }

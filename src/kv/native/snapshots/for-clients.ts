@@ -174,6 +174,10 @@ export class ClientSnapshots {
     return { sessions: [], records };
   }
 
+  isOpen(id: number): boolean {
+    return this.open.use(id, id) !== undefined;
+  }
+
   private shortage(): NoSnapshot | undefined {
     const count = this.open.size + this.opening;
     if (count >= OPEN_SNAPSHOTS_MAX) return TOO_MANY;

@@ -59,6 +59,19 @@ const BUILDERS: Record<Language, (directory: string) => Promise<string[]>> = {
 
 const commands: Partial<Record<Language, Promise<string[]>>> = {};
 
+let client: string | undefined;
+
+/** Returns the path of the program from client.c, which is built on first use. */
+export function stockClient(): string {
+  if (client === undefined) {
+    const directory = scratchDirectory();
+    const generated = rpcgen(IDL, directory);
+    const objects = compileGenerated([generated.xdr, generated.client], directory);
+    client = compileProgram(join(ROOT, FOLDER, "client.c"), objects, directory);
+  }
+  return client;
+}
+
 /** Returns the command that runs a language's program, which is built on first use. */
 export function commandOf(language: Language): Promise<string[]> {
   commands[language] ??= BUILDERS[language](scratchDirectory());

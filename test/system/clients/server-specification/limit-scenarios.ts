@@ -9,8 +9,10 @@ import { MemoryCgroup } from "../../../support/memory-cgroup.ts";
 import { record } from "../../../support/raw-peer.ts";
 import { withRpcbindProgram } from "../../../support/rpcbind-programs.ts";
 import { until } from "../../../support/until.ts";
+import { IS_ALL } from "../../../support/variants.ts";
 import { SPEC, SPEC_OPEN, SPEC_SIZE, SPEC_ZEROS } from "./gen/spec.ts";
-import type { Scenarios } from "./scenario.ts";
+import { BUSY_SERVER, LOADS, peakMib } from "./loads.ts";
+import type { Scenario, Scenarios } from "./scenario.ts";
 import {
   accepted,
   call,
@@ -70,6 +72,18 @@ async function registeredTransports(): Promise<string[]> {
     .sort();
 }
 
+/** A server that runs a handler after each read of 64 KiB is overtaken about a thousand times. */
+const OVERTAKING_CALLS_MAX = 150;
+
+function loadScenario(name: string): Scenario {
+  return async (serve, language) => {
+    const server = await serve({}, new MemoryCgroup(512 * MIB).wrap([]));
+    const { overtakingCalls } = await LOADS[name]!(server, IS_ALL ? 1 : 1 / 4);
+    if (name === BUSY_SERVER) assert.ok(overtakingCalls < OVERTAKING_CALLS_MAX, `${overtakingCalls} calls`);
+    console.log(`${name}, ${language}: at most ${peakMib(server)} MiB resident`);
+  };
+}
+
 export const LIMIT_SCENARIOS: Scenarios = {
   async "Size of a call"(serve) {
     const server = await serve({ record: MIB });
@@ -90,11 +104,11 @@ export const LIMIT_SCENARIOS: Scenarios = {
     else assert.is((await stream.exchange(large)).length, MIB + REPLY_BYTES);
   },
 
-  async "Many large calls"(serve) {
+  async "Large messages: many calls"(serve) {
     await uploadAtOnce(await serve({ record: 4 * MIB, buffered: 8 * MIB }), 8, 4 * MIB - CALL_BYTES);
   },
 
-  async "A slow call"(serve) {
+  async "Large messages: a slow call"(serve) {
     const server = await serve({ record: 16 * MIB, buffered: 32 * MIB });
     const slow = await server.connect();
     const burst = await server.connectMany(80);
@@ -118,9 +132,9 @@ export const LIMIT_SCENARIOS: Scenarios = {
     await expectFirstReply(slow, success(15 * MIB));
   },
 
-  async "Many large replies"(serve, language) {
+  async "Large messages: many replies"(serve) {
     const bytes = 8 * MIB;
-    const server = await serve(language === "typescript" ? {} : { record: bytes + MIB, buffered: 1 });
+    const server = await serve({ record: bytes + MIB, buffered: 2 * (bytes + MIB) });
     const clients = await server.connectMany(6);
     await server.hold();
     for (const client of clients) send(client, call(SPEC_ZEROS, words(bytes)));
@@ -129,13 +143,16 @@ export const LIMIT_SCENARIOS: Scenarios = {
     for (const client of clients) assert.is((await client.receive(1))[0]!.length, bytes + REPLY_BYTES);
   },
 
-  async Memory(serve, language) {
+  async "Large messages: in 512 MiB, 300 calls of 1 MiB"(serve, language) {
     const group = new MemoryCgroup(512 * MIB);
     const server = await serve({}, group.wrap([]));
     await uploadAtOnce(server, 300, MIB);
-    const peakKib = /^VmHWM:\s*(\d+)/m.exec(readFileSync(`/proc/${server.program.pid}/status`, "utf8"))![1];
-    console.log(`${language}: at most ${Math.round(Number(peakKib) / 1024)} MiB resident`);
+    console.log(`${language}: at most ${peakMib(server)} MiB resident`);
   },
+
+  ...Object.fromEntries(
+    Object.keys(LOADS).map((name) => [`Large messages: in 512 MiB, ${name}`, loadScenario(name)]),
+  ),
 
   async "Stalled clients"(serve) {
     const server = await serve({ stallMs: 200 });
@@ -149,27 +166,40 @@ export const LIMIT_SCENARIOS: Scenarios = {
     await ping(idle);
   },
 
-  async "Stalled clients in full buffers"(serve, language) {
+  async "Stalled clients: uploads wait"(serve) {
     const server = await serve({ record: 4 * MIB, buffered: 8 * MIB });
-    for (const stalled of await server.connectMany(3)) stalled.send(record(upload(3 * MIB)).subarray(0, -4));
+    const stalled = await server.connectMany(3);
+    for (const client of stalled) client.send(record(upload(3 * MIB)).subarray(0, -4));
     await server.untilReadingStops();
-    const client = await server.connect();
-    await eventually("a call is served although the buffers were full", async () => {
-      await expectReply(client, upload(100_000), success(100_000));
-      return language === "typescript" || server.program.stderr().includes("buffers are full") || undefined;
-    });
+    await expectReply(await server.connect(), upload(100_000), success(100_000));
+    assert.not.match(server.program.stderr(), "buffers are full");
+    const waiting = await server.connect();
+    waiting.send(record(upload(4 * MIB - CALL_BYTES)));
+    await server.logs(/no progress.*buffers are full/);
+    for (const client of stalled) client.destroy();
+    await expectFirstReply(waiting, success(4 * MIB - CALL_BYTES));
   },
 
-  async "Unread replies"(serve) {
+  async "Stalled clients: replies wait"(serve) {
     const server = await serve({ record: HUGE_BYTES + MIB, buffered: 2 * (HUGE_BYTES + MIB) });
-    await leaveReplyUnread(server);
-    for (const client of await server.bothTransports()) await ping(client);
-    await leaveReplyUnread(server);
-    send(await server.connect(false), call(SPEC_ZEROS, words(HUGE_BYTES)));
-    await server.untilReadingStops();
-    await ping(await server.connect());
-    await server.logs(/buffers are full|allUnsentLimitBytes/);
-    await ping(await server.connect());
+    const slow = await server.connect(false);
+    send(slow, call(SPEC_ZEROS, words(HUGE_BYTES)));
+    await until(() => slow.socket.bytesRead > 0, "the reply begins");
+    const trickle = setInterval(() => slow.socket.read(), 100);
+    try {
+      await leaveReplyUnread(server);
+      const waiting = await server.connect();
+      send(waiting, call(SPEC_ZEROS, words(HUGE_BYTES)));
+      await server.untilReadingStops();
+      for (const client of await server.bothTransports()) await ping(client);
+      assert.is(waiting.socket.bytesRead, 0);
+      assert.is((await waiting.receive(1))[0]!.length, HUGE_BYTES + REPLY_BYTES);
+      await server.logs(/no progress.*buffers are full/);
+    } finally {
+      clearInterval(trickle);
+    }
+    slow.socket.resume();
+    assert.is((await slow.receive(1))[0]!.length, HUGE_BYTES + REPLY_BYTES);
   },
 
   async "Idle connections"(serve) {

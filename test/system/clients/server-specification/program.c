@@ -77,6 +77,13 @@ u_char *spec_negate_1_svc(unsigned *number, UNUSED struct svc_req *request)
     return &result;
 }
 
+void *spec_nap_1_svc(unsigned *ms, UNUSED struct svc_req *request)
+{
+    usleep(1000 * *ms);
+    counter += 1;
+    return &counter;
+}
+
 static unsigned serve_on(SVCXPRT *transport)
 {
     struct sockaddr_in address;

@@ -67,6 +67,12 @@ func (h *handlers) Post(ctx context.Context, amount uint32) error {
 	return nil
 }
 
+func (h *handlers) Nap(_ context.Context, ms uint32) error {
+	time.Sleep(time.Duration(ms) * time.Millisecond)
+	h.counter++
+	return nil
+}
+
 func (*handlers) Open(_ context.Context, count uint32) error {
 	for range count {
 		file, err := os.Open(os.DevNull)

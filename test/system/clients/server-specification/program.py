@@ -23,6 +23,10 @@ class Counter:
         request.no_reply()
         self.value += amount
 
+    def nap(self, ms: int, request: oncrpc.Request) -> None:
+        time.sleep(ms / 1000)
+        self.value += 1
+
     def hold(self, path: str, request: oncrpc.Request) -> int:
         print("holding", flush=True)
         while not os.path.exists(path):
@@ -62,6 +66,7 @@ def serve(options: dict[str, int]) -> None:
         hold=counter.hold,
         add=counter.add,
         post=counter.post,
+        nap=counter.nap,
         open=open_files,
         tree=lambda tree, request: tree,
         color=lambda color, request: color,

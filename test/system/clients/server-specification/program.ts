@@ -51,6 +51,10 @@ const service = specV1Service({
   tree: (tree) => tree,
   color: (color) => color,
   negate: (number) => -number,
+  nap(ms) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    counter += 1;
+  },
 });
 
 async function serve(args: readonly string[]): Promise<void> {
@@ -64,7 +68,7 @@ async function serve(args: readonly string[]): Promise<void> {
     limits: {
       recordLimitBytes: given.record,
       unfinishedLimitBytes: given.buffered,
-      allUnsentLimitBytes: given.buffered,
+      allUnsentLimitBytes: given.buffered && given.buffered / 2,
       connectionsLimit: given.connections,
       recordTimeoutMs: given.stallMs,
       writeTimeoutMs: given.stallMs,

@@ -1,5 +1,5 @@
 // test-limit-ms: 400000
-// test-budget-s: 40
+// test-budget-s: 70
 /** Runs the scenario of each row in docs/reference/rpc-servers.md against the servers of all languages. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,7 +21,9 @@ const LACK =
   enterRpcbindNamespaces([...MISSING_RPCBIND, ...missingCPackages()]) ?? lackOfPython() ?? lackOfGo();
 const SCENARIOS: Scenarios = { ...CALL_SCENARIOS, ...LIMIT_SCENARIOS };
 /** These scenarios need the machine's memory, the network or rpcbind for themselves. */
-const ONE_AT_A_TIME = ["Memory", "Idle connections", "File descriptors"];
+const ONE_AT_A_TIME = /in 512 MiB|Idle connections|File descriptors/;
+/** libtirpc reads one call at a time, so these take it too long. */
+const NOT_IN_C = /a slow call|silent uploader/;
 
 const page = readFileSync(join(ROOT, "docs/reference/rpc-servers.md"), "utf8");
 const rows = [...page.matchAll(/^\| \*\*(.+?)\*\* \|.*\| (.+) \|$/gm)].map(([, topic, libtirpc]) => ({
@@ -47,20 +49,25 @@ async function play(scenario: Scenario, language: Language): Promise<void> {
   }
 }
 
+function topicOf(name: string): string {
+  return name.split(":")[0]!;
+}
+
 test("the specification's rows and the scenarios correspond", () => {
   assert.equal(
     rows.map(({ topic }) => topic),
-    Object.keys(SCENARIOS),
+    [...new Set(Object.keys(SCENARIOS).map(topicOf))],
   );
 });
 
-for (const { topic, holdsInC } of rows) {
+for (const [name, scenario] of Object.entries(SCENARIOS)) {
   const languages: Language[] = ["typescript", "python", "go"];
-  if (holdsInC) languages.push("c");
-  const lack = LACK ?? (topic === "Memory" ? lackOfMemoryCgroup() : undefined);
-  for (const group of ONE_AT_A_TIME.includes(topic) ? languages.map((one) => [one]) : [languages])
-    testThatNeeds(lack, `${topic}: ${group.join(", ")}`, async () => {
-      const plays = group.map((language) => play(SCENARIOS[topic]!, language));
+  const holdsInC = rows.some(({ topic, holdsInC }) => holdsInC && topic === topicOf(name));
+  if (holdsInC && !NOT_IN_C.test(name)) languages.push("c");
+  const lack = LACK ?? (name.includes("in 512 MiB") ? lackOfMemoryCgroup() : undefined);
+  for (const group of ONE_AT_A_TIME.test(name) ? languages.map((one) => [one]) : [languages])
+    testThatNeeds(lack, `${name}: ${group.join(", ")}`, async () => {
+      const plays = group.map((language) => play(scenario, language));
       await Promise.all(plays).finally(() => Promise.allSettled(plays));
     });
 }

@@ -24,5 +24,7 @@ program SPEC {
         color SPEC_COLOR(color) = 9;
         /* Returns the negated argument, which does not fit the type. */
         unsigned char SPEC_NEGATE(unsigned) = 10;
+        /* Blocks the server for so many milliseconds, and adds 1 to the counter. */
+        void SPEC_NAP(unsigned) = 11;
     } = 1;
 } = 0x20000e60;
