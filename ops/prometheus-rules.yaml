@@ -146,6 +146,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.resource }}"
           action: "Run kv_client status for instructions."
+      - alert: SundialWritesWait
+        expr: rate(sundial_write_wait_seconds_total[5m]) > 0.1
+        for: 10m
+        labels: { severity: look }
+        annotations:
+          summary: "Writes at {{ $labels.instance }} wait for {{ $labels.cause }} {{ $value | humanizePercentage }} of the time"
+          action: "Run kv_client status for instructions."
       - alert: SundialDiskSoonFull
         expr: predict_linear(sundial_disk_free_bytes[6h], 24 * 3600) < 0
         for: 30m

@@ -76,7 +76,11 @@ export const PHASES: readonly Phase[] = [
   reads("gets", { concurrency: 16 }),
   reads("large-gets", { calls: LARGE_VALUES }),
   reads("transactions", { concurrency: 4 }),
+  { ...reads("range-burst", { calls: 1 }), isOnlyForSundial: true },
+  { ...reads("crowded-watch", { calls: 1 }), isOnlyForSundial: true },
   { name: "compaction", prepare: async (run, leader) => () => compact(run, leader) },
+  // Its old versions would be counted in the compaction.
+  { ...reads("put-burst", { calls: 1 }), isOnlyForSundial: true },
 ];
 
 async function prepareIdle({ cluster, settleMs, durationMs }: Run): Promise<() => Promise<Outcome>> {
@@ -127,6 +131,7 @@ function describeReads(result: LargeResult, concurrency: number): string {
   if (concurrency > 1) parts.push(`${formatNumber(completed / seconds)} a second`);
   else if (completed > 1) parts.push(`${formatNumber((1_000 * seconds) / completed)} ms each`);
   if (bytes > 0) parts.push(`${formatNumber(bytes / MIB / seconds)} MiB/s`);
+  if (result.remark) parts.push(result.remark);
   if (!isFinished) parts.push("did not finish");
   if (failed > 0) parts.push(`${failed} FAILED (${lastError})`);
   return parts.join(", ");

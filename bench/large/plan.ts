@@ -29,6 +29,9 @@ export type ReadKind =
   | "gets"
   | "large-gets"
   | "transactions"
+  | "range-burst"
+  | "put-burst"
+  | "crowded-watch"
   | "backup";
 
 export interface LargeJob extends LoadedStore {
@@ -50,4 +53,6 @@ export interface LargeResult {
   readonly bytes: number;
   readonly seconds: number;
   readonly isFinished: boolean;
+  /** What else the job has measured. */
+  readonly remark?: string;
 }

@@ -22,18 +22,21 @@ const LOAD_CONCURRENCY = 8;
 const MISSED_SHARE = 0.03;
 /** The longest that the client allows, because a retry would repeat a slow read. */
 const TIMEOUT_MS = 240_000;
+const BURST_RANGES = 100;
+const BURST_PUTS = 50_000;
+const CROWD_READERS = 12;
+const CHANGE_INTERVAL_MS = 10;
+const WATCH_BEHIND_MS = 5_000;
 
 const job: LargeJob = JSON.parse(process.argv[3]!);
-const kv = new KvClient({
-  servers: [process.argv[2]!],
-  discoverMembers: false,
-  timeoutMs: TIMEOUT_MS,
-  tryTimeoutMs: TIMEOUT_MS,
-});
+const servers = [process.argv[2]!];
+const connect = (): KvClient =>
+  new KvClient({ servers, discoverMembers: false, timeoutMs: TIMEOUT_MS, tryTimeoutMs: TIMEOUT_MS });
+const kv = connect();
 const value = Buffer.alloc(job.valueBytes, "v");
 const largeValue = Buffer.alloc(MIB, "v");
 const ranges = job.keys / RANGE_KEYS;
-const progress = { completed: 0, failed: 0, lastError: "", bytes: 0 };
+const progress = { completed: 0, failed: 0, lastError: "", bytes: 0, remark: "" };
 
 /** Returns the key that the load writes at this position. */
 function keyAt(position: number): string {
@@ -94,6 +97,37 @@ async function receivePages<Page>(
   if (count < leastItems) throw new Error(`received ${count} values instead of ${leastItems}`);
 }
 
+/** Sends all calls at once, while another client holds a lock with the default TTL. */
+async function burstBesideLock(count: number, call: (number: number) => Promise<unknown>): Promise<void> {
+  const lock = await new KvClient({ servers }).lock("burst");
+  progress.remark = "the lock was kept";
+  lock.signal.addEventListener("abort", () => {
+    progress.remark = "THE LOCK WAS LOST";
+  });
+  await Promise.all(Array.from({ length: count }, (_, number) => call(number)));
+  if (lock.signal.aborted) throw new Error("another client has lost its lock");
+}
+
+/** Measures how long a watch takes to catch up, while other clients read ranges. */
+async function crowdedWatch(): Promise<void> {
+  let isOver = false;
+  const read = async (reader: KvClient): Promise<void> => {
+    while (!isOver) await reader.range({ prefix: randomPrefix() }).catch(() => {});
+  };
+  for (let reader = 0; reader < CROWD_READERS; reader++) void read(connect());
+  const from = (await kv.put("crowd", "")).revision + 1;
+  let latest = from;
+  const changing = setInterval(async () => {
+    latest = Math.max(latest, (await kv.put(`events/${randomInt(RANGE_KEYS)}`, value)).revision);
+  }, CHANGE_INTERVAL_MS);
+  await pause(WATCH_BEHIND_MS);
+  const beganMs = performance.now();
+  for await (const { modRevision } of connect().watch({ prefix: "events/", from })) if (modRevision >= latest) break;
+  progress.remark = `the watch caught up in ${Math.round(performance.now() - beganMs)} ms`;
+  isOver = true;
+  clearInterval(changing);
+}
+
 const CALLS: Record<LargeJob["kind"], (number: number) => Promise<void>> = {
   load,
   ranges: () => receivePages(kv.pages({ prefix: randomPrefix() }), (page) => page.pairs, RANGE_KEYS),
@@ -134,6 +168,13 @@ const CALLS: Record<LargeJob["kind"], (number: number) => Promise<void>> = {
       .commit();
     if (branch !== 0) throw new Error("a comparison has failed");
   },
+  "range-burst": () =>
+    burstBesideLock(BURST_RANGES, async () => {
+      const { results } = await kv.txn().range({ prefix: randomPrefix() }).commit();
+      for (const pair of results[0].pairs) receive(pair.value);
+    }),
+  "put-burst": () => burstBesideLock(BURST_PUTS, () => kv.put(keyAt(randomInt(job.keys)), value, { ifExists: true })),
+  "crowded-watch": crowdedWatch,
   async backup() {
     for await (const chunk of await kv.snapshot()) progress.bytes += chunk.length;
   },

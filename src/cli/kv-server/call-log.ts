@@ -1,5 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { Guard } from "../../kv/front/guard.ts";
+import { WRITE_WAITS } from "../../kv/protocol/write-waits.ts";
 import type { SlowCall } from "../../kv/front/monitor/slow-calls.ts";
 import { KvStatus } from "../../kv/gen/kv.ts";
 import type { Touched } from "../../kv/protocol/procedure-row.ts";
@@ -33,17 +34,18 @@ function calledText(name: KvName, { reads = [], writes = [] }: Touched): string 
 }
 
 /** Formats the log line for a slow call, with a breakdown of where its time went. */
-export function describeSlowCall({ name, touched, peer, outcome, ms, spent, others }: SlowCall): string {
+export function describeSlowCall({ name, touched, peer, outcome, ms, spent, held, others }: SlowCall): string {
   const { disk, busy, leaderless } = spent;
-  const rest = Math.max(0, ms - disk - busy - leaderless);
-  const parts = [
+  const known = [
     [disk, "this server's disk"],
     [busy, "other work here"],
     [leaderless, "no leader"],
-    [rest, "elsewhere (other servers, the network, a busy machine)"],
+    ...held.map(([cause, heldMs]) => [heldMs, `waiting for ${WRITE_WAITS[cause].title}`] as const),
   ] as const;
+  const knownMs = known.reduce((sum, [part]) => sum + part, 0);
+  const parts = [...known, [ms - knownMs, "elsewhere (other servers, the network, a busy machine)"] as const];
   const shares = parts.filter(([part]) => part >= 1).map(([part, what]) => `${Math.round(part)} ms ${what}`);
-  const overlap = disk + busy + leaderless - ms >= 1 ? " (these times overlap)" : "";
+  const overlap = knownMs - ms >= 1 ? " (these times overlap)" : "";
   const end = typeof outcome === "number" ? STATUS_NAMES.get(outcome) : outcome;
   const more =
     others === 0 ? "" : `; ${others} other${others === 1 ? " was" : "s were"} slow since the last such line`;

@@ -217,6 +217,8 @@ assertPolicy(CERTIFICATE_CHECK_MS < CERTIFICATE_IN_USE_MS, "an open connection's
 export const SLOW_CALL_MS = 100;
 /** The shortest wait that is recorded. Shorter waits cannot make a call slow. */
 export const NOTED_WAIT_MS = 5;
+/** A full load makes writes queue for less than this. See `WriteWait.isOrdinary`. */
+export const ORDINARY_WAIT_MS = 1_000;
 /** The pause between two polls of all members for the status page. */
 export const CLUSTER_POLL_MS = 5_000;
 /** The timeout of such a poll on a fast network. */

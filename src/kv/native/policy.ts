@@ -34,6 +34,10 @@ export const COMMIT_SAVE_IDLE_MS = 100;
 export const LEADER_PAUSE_MS = 500;
 /** The leader may always have this many bytes of entries that are not applied yet. */
 export const PROPOSAL_WINDOW_MIN_BYTES: number = 512 << 10;
+/** The same for the records that those entries may read from the disk. */
+export const PROPOSAL_WINDOW_MIN_READS = 256;
+/** The most such records. Entries that were applied quickly say nothing about the next, whose records may be cold. */
+export const PROPOSAL_WINDOW_MAX_READS = 2_000;
 /**
  * The period for measuring throughput. The limit on unapplied bytes is what was applied in this period and the previous
  * one.
@@ -411,9 +415,10 @@ export const COLD_SCAN_RECORDS = 1_001;
 export const COLD_BATCH_RECORDS = 64;
 /** A read of at most this many records is quick, so it relies on the page cache instead of keeping copies. */
 export const COLD_UNCOPIED_RECORDS = 4;
-/** How many reads may keep copies at once: those of all clients, and those of one connection. */
-export const COLD_BULK_READS = 4;
-export const COLD_BULK_READS_EACH = 2;
+/** The memory for the copies of clients' large reads, each of which takes a round's. One connection can use half. */
+export const COLD_LARGE_READS_BYTES: number = 4 * COLD_ROUND_BYTES;
+/** A read with fewer bytes of copies is small. Small reads share the memory of one more round, by their sizes. */
+export const COLD_SMALL_READ_BYTES: number = COLD_ROUND_BYTES / 8;
 /** How many calls of one connection load records at once. */
 export const COLD_CALLS_EACH = 8;
 /** How many calls may wait for the disk. A volume with 3,000 reads a second serves them within the request timeout. */
@@ -421,7 +426,6 @@ export const COLD_CALLS_MAX = 4_096;
 /** How long loaded records are kept for a connection that cannot take its response. */
 export const COLD_UNCLAIMED_MS = 250;
 
-assertPolicy(COLD_BULK_READS_EACH < COLD_BULK_READS, "one connection cannot delay the ranges of all others");
 
 // Snapshots
 

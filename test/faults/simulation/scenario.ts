@@ -24,6 +24,8 @@ export interface Scenario {
   readonly pauseMs: number;
   /** How long faults go on. */
   readonly stormMs: number;
+  /** Whether the run ends with a burst of cold writes beside a lock holder, in a cluster of its own. */
+  readonly hasColdBurst?: boolean;
   /** The work after which the faults end, even if `stormMs` has not passed. */
   readonly stormBudget: Work;
   readonly faults: readonly FaultName[];
@@ -104,6 +106,7 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
     diskMs: dice.pick([0.1, 1, 8]),
     checkpointMs: dice.pick([0.1, 5, 100]),
     fillsDisks: false,
+    hasColdBurst: new Dice(seed, "bursts").oneIn(limits.isCold ? 4 : 64),
   };
   const given = Object.fromEntries(Object.entries(limits).filter(([, limit]) => limit !== undefined));
   const isExtreme = limits.isExtreme ?? new Dice(seed, "extreme").oneIn(16);

@@ -26,6 +26,7 @@ import { RuleWitness } from "./rule-witness.ts";
 import type { SeedReport } from "./run-seed.ts";
 import type { Scenario } from "./scenario.ts";
 import { Sightings } from "./sightings.ts";
+import { drawBurst, runColdBurst } from "./cold-burst.ts";
 import { Storm } from "./storm.ts";
 import type { Trace } from "./trace.ts";
 import { Turnover } from "./turnover.ts";
@@ -121,6 +122,7 @@ export class Simulation {
     if (workload instanceof Workload) this.judgeHistories(workload);
     this.judgeServers();
     if (scenario.fillsDisks) await this.checkReserve();
+    if (scenario.hasColdBurst) await runColdBurst(drawBurst(scenario.seed));
   }
 
   /** The reserve promises nothing while the log is kept for a member that is lost. */

@@ -27,6 +27,8 @@ export class SimulatedPageCache implements RecordLoader {
   /** The number of loads, and the number of records in them. */
   loads = 0;
   loadedRecords = 0;
+  /** The time that each record adds to a load. */
+  recordMs = 0;
   /** Loads do not end before this promise resolves. */
   gate: Promise<void> | undefined;
   private readonly records: RecordStore;
@@ -65,7 +67,7 @@ export class SimulatedPageCache implements RecordLoader {
     this.loadedRecords += revisions.length;
     await turn(async () => {
       await this.gate;
-      await new Promise<void>((resolve) => after(loadMs * random() ** 2, resolve));
+      await new Promise<void>((resolve) => after(loadMs * random() ** 2 + this.recordMs * revisions.length, resolve));
     });
     for (const revision of revisions) this.cached.add(revision);
     if (random() < switchChance) this.isCold = false;

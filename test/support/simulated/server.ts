@@ -111,6 +111,8 @@ export class SimulatedServer {
   directory!: SimulatedDisk;
   logDisk!: SimulatedDisk;
   records!: MemoryRecordStore;
+  /** The longest wait of a write that the server has reported, by cause. */
+  readonly waitedMs: Map<string, number> = new Map();
   /** The page cache of the running process, if the store is cold. */
   pageCache: SimulatedPageCache | undefined;
   /** Each operation of the log's disk takes so long; Infinity: the disk hangs. */
@@ -380,6 +382,7 @@ export class SimulatedServer {
       keyMemoryBytes: () => this.keyMemoryBytes,
       leaseMemoryBytes: (leftBytes) => Math.min(this.leaseMemoryBytes, leftBytes),
       ...(this.memory && { memory: this.memory }),
+      onWriteWait: (cause, ms) => this.waitedMs.set(cause, Math.max(ms, this.waitedMs.get(cause) ?? 0)),
       onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
       ...(searchPace === undefined ? {} : { searchPace }),
       events: {

@@ -3,6 +3,7 @@ import { KV_ALARM_AT_LIMIT, type KvResource } from "../../gen/kv.ts";
 import { limitSourcesIn } from "../../protocol/limit-sources.ts";
 import { adviceFor, limitText } from "../../protocol/resource-text.ts";
 import { isNearLimit, resourceNamed, usageRatio } from "../../protocol/resources.ts";
+import { NOTICEABLE_WAIT_SECONDS, recentWaitsIn, WRITE_WAITS } from "../../protocol/write-waits.ts";
 import type { MemberView } from "./cluster-view.ts";
 import { type Problem, serious } from "./problems.ts";
 
@@ -27,8 +28,8 @@ export function resourceProblems(report: UpReport): Problem[] {
 }
 
 /**
- * Describes the limits that are near, fullest first, and then the servers that wait for their disks. These warnings are
- * not problems, and repeat none.
+ * Describes the limits that are near, fullest first, and then what the servers wait for. These warnings are not
+ * problems, and repeat none.
  */
 export function resourceWarnings(views: readonly MemberView[]): string[] {
   const all = views.flatMap(({ report }) =>
@@ -45,7 +46,18 @@ export function resourceWarnings(views: readonly MemberView[]): string[] {
     const { report, resource } = entry;
     warnings.push(`${nameOf(report)} is near ${limitText(resource)}; ${adviceAt(report, resource)}`);
   }
-  return [...warnings, ...all.filter(waitsForDisk).map(diskWarning)];
+  const waits = views.flatMap(({ report }) => (report.up ? writeWarnings(report) : []));
+  return [...warnings, ...waits, ...all.filter(waitsForDisk).map(diskWarning)];
+}
+
+function writeWarnings(report: UpReport): string[] {
+  return recentWaitsIn(report.metrics ?? [])
+    .filter(({ seconds }) => seconds >= NOTICEABLE_WAIT_SECONDS)
+    .map(({ cause, seconds }) => {
+      const { title, advice } = WRITE_WAITS[cause];
+      const time = `${Math.round(seconds)} s of the last minute`;
+      return `at ${nameOf(report)}, writes have waited for ${title} (${cause}) during ${time}; if that lasts, ${advice}`;
+    });
 }
 
 function adviceAt({ metrics = [] }: UpReport, resource: KvResource): string {

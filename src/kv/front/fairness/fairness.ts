@@ -24,6 +24,7 @@ import type { KvProcedure } from "../../protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
+import { withCause } from "../../protocol/write-waits.ts";
 import { userOrHost } from "../monitor/client-name.ts";
 import type { ClientTable } from "../monitor/client-table.ts";
 import type { Meters, ThrottleReason } from "../monitor/meters.ts";
@@ -52,7 +53,7 @@ type Handler = (args: unknown, context: CallContext) => unknown;
 
 export interface FairnessOptions {
   readonly clock: Clock;
-  readonly meters: Pick<Meters, "throttled">;
+  readonly meters: Pick<Meters, "throttled" | "writeWaits">;
   readonly clients: Pick<ClientTable, "add" | "remove">;
   /** How long a call may wait for the `WorkWindow`. */
   readonly queueTimeoutMs: number;
@@ -99,7 +100,7 @@ export class Fairness {
     this.uploads = new UploadQueue(clock, {
       receivingBytes: () => RUNNING_UPLOADS_SHARE * unfinishedLimitBytes(),
       workingBytes: () => LARGE_REQUESTS_SHARE * this.activePool.limitBytes,
-    });
+    }, options.meters.writeWaits.ofUploads);
     this.log = new ThrottleLog(clock, onHeavyClient);
   }
 
@@ -145,6 +146,7 @@ export class Fairness {
         ...this.pollingPool.use,
         holders: () => this.holders(({ polling }) => polling.bytes),
       }),
+      write_waits: () => this.options.meters.writeWaits.use,
       engine_requests: () => ({
         used: this.window.usedBytes,
         limit: WINDOW_BYTES,
@@ -214,7 +216,7 @@ export class Fairness {
         (hasStarted) => {
           if (hasStarted || !isRefusable) return client.run(() => handler(args, context));
           this.queueRefusals += 1;
-          return this.refuse(client, QUEUED_TOO_LONG);
+          return this.refuse(client, withCause(QUEUED_TOO_LONG, this.options.meters.writeWaits.engineCause));
         },
       );
     };

@@ -2,6 +2,7 @@ import type { Upload } from "../../../oncrpc/connection-budget.ts";
 import { SLOWEST_BYTES_PER_MS } from "../../platform/liveness/policy.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
+import type { WaitObserver } from "../../protocol/write-waits.ts";
 import {
   FAST_UPLOAD_BYTES,
   MODEST_UPLOAD_BYTES,
@@ -36,6 +37,7 @@ export interface UploadLimits {
 export class UploadQueue {
   private readonly clock: Pick<Clock, "after">;
   private readonly limits: UploadLimits;
+  private readonly onWait: WaitObserver | undefined;
   private readonly waiting = new Set<QueuedUpload>();
   /** The uploads that are fast or slow. */
   private readonly running = new Set<QueuedUpload>();
@@ -46,7 +48,8 @@ export class UploadQueue {
   private isCheckScheduled = false;
   private isStarting = false;
 
-  constructor(clock: Pick<Clock, "after">, limits: UploadLimits) {
+  constructor(clock: Pick<Clock, "after">, limits: UploadLimits, onWait?: WaitObserver) {
+    this.onWait = onWait;
     this.clock = clock;
     this.limits = limits;
   }
@@ -140,7 +143,14 @@ export class UploadQueue {
     }
     if (this.running.size < runningCount) this.favourNewest();
     this.startWaiting();
+    this.reportWait();
     this.scheduleCheck();
+  }
+
+  private reportWait(): void {
+    let checks = 0;
+    for (const upload of this.waiting) checks = Math.max(checks, ++upload.waitedChecks);
+    if (checks > 0) this.onWait?.("uploads", checks * UPLOAD_CHECK_MS);
   }
 
   /** Moves the newest waiting upload to the head of the queue. */
@@ -161,6 +171,7 @@ class QueuedUpload implements Upload {
   readonly bytes: number;
   readonly onRoom: () => void;
   isFast = false;
+  waitedChecks = 0;
   private readonly queue: UploadQueue;
   private state: "waiting" | "running" | "stalled" | "ended" = "stalled";
   private receivedBytes = -1;
@@ -203,6 +214,7 @@ class QueuedUpload implements Upload {
     this.state = "running";
     this.isFast = true;
     this.checks = 0;
+    this.waitedChecks = 0;
     this.stallCheckedBytes = this.receivedBytes;
   }
 

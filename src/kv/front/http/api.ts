@@ -76,6 +76,7 @@ export class HttpApi implements HttpService, ApiLoad {
   open(port: ClientPort): void {
     const callers = new Callers(port);
     this.budget.chargeTo(port.memory);
+    this.budget.onWait = port.observation.meters.writeWaits.ofUploads;
     port.resources.add({
       http_requests: () => byUser(this.answering.use),
       http_waits: () => ({ ...this.waiting.use, limitSource: this.waitConnections.limitSource }),

@@ -2,6 +2,7 @@ import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
 import { MemoryPool } from "../fairness/memory-pool.ts";
+import type { WaitObserver } from "../../protocol/write-waits.ts";
 import { UploadQueue } from "../fairness/upload-queue.ts";
 import {
   HTTP_FREE_BYTES,
@@ -39,6 +40,7 @@ interface Waiter {
 export class MemoryBudget {
   readonly clock: Pick<Clock, "after" | "endOfTurn">;
   readonly uploads: UploadQueue;
+  onWait: WaitObserver = () => {};
   /** Time is counted in checks, so that a pause of this process is not blamed on a client. */
   checks = 0;
   /** The number of responses that hold more than `HTTP_FREE_BYTES`. */
@@ -59,7 +61,7 @@ export class MemoryBudget {
     this.uploads = new UploadQueue(clock, {
       receivingBytes: () => this.pool.limitBytes / 2,
       workingBytes: () => Math.min(this.pool.limitBytes / 2, HTTP_WORKING_BYTES),
-    });
+    }, (cause, waitedMs) => this.onWait(cause, waitedMs));
   }
 
   get use(): ResourceUse {

@@ -44,6 +44,7 @@ import {
 import { healthOf } from "../../protocol/health.ts";
 import { isWrite } from "../../protocol/procedures.ts";
 import type { Outcome } from "./call-counter.ts";
+import { RECENT_WAITS_METRIC, WAIT_CAUSES } from "../../protocol/write-waits.ts";
 import type { Meters } from "./meters.ts";
 import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
 
@@ -289,6 +290,16 @@ function callMetrics({ meters }: Findings): MetricFamily[] {
       "throttled_total",
       "How often a client was delayed or refused to protect other clients.",
       Object.entries(meters.throttled).map(([reason, count]) => [{ reason }, count] as const),
+    ),
+    counter(
+      "write_wait_seconds_total",
+      "Time for which writes were held back.",
+      WAIT_CAUSES.map((cause) => [{ cause }, meters.writeWaits.totalSeconds(cause)] as const),
+    ),
+    gauge(
+      RECENT_WAITS_METRIC,
+      "Time for which writes were held back in the last minute.",
+      WAIT_CAUSES.map((cause) => [{ cause }, meters.writeWaits.lastMinuteSeconds(cause)] as const),
     ),
     counter(
       "proposals_failed_total",

@@ -5,6 +5,7 @@ import { Histogram } from "./histogram.ts";
 import { measuredNetwork, PeerMeter } from "./peer-meter.ts";
 import { TimeSpent } from "./time-spent.ts";
 import { TurnClock } from "./turn-clock.ts";
+import { WriteWaitMeter } from "./write-wait-meter.ts";
 
 /** Why a client was throttled: it waited for CPU time, for memory or in the queue, or it was refused with KV_BUSY. */
 export type ThrottleReason = "cpu" | "memory" | "queue" | "refused";
@@ -17,6 +18,7 @@ export class Meters {
   /** How often clients were delayed or refused to protect other clients. */
   readonly throttled: Record<ThrottleReason, number> = { cpu: 0, memory: 0, queue: 0, refused: 0 };
   readonly checkpoints: Histogram = new Histogram();
+  readonly writeWaits: WriteWaitMeter;
   /** The measurements of the link to each other server, by address. */
   readonly peers: ReadonlyMap<string, PeerMeter>;
   /** How often the leader has changed. */
@@ -33,6 +35,7 @@ export class Meters {
   constructor(clock: Clock, timeSpent: TimeSpent = new TimeSpent(), onSlow: SlowListener = () => {}) {
     this.clock = clock;
     this.timeSpent = timeSpent;
+    this.writeWaits = new WriteWaitMeter(clock, timeSpent);
     this.startedMs = clock.timeOfDayMs();
     this.peers = this.peerMeters;
     const names = Object.keys(PROCEDURES) as KvName[];

@@ -3,6 +3,7 @@ import { decodeXdr } from "../../../xdr/index.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { Touched } from "../../protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
+import { WAIT_CAUSES, type WaitCause } from "../../protocol/write-waits.ts";
 import type { Outcome } from "./call-counter.ts";
 import type { Reason, TimeSpent } from "./time-spent.ts";
 
@@ -15,6 +16,8 @@ export interface SlowCall {
   readonly ms: number;
   /** Milliseconds of waiting, by cause. The rest was spent on other servers, the network or other processes. */
   readonly spent: Readonly<Record<Reason, number>>;
+  /** For a write, the milliseconds for which writes were held back meanwhile, by cause. */
+  readonly held: readonly (readonly [cause: WaitCause, ms: number])[];
   /** How many other calls were slow since the last report. */
   readonly others: number;
 }
@@ -52,9 +55,10 @@ export class SlowCalls {
     const { others, timeSpent } = this;
     this.reportedMs = nowMs;
     this.others = 0;
-    const of = (reason: Reason): number => timeSpent.between(reason, nowMs - ms, nowMs);
+    const of = (reason: Reason | WaitCause): number => timeSpent.between(reason, nowMs - ms, nowMs);
     const spent = { disk: of("disk"), busy: of("busy"), leaderless: of("leaderless") };
-    this.report({ name, touched: touchedBy(name, context), peer: context.peer, outcome, ms, spent, others });
+    const held = PROCEDURES[name].route === "log" ? WAIT_CAUSES.map((cause) => [cause, of(cause)] as const) : [];
+    this.report({ name, touched: touchedBy(name, context), peer: context.peer, outcome, ms, spent, held, others });
   };
 }
 

@@ -17,7 +17,7 @@ export interface LateReadsParts {
   readonly cold: ColdReads;
   readonly clock: Pick<Clock, "nowMs" | "after">;
   readonly header: () => KvHeader;
-  /** How long a call may wait behind other calls before its first records are loaded. */
+  /** How long a call may wait behind other calls of its connection. */
   readonly requestTimeoutMs: number;
 }
 
@@ -26,11 +26,19 @@ export interface BusyAnswer {
   readonly result: { readonly status: typeof KvStatus.KV_BUSY; readonly message: string };
 }
 
+export interface LateReadOptions {
+  /** Whose turns at the disk the call uses. Default: its connection's. */
+  readonly diskReader?: Reader;
+  /** The call has no deadline, because its client would only repeat it, and wait as long again. */
+  readonly isPatient?: true;
+}
+
 /** A call whose response has needed the disk. */
 interface ColdCall {
   readonly reader: Reader;
   readonly waiting: WaitingRead;
-  readonly deadlineMs: number;
+  /** The time by which its first load must have begun. */
+  deadlineMs: number;
   /** Whether the call has one of its connection's slots, or will have one at its next attempt. */
   hasSlot: boolean;
   hasEnded: boolean;
@@ -68,14 +76,11 @@ export class LateReads {
     return { used: this.calls, limit: COLD_CALLS_MAX, refusals: this.refusals };
   }
 
-  /**
-   * @param read builds the response, under the rules of `ColdReads.read`
-   * @param diskReader whose turns at the disk the call uses. Default: its connection's
-   */
+  /** @param read builds the response, under the rules of `ColdReads.read` */
   answer<Result>(
     context: KvContext,
     read: () => Result | EncodedResult,
-    diskReader?: Reader,
+    options?: LateReadOptions,
   ): LateResult<Result | BusyAnswer> {
     this.count += 1;
     let call: ColdCall | undefined;
@@ -85,20 +90,20 @@ export class LateReads {
         return call === undefined ? this.parts.cold.attempt(read) : this.repeat(call, read);
       } catch (error) {
         if (!(error instanceof RecordsNeeded)) throw error;
-        call ??= this.begin(context, diskReader);
+        call ??= this.begin(context, options);
         if (this.mustRefuse(call)) return this.refuse(call);
         throw new ResultNotReady(call.hasSlot ? this.load(call, error) : this.waitForSlot(call));
       }
     });
   }
 
-  private begin(context: KvContext, diskReader: Reader | undefined): ColdCall {
+  private begin(context: KvContext, { diskReader, isPatient }: LateReadOptions = {}): ColdCall {
     const { cold, clock, requestTimeoutMs } = this.parts;
     const reader = readerOf(context);
     const call: ColdCall = {
       reader,
       waiting: cold.beginWaiting(diskReader ?? reader),
-      deadlineMs: clock.nowMs() + requestTimeoutMs,
+      deadlineMs: isPatient ? Number.POSITIVE_INFINITY : clock.nowMs() + requestTimeoutMs,
       hasSlot: this.slots.tryToTake(reader),
       hasEnded: false,
       failure: undefined,
@@ -113,8 +118,8 @@ export class LateReads {
   }
 
   /** A full queue still takes the first calls of each connection, so that no client can keep the others out. */
-  private mustRefuse({ hasSlot, waiting, deadlineMs }: ColdCall): boolean {
-    return hasSlot ? waiting.isEmpty && this.parts.clock.nowMs() > deadlineMs : this.calls > COLD_CALLS_MAX;
+  private mustRefuse({ hasSlot, deadlineMs }: ColdCall): boolean {
+    return hasSlot ? this.parts.clock.nowMs() > deadlineMs : this.calls > COLD_CALLS_MAX;
   }
 
   private refuse(call: ColdCall): BusyAnswer {
@@ -130,6 +135,7 @@ export class LateReads {
 
   private async load(call: ColdCall, needed: RecordsNeeded): Promise<void> {
     const { cold, clock } = this.parts;
+    call.deadlineMs = Number.POSITIVE_INFINITY;
     try {
       await cold.load(call.waiting, needed);
     } catch (error) {

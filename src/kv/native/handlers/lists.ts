@@ -1,4 +1,4 @@
-import { LateResult, type Reply } from "../../../oncrpc/late-result.ts";
+import { LateResult, type Reply, ResultNotReady } from "../../../oncrpc/late-result.ts";
 import {
   KV_MARK_LOCKS,
   KV_MARK_UNKNOWN_TTL,
@@ -98,11 +98,27 @@ function searched<Ok>(
     const answer = (result: Answer<Ok>["result"]): Answer<Ok> => ({ header: answerHeader(parts), result });
     const revision = await readableRevision(machine, context, args.revision, KvStatus.KV_COMPACTED);
     if (typeof revision !== "number") return answer(revision);
-    const search = begin(revision);
-    const isDone = await searches.complete(search, readerOf(context));
-    // If the search times out, return the keys found so far. The client continues from there.
-    if (!isDone && !search.hasBegun) return answer(refusal(KvStatus.KV_BUSY, TOO_LONG));
-    return parts.late.answer(context, () => answer(finish(search)));
+    let search = begin(revision);
+    let failure: { readonly error: unknown } | undefined;
+    const complete = (): Promise<void> =>
+      searches.complete(search, readerOf(context)).then(
+        () => {},
+        (error: unknown) => {
+          failure = { error };
+        },
+      );
+    await complete();
+    return parts.late.answer(context, () => {
+      const { store } = machine;
+      if (failure !== undefined) throw failure.error;
+      // A listing of the current state starts again if its revision has been compacted.
+      if (args.revision === 0 && search.revision < store.oldestRevision && !store.isBetweenHistories) {
+        search = begin(store.revision);
+        throw new ResultNotReady(complete());
+      }
+      // If the search has timed out, return the keys found so far. The client continues from there.
+      return answer(search.isDone || search.hasBegun ? finish(search) : refusal(KvStatus.KV_BUSY, TOO_LONG));
+    });
   };
   const isPlain = args.what === KvListWhat.KV_LIST_PAIRS || args.what === KvListWhat.KV_LIST_KEYS;
   if (args.revision !== 0 || args.withoutLocks || !isPlain) return inSteps();

@@ -23,6 +23,8 @@ import type { DiskReserve } from "../node/space/disk-reserve.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
+import type { WriteCall } from "../node/pending-write.ts";
+import { writeOf } from "../state/writes.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -84,6 +86,14 @@ function handlerFor(
       | ((args: ArgsOf<WriteName>) => number | undefined)
       | undefined;
     const written = { proc: call.proc, since, recreates: again === "recreates" };
+    const { recordsRead } = writeOf(name);
+    const isPlain = sinceWith === undefined && recordsRead === undefined;
+    const callWith = (args: ArgsOf<WriteName>, context: KvContext): WriteCall => ({
+      ...written,
+      since: sinceWith?.(args) ?? since,
+      reads: recordsRead?.(parts.machine, args),
+      reader: readerOf(context),
+    });
     const isLock = joinsLockQueue(name);
     const submit = (args: ArgsOf<WriteName>, context: KvContext, rightsVersion: number): unknown => {
       const { argBytes } = context;
@@ -91,7 +101,7 @@ function handlerFor(
       if (obstacle !== undefined) return answered(obstacle);
       if (parts.raft.role === "leader") parts.reserve.admitted(argBytes.length);
       const exactlyOnce = again !== "inSession" || ("session" in args && hasSession(args));
-      const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
+      const procedure = isPlain ? written : callWith(args, context);
       const user = userOf(context, parts.machine.access);
       const reply =
         isLock && parts.raft.role === "leader"

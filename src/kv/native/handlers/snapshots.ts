@@ -60,7 +60,7 @@ export function snapshotAnswers(
         return response;
       };
       const answer = (from: KvSnapshotReadArgs): LateResult<KvSnapshotReadRes> =>
-        parts.late.answer(context, () => piece(from), BACKGROUND);
+        parts.late.answer(context, () => piece(from), { diskReader: BACKGROUND });
       return snapshots.seek(args)?.then(answer) ?? answer(args);
     },
   };

@@ -24,7 +24,7 @@ import type { Change } from "../../record-format/change-codec.ts";
 import { isLeap } from "../../record-format/leap.ts";
 import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
-import { WAIT_JITTER } from "../policy.ts";
+import { COLD_BATCH_RECORDS, COLD_SMALL_READ_BYTES, WAIT_JITTER } from "../policy.ts";
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { ChangeSearch } from "../store/change-search.ts";
@@ -60,6 +60,8 @@ const INDEXED_CHANGES_MIN = 32;
 const INDEX_LOOKS_MAX = 1_000;
 /** The same for a cold store, where a scan would read all the missed changes from the disk. */
 const COLD_INDEX_LOOKS_MAX = 10_000;
+/** While large reads queue for the disk, a response is kept to a small read, even with previous values. */
+const SMALL_RESPONSE = { limitBytes: COLD_SMALL_READ_BYTES / 3, limitCount: 2 * COLD_BATCH_RECORDS };
 const RANDOM_RANGE = 2 ** 53;
 
 const TOO_MANY = "too many clients are watching at this server; try another server";
@@ -91,6 +93,7 @@ export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
         return parts.late.answer<KvWatchRes>(
           context,
           () => new EncodedResult(encodedOnce(parts, flags, end)),
+          { isPatient: true },
         );
       } finally {
         leave();
@@ -174,7 +177,9 @@ async function changesFrom(
     const known = finds.get(interest, from);
     if (known !== undefined) return known;
     const candidates = candidatesFor(machine, args, from);
-    const search = new ChangeSearch(store, { from, candidates, isSought, limitBytes: limits.rangeBytes });
+    const isCrowded = from < store.changes.firstInMemory && store.cold.wouldQueueLargeRead(reader);
+    const limit = isCrowded ? SMALL_RESPONSE : { limitBytes: limits.rangeBytes };
+    const search = new ChangeSearch(store, { from, candidates, isSought, ...limit });
     const scanning = store.cold.read(reader, () => search.advance(FIRST_SCAN_CHANGES));
     if (scanning instanceof Promise) await scanning;
     let isWhole = search.isDone || (await searches.complete(search, reader));

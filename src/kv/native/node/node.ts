@@ -25,6 +25,7 @@ import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import type { HealthCause } from "../../protocol/health.ts";
+import type { WaitCause } from "../../protocol/write-waits.ts";
 import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
@@ -173,6 +174,14 @@ export class Node {
 
   get isLeaving(): boolean {
     return this.leaving;
+  }
+
+  /** What the unapplied entries in the log wait for. */
+  get logDelay(): WaitCause {
+    const { raft, log, machine } = this.parts;
+    if (this.reading !== null) return "disk_reads";
+    if (machine.appliedIndex < raft.commitIndex) return this.awaitsCheckpoint() ? "checkpoint" : "replication";
+    return log.durableIndex <= raft.commitIndex && log.durableIndex < log.lastIndex ? "log_writes" : "replication";
   }
 
   start(): void {
@@ -360,9 +369,8 @@ export class Node {
 
   /** Applies what is committed, a slice now and the rest in later turns. */
   private apply(): void {
-    const { raft, log, machine, writes } = this.parts;
-    const mustWait =
-      this.isApplyingPaused || this.pause.isActive || this.reading !== null || writes.isReading;
+    const { raft, log, machine } = this.parts;
+    const mustWait = this.isApplyingPaused || this.pause.isActive || this.reading !== null;
     if (mustWait || machine.appliedIndex >= raft.commitIndex || this.awaitsCheckpoint()) return;
     const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
     if (entries instanceof Promise) void this.applyWhenRead(entries);
@@ -449,7 +457,7 @@ export class Node {
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
         writes.applied(index, machine.appliedTerm, outcome);
         this.pause.applied();
-        hasTime = clock.nowMs() < endMs && !writes.isReading && !this.pause.isActive;
+        hasTime = clock.nowMs() < endMs && !this.pause.isActive;
       }
     }
   }

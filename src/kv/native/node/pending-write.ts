@@ -2,15 +2,25 @@ import type { PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { Term } from "../../../raft/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
-import { refusal } from "../../protocol/refusal.ts";
+import { refusal, statusText } from "../../protocol/refusal.ts";
+import { type WaitCause, withCause } from "../../protocol/write-waits.ts";
+import type { Reader } from "../store/cold/disk-queue.ts";
 import type { WriteResult } from "../state/writes.ts";
 
 /** The outcome of a write: a local result, or the leader's encoded response if the write was forwarded. */
 export type WriteAnswer = WriteResult | Uint8Array;
 
+/** The procedure of a write, and what it may need from the disk. */
+export interface WriteCall extends KvCall {
+  /** The most records that applying it reads. Default: 0. */
+  readonly reads?: number | undefined;
+  /** The connection whose turns at the disk are used to read a transaction's results. */
+  readonly reader?: Reader;
+}
+
 /** A client's write that has not been answered yet. */
 export interface PendingWrite {
-  readonly procedure: KvCall;
+  readonly procedure: WriteCall;
   /** The version of the permissions against which the client was checked. See `Command`. */
   readonly rightsVersion: number;
   /** The user of the client's certificate. See `Command`. */
@@ -35,17 +45,27 @@ export function answer(write: PendingWrite, answered: WriteAnswer): void {
   write.result.resolve(write.reply(answered));
 }
 
-export function giveUpUncertain(write: PendingWrite): void {
+export function giveUpUncertain(write: PendingWrite, cause?: WaitCause): void {
   write.uncertain = true;
-  giveUp(write);
+  giveUp(write, cause);
 }
 
-export function giveUp(write: PendingWrite): void {
-  answer(write, refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE)));
+/** @param cause  what the write has waited for, if it has timed out */
+export function giveUp(write: PendingWrite, cause?: WaitCause): void {
+  answer(write, refusalAfterWait(uncertainOr(write, KvStatus.KV_UNAVAILABLE), cause));
 }
 
-export function giveUpBusy(write: PendingWrite): void {
-  answer(write, refusal(uncertainOr(write, KvStatus.KV_BUSY)));
+export function giveUpBusy(write: PendingWrite, cause?: WaitCause): void {
+  answer(write, refusalAfterWait(uncertainOr(write, KvStatus.KV_BUSY), cause));
+}
+
+/** The usual message of KV_UNAVAILABLE already says that there is no leader. */
+export function refusalAfterWait<Status extends KvStatus>(
+  status: Status,
+  cause: WaitCause | undefined,
+): ReturnType<typeof refusal<Status>> {
+  const isImplied = status === KvStatus.KV_UNAVAILABLE && cause === "leader";
+  return refusal(status, withCause(statusText(status), isImplied ? undefined : cause));
 }
 
 /** Returns the failure `status`, or KV_UNCERTAIN if an earlier attempt at the write may have been applied. */

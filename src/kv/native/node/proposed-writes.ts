@@ -1,5 +1,6 @@
 import type { LogIndex } from "../../../raft/index.ts";
 import { usesSession } from "../../protocol/procedures.ts";
+import type { WaitCause } from "../../protocol/write-waits.ts";
 import { commandArgs } from "../state/command.ts";
 import { IndexQueue } from "./index-queue.ts";
 import { giveUpUncertain, type PendingWrite } from "./pending-write.ts";
@@ -20,6 +21,11 @@ export class ProposedWrites {
 
   get size(): number {
     return this.byIndex.size;
+  }
+
+  get oldest(): PendingWrite | undefined {
+    for (const [, write] of this.byIndex) return write;
+    return undefined;
   }
 
   /** Whether any write is so late that its client may retry it. */
@@ -46,7 +52,7 @@ export class ProposedWrites {
    * Fails the writes whose deadline passed at least `graceMs` ago.
    * @returns the index of the last of them, or 0 if there is none
    */
-  expire(nowMs: number, graceMs: number): LogIndex {
+  expire(nowMs: number, graceMs: number, cause?: WaitCause): LogIndex {
     let lastIndex = 0;
     this.lateIndexes.clear();
     for (const [index, write] of this.byIndex) {
@@ -54,7 +60,7 @@ export class ProposedWrites {
       if (write.deadlineMs + graceMs <= nowMs) {
         lastIndex = index;
         this.byIndex.delete(index);
-        giveUpUncertain(write);
+        giveUpUncertain(write, cause);
       } else if (hasSession(write)) {
         this.lateIndexes.set(callIdOf(write), index);
       }

@@ -4,9 +4,11 @@ import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { STAMP_LEVEL, statusBelowLevel } from "../../protocol/feature-level.ts";
-import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
+import { renewsLease } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
+import type { WaitCause, WaitObserver } from "../../protocol/write-waits.ts";
+import { BACKGROUND, type Reader } from "../store/cold/disk-queue.ts";
 import type { Log } from "../log/log.ts";
 import { DEFAULT_WAITING_BYTES, TRANSFER_WAIT_MS } from "../policy.ts";
 import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
@@ -27,9 +29,11 @@ import {
   isDefiniteOutcome,
   type PendingWrite,
   uncertainOr,
+  refusalAfterWait,
   type WriteAnswer,
+  type WriteCall,
 } from "./pending-write.ts";
-import { ProposalWindow } from "./proposal-window.ts";
+import { type EntryCost, ProposalWindow } from "./proposal-window.ts";
 import { ProposedWrites } from "./proposed-writes.ts";
 import type { Stamper } from "./stamper.ts";
 
@@ -40,8 +44,19 @@ interface ProposedWrite {
   readonly write: PendingWrite;
 }
 
+/** The writes to propose together, and those that must wait. */
+interface Batch extends EntryCost {
+  readonly writes: PendingWrite[];
+  readonly rest: PendingWrite[];
+  /** What the rest waits for. */
+  readonly hold: Hold;
+}
+
+/** Why the queued writes stay in the queue. Nothing may hold them back without naming a cause. */
+type Hold = WaitCause | "none";
+
 export interface WriteQueueOptions {
-  readonly raft: Pick<Raft, "role" | "leader" | "propose">;
+  readonly raft: Pick<Raft, "role" | "leader" | "propose" | "isTransferring">;
   readonly peers: Pick<Peers, "forward">;
   readonly clock: Clock;
   /** Schedules `flush` for the end of this turn of the event loop. */
@@ -52,10 +67,14 @@ export interface WriteQueueOptions {
   /** The source of the commands' wall-clock times. */
   readonly stamper: Pick<Stamper, "nowMs" | "holdsWrites">;
   /** Reads from history the results that were not collected when a transaction was applied. Never rejects. */
-  readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
-  readonly health: Pick<ServerHealth, "lackFor" | "writableBytes">;
+  readonly replay: (argBytes: Uint8Array, unread: UnreadResult, reader: Reader) => Promise<WriteResult>;
+  readonly health: Pick<ServerHealth, "lackFor" | "writeRoom">;
   readonly followers: Pick<FollowerHealth, "quorumRefusal">;
   readonly log: Pick<Log, "pendingRoomFor">;
+  /** Returns what the entries in the log wait for. */
+  readonly logDelay: () => WaitCause;
+  /** Called at each poll while writes wait. */
+  readonly onWait?: WaitObserver | undefined;
   /** A client gets an answer within this time, unless bulk data or slow disks delay its write. */
   readonly requestTimeoutMs: number;
   /** The size limit for queued and forwarded commands, above which new writes get KV_BUSY. Default: 64 MiB. */
@@ -73,7 +92,7 @@ export class WriteQueue {
   private readonly options: WriteQueueOptions;
   private waiting: PendingWrite[] = [];
   private waitingBytes = 0;
-  private reading = 0;
+  private hold: Hold = "none";
   private readonly proposed = new ProposedWrites();
   /** Writes proposed in earlier terms that are unsafe to retry. Their outcome is known once their index is applied. */
   private undecided: ProposedWrite[] = [];
@@ -129,12 +148,19 @@ export class WriteQueue {
     return this.waitingBytes + this.awaitingLevelBytes + this.window.unappliedBytes;
   }
 
+  /** What writes wait for at this server, if any do. */
+  get cause(): WaitCause | undefined {
+    if (this.hold !== "none") return this.hold;
+    if (this.proposed.size > 0) return this.options.logDelay();
+    return this.awaitingLevel.size > 0 ? "feature_level" : undefined;
+  }
+
   /**
    * Queues a write, and resolves with its outcome.
    * @param argBytes  the validated arguments in XDR, which are copied
    */
   submit(
-    procedure: KvCall,
+    procedure: WriteCall,
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number = 0,
@@ -145,7 +171,7 @@ export class WriteQueue {
   /** The same as `submit(…).then(reply)`, without a promise. */
   submitFor<Reply>(
     reply: (answer: WriteAnswer) => Reply,
-    procedure: KvCall,
+    procedure: WriteCall,
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number,
@@ -155,7 +181,7 @@ export class WriteQueue {
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.queuedBytes > waitingBytesLimit) {
       this.refusals += 1;
-      return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
+      return Promise.resolve(reply(refusalAfterWait(KvStatus.KV_BUSY, this.cause)));
     }
     const command = encodeCommand(procedure, argBytes, rightsVersion, this.hasStamps ? user : undefined);
     if (command.length > LOG_ENTRY_MAX)
@@ -188,9 +214,8 @@ export class WriteQueue {
     const { raft } = this.options;
     if (raft.leader !== 0) this.forwarded.noteLeader(raft.leader);
     this.holdForFeatureLevel();
-    if (this.waiting.length === 0) return;
-    if (raft.role === "leader") this.proposeWaiting();
-    else if (raft.leader !== 0) this.forwardWaiting(raft.leader);
+    if (this.waiting.length === 0) this.hold = "none";
+    else this.hold = raft.role === "leader" ? this.proposeWaiting() : this.forwardWaiting(raft.leader);
   }
 
   /** Completes the write whose entry at `index` was just applied. `result` is null if the entry was not a write. */
@@ -226,31 +251,42 @@ export class WriteQueue {
     this.transferEndsMs = this.options.clock.nowMs() + this.options.requestTimeoutMs / 2;
   }
 
-  /** Fails the writes that have timed out. */
+  /** Reports the wait of the oldest write, and fails the writes that have timed out. */
   poll(nowMs: number): void {
     this.turn = null;
+    if (!this.stopped) this.reportWait(nowMs);
     if (this.hasAppliedSincePoll) this.progressEndsMs = nowMs + this.options.requestTimeoutMs;
     this.hasAppliedSincePoll = false;
     const mayWait = nowMs < Math.max(this.transferEndsMs, this.progressEndsMs);
-    this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
-    const expiredIndex = this.proposed.expire(nowMs, mayWait ? TRANSFER_WAIT_MS : 0);
+    const cause = this.stopped ? undefined : this.cause;
+    this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs, cause);
+    const expiredIndex = this.proposed.expire(nowMs, mayWait ? TRANSFER_WAIT_MS : 0, cause);
     this.overdueIndex = Math.max(this.overdueIndex, expiredIndex);
     this.forwarded.expire(nowMs, this.stopped ? 0 : this.options.raft.leader);
   }
 
-  private expireOwn(nowMs: number): void {
+  private reportWait(nowMs: number): void {
+    const { onWait, requestTimeoutMs } = this.options;
+    const { cause } = this;
+    const [awaitingLevel] = this.awaitingLevel;
+    const oldest = this.proposed.oldest ?? this.waiting[0] ?? awaitingLevel;
+    if (cause !== undefined && oldest !== undefined)
+      onWait?.(cause, nowMs - (oldest.deadlineMs - requestTimeoutMs));
+  }
+
+  private expireOwn(nowMs: number, cause: WaitCause | undefined): void {
     if (this.waiting.some((write) => write.deadlineMs <= nowMs)) {
       const kept = this.waiting.filter((write) => write.deadlineMs > nowMs);
       const { raft, health } = this.options;
-      const awaitsDisk = this.awaitsRoom || health.writableBytes < this.waitingBytes;
+      const awaitsDisk = this.awaitsRoom || health.writeRoom.bytes < this.waitingBytes;
       const isBusy = this.overdueIndex !== 0 || (awaitsDisk && raft.role === "leader");
       const refuse = isBusy && !this.stopped ? giveUpBusy : giveUp;
-      for (const write of this.waiting) if (write.deadlineMs <= nowMs) refuse(write);
+      for (const write of this.waiting) if (write.deadlineMs <= nowMs) refuse(write, cause);
       this.waiting = kept;
       this.waitingBytes = kept.reduce((bytes, write) => bytes + write.command.length, 0);
     }
     for (const write of this.awaitingLevel)
-      if (write.deadlineMs <= nowMs && this.release(write)) giveUp(write);
+      if (write.deadlineMs <= nowMs && this.release(write)) giveUp(write, cause && "feature_level");
     if (this.undecided.length === 0) return;
     for (const { write } of this.undecided) if (write.deadlineMs <= nowMs) giveUpUncertain(write);
     this.undecided = this.undecided.filter(({ write }) => write.deadlineMs > nowMs);
@@ -272,17 +308,9 @@ export class WriteQueue {
     const soonMs = clock.nowMs() + requestTimeoutMs / 2;
     for (const write of this.takeWaiting()) {
       if (write.deadlineMs > soonMs) this.enqueue(write);
-      else giveUpBusy(write);
+      else giveUpBusy(write, this.cause);
     }
     wake();
-  }
-
-  /**
-   * Whether the last applied transaction is still reading its ranges. The next entry must wait, because it might
-   * compact that history.
-   */
-  get isReading(): boolean {
-    return this.reading > 0;
   }
 
   private decide(write: PendingWrite, term: Term, result: WriteResult | null): void {
@@ -294,11 +322,8 @@ export class WriteQueue {
   }
 
   private async answerAfterReplay(write: PendingWrite, unread: UnreadResult): Promise<void> {
-    const { replay, wake } = this.options;
-    this.reading += Number(unread.isFirst);
-    answer(write, await replay(commandArgs(write.command), unread));
-    this.reading -= Number(unread.isFirst);
-    wake();
+    const { reader = BACKGROUND } = write.procedure;
+    answer(write, await this.options.replay(commandArgs(write.command), unread, reader));
   }
 
   private decideEarlier(index: LogIndex, term: Term, result: WriteResult | null): void {
@@ -364,8 +389,8 @@ export class WriteQueue {
     return true;
   }
 
-  private proposeWaiting(): void {
-    const { raft, log, logTime, stamper } = this.options;
+  private proposeWaiting(): Hold {
+    const { raft, log, logTime, stamper, logDelay } = this.options;
     if (this.proposed.expectsRetries) {
       for (const write of this.takeWaiting()) if (!this.proposed.attachRetry(write)) this.enqueue(write);
     }
@@ -373,32 +398,40 @@ export class WriteQueue {
     if (lack !== undefined) {
       for (const write of this.takeWaiting())
         answer(write, refusal(uncertainOr(write, KvStatus.KV_NO_SPACE), write.uncertain ? undefined : lack));
-      return;
+      return "none";
     }
     const nowMs = logTime.nowMs();
-    if (nowMs === undefined || this.overdueIndex !== 0) return;
+    if (nowMs === undefined) return this.newLeaderDelay();
+    if (this.overdueIndex !== 0) return logDelay();
     if (this.hasStamps) this.addMissingStamps();
-    else if (stamper.holdsWrites()) return;
-    const { batch, batchBytes, rest } = this.nextBatch();
-    if (batch.length === 0) return;
-    const pendingRoom = log.pendingRoomFor(batchBytes, batch.length);
+    else if (stamper.holdsWrites()) return "feature_level";
+    const { writes, bytes, reads, rest, hold } = this.nextBatch();
+    if (writes.length === 0) return hold;
+    const pendingRoom = log.pendingRoomFor(bytes, writes.length);
     if (pendingRoom !== undefined) {
       if (!this.awaitsRoom) void this.awaitRoom(pendingRoom);
-      return;
+      return "log_writes";
     }
     const clockMs = stamper.nowMs();
-    for (const write of batch) stampCommand(write.command, nowMs, clockMs);
-    const result = raft.propose(batch.map((write) => write.command));
-    // Leave the writes queued if Raft declines them, as during a leadership transfer or while too much is uncommitted.
-    if (result.outcome !== "accepted") return;
+    for (const write of writes) stampCommand(write.command, nowMs, clockMs);
+    const result = raft.propose(writes.map((write) => write.command));
+    // Raft declines writes during a leadership transfer, and while too much is uncommitted.
+    if (result.outcome !== "accepted") return raft.isTransferring ? "leader" : logDelay();
     this.waiting = rest;
-    this.waitingBytes -= batchBytes;
+    this.waitingBytes -= bytes;
     let index = result.firstIndex;
-    for (const write of batch) {
+    for (const write of writes) {
       write.term = result.term;
       this.proposed.add(index++, write);
     }
-    this.window.proposed(index - 1, batchBytes);
+    this.window.proposed(index - 1, { bytes, reads });
+    return hold;
+  }
+
+  /** A new leader must first apply the entries of its predecessors. */
+  private newLeaderDelay(): WaitCause {
+    const delay = this.options.logDelay();
+    return delay === "replication" ? "leader" : delay;
   }
 
   private get hasStamps(): boolean {
@@ -434,31 +467,36 @@ export class WriteQueue {
   }
 
   /** Selects the oldest writes that fit the window, and all renewals. */
-  private nextBatch(): { batch: PendingWrite[]; batchBytes: number; rest: PendingWrite[] } {
-    const batch: PendingWrite[] = [];
-    const rest: PendingWrite[] = [];
-    const { writableBytes } = this.options.health;
-    let batchBytes = 0;
+  private nextBatch(): Batch {
+    const { health, logDelay } = this.options;
+    const room = health.writeRoom;
+    const roomBytes = room.bytes - this.window.unappliedBytes;
+    const batch = { writes: [] as PendingWrite[], rest: [] as PendingWrite[], bytes: 0, reads: 0, hold: "none" as Hold };
     for (const write of this.waiting) {
-      const { length } = write.command;
-      const fits = rest.length === 0 && this.window.fits(length, batchBytes, writableBytes);
-      if (fits || renewsLease(write.procedure.proc)) {
-        batch.push(write);
-        batchBytes += length;
+      const { command, procedure } = write;
+      const { reads = 0 } = procedure;
+      const fits = batch.hold === "none" && batch.bytes < roomBytes && this.window.fits(command.length, reads, batch);
+      if (fits || renewsLease(procedure.proc)) {
+        batch.writes.push(write);
+        batch.bytes += command.length;
+        batch.reads += reads;
       } else {
-        rest.push(write);
+        if (batch.hold === "none") batch.hold = batch.bytes < roomBytes ? logDelay() : room.cause;
+        batch.rest.push(write);
       }
     }
-    return { batch, batchBytes, rest };
+    return batch;
   }
 
-  private forwardWaiting(leader: ServerId): void {
+  private forwardWaiting(leader: ServerId): Hold {
+    if (leader === 0) return "leader";
     const nowMs = this.options.clock.nowMs();
     for (const write of this.takeWaiting()) {
       // Give the forwarded call extra time, and let the leader enforce the deadline. Only the leader knows whether bulk
       // replication is delaying the write.
       this.forwarded.send(write, leader, Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS);
     }
+    return "none";
   }
 
   /**

@@ -18,6 +18,7 @@ import type { HeldKeys } from "../../protocol/held-keys.ts";
 import type { Access } from "../../protocol/model/access.ts";
 import type { KvLimits } from "../../protocol/procedures.ts";
 import type { Gauges } from "../../protocol/resources.ts";
+import type { WaitObserver } from "../../protocol/write-waits.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
 import { LateReads } from "../handlers/late-reads.ts";
@@ -60,7 +61,7 @@ import { ClientSnapshots } from "../snapshots/for-clients.ts";
 import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { StoreDamagedError } from "../store/format/errors.ts";
+import { StoreDamagedError, StoreUnreadableError } from "../store/format/errors.ts";
 import { DiskWaits } from "./disk-waits.ts";
 import { memberGauges } from "./member-gauges.ts";
 
@@ -109,6 +110,8 @@ export interface MemberOptions {
   readonly onCheckpoint?: (ms: number) => void;
   /** See `ColdReads.onWait`. */
   readonly onDiskWait?: (change: number) => void;
+  /** Called periodically while writes wait. */
+  readonly onWriteWait?: WaitObserver;
   /** Called when leases have expired. */
   readonly onExpired?: HousekeeperParts["onExpired"];
   /** Called when the times of earlier changes have been corrected. */
@@ -408,12 +411,12 @@ export class Member implements KnownRights {
   private makeWriteQueue(): WriteQueue {
     const { core: raft, peers, wake, logTime, levels } = this;
     const { clock, requestTimeoutMs, machine, log } = this.options;
-    // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
+    // A transaction's first attempt always gets its results. The front limits how many of them are being read.
     const firsts = new Searches(machine.store.cold, clock, Number.POSITIVE_INFINITY, this.options.searchPace);
-    const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
-      answerFromHistory(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
+    const replay: WriteQueueOptions["replay"] = (argBytes, repeated, reader) =>
+      answerFromHistory(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated, reader).catch(
         (error: unknown) => {
-          if (error instanceof StoreDamagedError) this.failed(error);
+          if (error instanceof StoreDamagedError || error instanceof StoreUnreadableError) this.failed(error);
           else machine.onFault(error, "txn");
           return { status: repeated.status, ok: repeated.ok };
         },
@@ -430,6 +433,8 @@ export class Member implements KnownRights {
       followers: this.followers,
       log,
       replay,
+      logDelay: () => this.node.logDelay,
+      onWait: this.options.onWriteWait,
       requestTimeoutMs,
     });
   }

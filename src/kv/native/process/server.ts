@@ -356,6 +356,7 @@ export class KvServer {
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onDiskWait: port.observation.meters.onDiskWait,
+      onWriteWait: port.observation.meters.writeWaits.ofEngine,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
       onTimesCorrected: ({ revision, timeMs }) =>
         onEvent({

@@ -7,7 +7,7 @@ import { type Item, lastingItem, type Section } from "./section.ts";
 
 const PAGE_RECORDS = 8 * STORE_LEASED_PAGE_BYTES;
 
-type Revisions = Pick<MvccStore, "revision" | "oldestRevision">;
+type Revisions = Pick<MvccStore, "revision" | "oldestRevision"> & Partial<Pick<MvccStore, "pastReaders">>;
 
 interface Page {
   readonly bits: Uint8Array;
@@ -113,6 +113,7 @@ export class LeaseHistory implements Section {
   }
 
   private isCompacted({ visibleUntil }: Page): boolean {
-    return visibleUntil < this.store.oldestRevision;
+    const { oldestRevision, pastReaders } = this.store;
+    return visibleUntil < oldestRevision && pastReaders?.needCompactedHistory !== true;
   }
 }

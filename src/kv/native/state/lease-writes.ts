@@ -48,6 +48,11 @@ export function renewLeases(
   });
 }
 
+/** Counts the keys of the leases that a request revokes. Each key is found in its record. */
+export function keysOfLeases({ leases }: LeasedState, { leases: ids }: KvLeaseRevokeArgs): number {
+  return ids.reduce((keys, id) => keys + (leases.get(toLatin1(id))?.keyCount ?? 0), 0);
+}
+
 /** Decides a request to revoke leases. The keys of each lease are deleted in a separate revision. */
 export function revokeLeases(
   { store, leases, logTimeMs, featureLevel }: LeasedState & { readonly featureLevel: number },

@@ -202,7 +202,7 @@ export class StateMachine {
   private decideEarly(command: Command): Decide | undefined {
     const { name, args, logTimeMs } = command;
     const write = writeOf(name);
-    if (!write.readsRecords || !this.needsEvaluation(command)) return undefined;
+    if (write.recordsRead === undefined || !this.needsEvaluation(command)) return undefined;
     const { timeMs, store } = this;
     const { revision } = store;
     this.timeMs = Math.max(timeMs, logTimeMs);

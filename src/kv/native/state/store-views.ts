@@ -1,4 +1,4 @@
-import { KV_LOOKS_MAX, type KvBranch, KvField, KvOpKind } from "../../gen/kv.ts";
+import { KV_LOOKS_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import type { CheckedStore } from "../../protocol/model/checks.ts";
 import { type DraftBase, type FirstKeys, tooManyLockEntries } from "../../protocol/model/draft.ts";
@@ -47,10 +47,10 @@ export class StoreAsOf implements DraftBase {
   }
 
   /** Announces the values of single keys that a transaction may read. */
-  expectValuesOf(branches: readonly KvBranch[]): void {
+  expectValues(keys: () => readonly Uint8Array[]): void {
     const { store, revision } = this;
     store.changes.expectPairs(() =>
-      branches.flatMap(keysReadBy).map((key) => store.recordAt(store.locate(key), revision)),
+      keys().map((key) => store.recordAt(store.locate(key), revision)),
     );
   }
 
@@ -96,13 +96,6 @@ export class StoreAsOf implements DraftBase {
   endOperation(): void {
     this.search = undefined;
   }
-}
-
-function keysReadBy({ checks, ops }: KvBranch): Uint8Array[] {
-  return [
-    ...checks.filter(({ field }) => field === KvField.KV_VALUE || field === KvField.KV_NUMBER),
-    ...ops.filter(({ kind }) => kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_ADD),
-  ].map(({ key }) => key);
 }
 
 /** The store as a transaction sees it when it is applied. Only values are read from the disk. */

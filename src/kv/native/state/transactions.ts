@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import {
   type KvChangeSettingsResult,
+  type KvOp,
   KvOpKind,
   type KvOpResult,
   KvStatus,
@@ -14,7 +15,10 @@ import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import { RecordsNeeded } from "../store/cold/records-needed.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
 import type { LeasedState } from "./leases.ts";
+import { decidingKeys, mayGetTooMuch } from "./needed-values.ts";
 import { NewBindings } from "./new-bindings.ts";
 import { StoreNow } from "./store-views.ts";
 
@@ -26,7 +30,7 @@ type Result = KvTxnRes["result"];
  */
 const RANGE_STEPS = 12_000;
 
-/** A transaction's result that still lacks the per-operation results, because it is a retry or reads a lot. */
+/** A transaction's result that still lacks the per-operation results, because it is a retry or they are costly. */
 export interface UnreadResult extends Extract<Result, { readonly ok: unknown }> {
   /** The revision against which the operations ran. See `TxnResults`. */
   readonly before: number;
@@ -39,18 +43,13 @@ export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): 
   const { store, leases } = state;
   try {
     const now = new StoreNow(state);
-    now.expectValuesOf(branches);
+    now.expectValues(() => branches.flatMap((branch) => decidingKeys(store, branch)));
     const failed = failedChecks(now, branches);
     const branch = failed.length;
     if (branch === branches.length) return { status: KvStatus.KV_CONFLICT, failed };
     const draft = new Draft(now);
     const { ops } = branches[branch]!;
-    const operations = new Operations(draft);
-    const drafted: KvOpResult[] = [];
-    const firstSteps = now.steps;
-    for (const op of ops)
-      if (op.kind !== KvOpKind.KV_OP_RANGE || now.steps - firstSteps < RANGE_STEPS)
-        drafted.push(operations.run(op));
+    const drafted = runWithoutDelay(store, now, new Operations(draft), ops);
     const changes = draft.changes();
     const bindings = new NewBindings(store, leases, changes);
     const { revision: before } = store;
@@ -69,6 +68,38 @@ export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): 
     if (error instanceof TransactionRefusal) return refusal(error.status, error.message);
     throw error;
   }
+}
+
+/**
+ * Runs a branch's operations, and returns their results. It leaves out reads that cannot affect the outcome, from the
+ * first one that would wait for the disk or exceed the budget.
+ */
+function runWithoutDelay(
+  store: MvccStore,
+  now: StoreNow,
+  operations: Operations,
+  ops: readonly KvOp[],
+): KvOpResult[] {
+  const results: KvOpResult[] = [];
+  const stepsMax = now.steps + RANGE_STEPS;
+  let needsGets: boolean | undefined;
+  const mayLeaveOut = ({ kind }: KvOp): boolean => {
+    if (kind !== KvOpKind.KV_OP_GET) return kind === KvOpKind.KV_OP_RANGE;
+    needsGets ??= mayGetTooMuch(store, ops);
+    return !needsGets;
+  };
+  let isWhole = true;
+  for (const op of ops) {
+    if (op.kind === KvOpKind.KV_OP_RANGE && now.steps >= stepsMax) isWhole = false;
+    if (!isWhole && mayLeaveOut(op)) continue;
+    try {
+      results.push(operations.run(op));
+    } catch (error) {
+      if (!(error instanceof RecordsNeeded && mayLeaveOut(op))) throw error;
+      isWhole = false;
+    }
+  }
+  return results;
 }
 
 /**

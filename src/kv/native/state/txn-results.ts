@@ -1,4 +1,4 @@
-import { type KvOpResult, KvStatus, type KvTxnArgs, type KvTxnResult } from "../../gen/kv.ts";
+import { type KvOp, KvOpKind, type KvOpResult, KvStatus, type KvTxnArgs, type KvTxnResult } from "../../gen/kv.ts";
 import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
@@ -9,9 +9,9 @@ import { OUT_OF_STEPS, StoreAsOf } from "./store-views.ts";
 import type { UnreadResult } from "./transactions.ts";
 
 /**
- * Computes the results of a transaction that was retried or reads a lot of data, by running its operations against the
- * revision before it. Only the responding server does this. It works in steps, because a read of an old revision may
- * have to skip any number of keys.
+ * Computes the results of a transaction that was retried, reads a lot of data or needs the disk, by running its operations
+ * against the revision before it. Only the responding server does this. It works in steps, because a read of an old
+ * revision may have to skip any number of keys.
  */
 export class TxnResults {
   private readonly store: MvccStore;
@@ -34,6 +34,11 @@ export class TxnResults {
     this.operations = new Operations(this.draft);
   }
 
+  /** The revision that is read. */
+  get revision(): number {
+    return this.unread.before;
+  }
+
   get isDone(): boolean {
     return this.end !== undefined;
   }
@@ -49,12 +54,12 @@ export class TxnResults {
    * @throws StoreDamagedError
    */
   advance(steps: number): number {
-    const { store, past, unread } = this;
+    const { store, past } = this;
     const firstSteps = past.steps;
     past.stepsMax = firstSteps + steps;
     try {
-      if (unread.before < store.oldestRevision || store.isBetweenHistories) this.end = this.result;
-      else this.end = this.run();
+      const isGone = this.revision < store.oldestRevision && !store.pastReaders.keepsHistoryFor(this);
+      this.end = isGone || store.isBetweenHistories ? this.result : this.run();
     } catch (error) {
       if (error instanceof TransactionRefusal) this.end = refusal(KvStatus.KV_INVALID, OTHER_CALL);
       else if (error !== OUT_OF_STEPS) throw error;
@@ -70,9 +75,8 @@ export class TxnResults {
     const { branch, results, past } = this;
     const { before, ok } = this.unread;
     if (branch === undefined) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
-    past.expectValuesOf([
-      { checks: [], ops: branch.ops.slice(results.length, results.length + COLD_BATCH_RECORDS) },
-    ]);
+    const nextOps = branch.ops.slice(results.length, results.length + COLD_BATCH_RECORDS);
+    past.expectValues(() => nextOps.filter(readsValue).map(({ key }) => key));
     while (results.length < branch.ops.length) {
       if (past.steps >= past.stepsMax) return undefined;
       past.steps += 1;
@@ -82,4 +86,8 @@ export class TxnResults {
     if (before + this.draft.changes().length !== ok.revision) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
     return { status: KvStatus.KV_OK, ok: { ...ok, results } };
   }
+}
+
+function readsValue({ kind }: KvOp): boolean {
+  return kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_ADD;
 }

@@ -23,9 +23,10 @@ import type { ArgsOf, ResOf, WriteName } from "../../protocol/procedures.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
 import type { ClusterSecret } from "./cluster-secret.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
-import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
+import { grantLease, keysOfLeases, renewLeases, revokeLeases } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
 import { keepPlace, rememberedPlace, retriedLockResult, takePlace } from "./locks.ts";
+import { decidingRecordCount } from "./needed-values.ts";
 import {
   decideTransaction,
   isSameCall,
@@ -65,8 +66,11 @@ export interface Write<N extends WriteName = WriteName> {
    * session archive.
    */
   readonly remembered: Codec<WriteResult<N>>;
-  /** Whether `decide` may read records, and so may have to wait for the disk. Other writes need only the key index. */
-  readonly readsRecords?: true;
+  /**
+   * Returns the most records that `decide` would read now, each of which may have to wait for the disk. A write without
+   * this function needs only the key index.
+   */
+  readonly recordsRead?: (state: WrittenState, args: ArgsOf<N>) => number;
   /** Handles retries of a write whose result is too large to save. By default, a retry gets the saved result. */
   readonly again?: RetryHandler<N>;
 }
@@ -128,7 +132,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   },
   txn: {
     decide: decideTransaction,
-    readsRecords: true,
+    recordsRead: ({ store }, { branches }) => decidingRecordCount(store, branches),
     remembered: kvTxnResultCodec,
     again: {
       remember: rememberedOf,
@@ -137,7 +141,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   },
   leaseGrant: { decide: grantLease, remembered: kvLeaseGrantResultCodec },
   leaseRenew: { decide: renewLeases, remembered: kvLeaseRenewResultCodec },
-  leaseRevoke: { decide: revokeLeases, readsRecords: true, remembered: kvLeaseRevokeResultCodec },
+  leaseRevoke: { decide: revokeLeases, recordsRead: keysOfLeases, remembered: kvLeaseRevokeResultCodec },
   lock: {
     decide: takePlace,
     remembered: kvLockResultCodec,
@@ -158,7 +162,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
         settings.forgetBefore(store.oldestRevision);
       });
     },
-    readsRecords: true,
+    recordsRead: () => 1,
     remembered: kvCompactResultCodec,
   },
   changeSettings: {

@@ -17,10 +17,12 @@ export interface SoughtChanges {
   /** The only records that can be sought, if they are known. No other record is read. */
   readonly candidates?: SpanRecords | undefined;
   /**
-   * The most bytes of changes to find. The search ends there, or at KV_EVENTS_MAX changes, but never in the
+   * The most bytes of changes to find. The search ends there, or at `limitCount` changes, but never in the
    * middle of a transaction.
    */
   readonly limitBytes: number;
+  /** Default: KV_EVENTS_MAX. */
+  readonly limitCount?: number;
 }
 
 type SearchedStore = Pick<MvccStore, "revision" | "oldestRevision" | "isBetweenHistories" | "changes">;
@@ -60,7 +62,8 @@ export class ChangeSearch {
     const { next, revisions, bytes } = this;
     if (next > revision || isBetweenHistories || (oldestRevision > 0 && next <= oldestRevision)) return true;
     if (this.unscannedRevision > next) return false;
-    return revisions.length >= KV_EVENTS_MAX || bytes >= this.sought.limitBytes;
+    const { limitBytes, limitCount = KV_EVENTS_MAX } = this.sought;
+    return revisions.length >= limitCount || bytes >= limitBytes;
   }
 
   /**

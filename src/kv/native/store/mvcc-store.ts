@@ -34,6 +34,7 @@ import { type ImageWriting, writeKeyImage } from "./index/key-image.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { ListSearch } from "./list-search.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
+import { PastReaders } from "./past-readers.ts";
 import { RecentHashes } from "./recent-hashes.ts";
 import { RecentRecords } from "./recent-records.ts";
 import { RecordCache } from "./record-cache.ts";
@@ -57,6 +58,7 @@ export class MvccStore {
   readonly recoveredStateItems: RecoveredStore["stateItems"];
   readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();
+  readonly pastReaders: PastReaders = new PastReaders();
   /** Runs reads so that they do not block while they wait for the disk. */
   readonly cold: ColdReads;
   readonly changes: ChangeReader;
@@ -223,6 +225,12 @@ export class MvccStore {
     return this.index.valueAt(ref, revision);
   }
 
+  /** Returns the size of a key's last record, which exceeds that of its key and value, or 0 if there is no such key. */
+  recordBytesOf(key: Uint8Array): number {
+    const ref = this.index.find(key);
+    return this.index.exists(ref) ? this.index.entries.recordBytes(ref) : 0;
+  }
+
   /** Returns the revision of a key's last put or deletion up to `revision`, or 0 if none is known. */
   lastChangeAt({ ref }: LocatedKey, revision: number): number {
     return Math.abs(this.index.changeAt(ref, revision));
@@ -340,6 +348,7 @@ export class MvccStore {
   /** Makes revisions before this one unreadable. */
   compact(revision: number): void {
     this.compacted = this.oldestAfter(revision);
+    this.pastReaders.noteCompaction(this.oldestRevision);
   }
 
   /**
@@ -453,6 +462,7 @@ export class MvccStore {
     await snapshot.stageLocalRecords(this.recent, this.currentRevision);
     await snapshot.switchTo(position, origin, pause);
     this.hashes.forget();
+    this.pastReaders.clear();
     this.reclaimer.abandonPasses();
     const { saved, history } = this.checkpoints;
     this.recent = new RecentRecords(saved.revision + 1);

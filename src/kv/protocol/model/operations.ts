@@ -20,7 +20,7 @@ import { decimalOf, sumOf } from "./decimal.ts";
 import { type Draft, SAME_LEASE, THIS_REVISION, TransactionRefusal } from "./draft.ts";
 
 /** The encoding overhead of a pair in a response, beyond its key and value. */
-const PAIR_BYTES = 40;
+export const PAIR_BYTES = 40;
 
 /** The bytes that remain for pairs in a reply. The first pair always fits. */
 class ReplyBudget {

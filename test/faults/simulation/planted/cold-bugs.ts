@@ -16,4 +16,18 @@ export const COLD_BUGS: readonly PlantedBug[] = [
     replace: "return () => {",
     isCold: true,
   },
+  {
+    name: "cold read: a transaction waits for its results while it is applied",
+    file: "src/kv/native/state/transactions.ts",
+    find: "if (!(error instanceof RecordsNeeded && mayLeaveOut(op))) throw error;",
+    replace: "throw error;",
+    isCold: true,
+  },
+  {
+    name: "cold read: the leader limits its unapplied entries by their bytes alone",
+    file: "src/kv/native/node/proposal-window.ts",
+    find: "(reads === 0 || this.reads.fits(reads, batch.reads))",
+    replace: "true",
+    isCold: true,
+  },
 ];

@@ -203,7 +203,7 @@ test("a range of the past gets the usual error if its revision is compacted whil
   assert.match(String(await delayed(scene, read, () => changeAndCompact(kv))), /compacted/);
 });
 
-test("a range that has waited for other ranges until the request timeout is refused without a disk read", async () => {
+test("a range gets its turn after any wait, unless it has waited behind eight of its own connection", async () => {
   const { cluster, leader, cache, run } = await filled(true);
   cache.gate = new Promise((resolve) => cluster.clock.after(2 * TIMES.requestTimeoutMs, resolve));
   const args = {
@@ -214,9 +214,53 @@ test("a range that has waited for other ranges until the request timeout is refu
     consistency: KvConsistency.KV_SERIALIZABLE,
   };
   const range = async () => (await callHandler(leader.node.kv, "range", args)).result.status;
-  const statuses = await run(Promise.all([range(), range(), range()]));
-  assert.equal(statuses, [KvStatus.KV_OK, KvStatus.KV_OK, KvStatus.KV_BUSY]);
-  assert.is(cache.loadedRecords, 2 * KEYS);
+  const statuses = await run(Promise.all(Array.from({ length: 9 }, range)));
+  assert.equal(statuses, [...Array(8).fill(KvStatus.KV_OK), KvStatus.KV_BUSY]);
+});
+
+test("a small range and a watch that is behind do not wait for other clients' ranges", async () => {
+  const { cluster, leader, cache, kv, run } = await filled(true);
+  cache.recordMs = 10;
+  let ended = 0;
+  const connect = () => cluster.kvClient(cluster.random, { servers: [leader.address], timeoutMs: 100_000 });
+  const ranges = Array.from({ length: 12 }, () =>
+    connect()
+      .range({ prefix: "b/" })
+      .then(() => ended++),
+  );
+  await cluster.advance(100);
+  const [{ pairs }, changes] = await run(
+    Promise.all([kv.range({ prefix: "a/10" }), take(kv.watch({ key: "counter", from: 1 }), 100)]),
+  );
+  assert.equal([pairs.length, changes.length, ended], [11, 100, 0]);
+  await run(Promise.all(ranges));
+});
+
+test("a listing without locks starts again if its revision is compacted while it waits", async () => {
+  const scene = await filled(true);
+  const { kv } = scene;
+  const { pairs } = await delayed(
+    scene,
+    () => kv.range({ prefix: "a/", withoutLocks: true }),
+    () => changeAndCompact(kv),
+  );
+  assert.equal([pairs.length, String(pairs[0]!.value)], [KEYS, "new"]);
+});
+
+test("writes pass a transaction that reads its results, which outlast a compaction", async () => {
+  const scene = await filled(true);
+  const { cluster, leader, kv, run } = scene;
+  const { results } = await delayed(
+    scene,
+    () => kv.txn().get("a/99").range({ prefix: "a/" }).put("x", "").commit(),
+    async () => {
+      await changeAndCompact(kv);
+      await leader.node["checkpointer"].reach(leader.machine.appliedIndex, 1_000);
+    },
+  );
+  assert.equal([String(results[0]!.value), results[1].pairs.length], ["198", KEYS]);
+  await cluster.until(() => leader.machine.store.isClean, "the history is removed afterwards", 60_000);
+  assert.is(String((await run(kv.get("a/99")))!.value), "new");
 });
 
 test("a store at its quota loads the old value to decide whether a put frees space", async () => {

@@ -143,8 +143,8 @@ export class ReclaimSchedule {
 
   /** Unlike the other conditions of `isIdle`, this must still hold when a step has loaded its records. */
   private get mayRemove(): boolean {
-    const { isBeingRead } = this.parts;
-    return !this.mustStop() && !isBeingRead();
+    const { machine, isBeingRead } = this.parts;
+    return !this.mustStop() && !isBeingRead() && !machine.store.pastReaders.needCompactedHistory;
   }
 
   private mayShrink(): boolean {

@@ -21,6 +21,7 @@ import {
   KV_ALARM_UNREACHABLE,
 } from "../../../gen/kv.ts";
 import { FIT, type Health, healthOf } from "../../../protocol/health.ts";
+import type { WaitCause } from "../../../protocol/write-waits.ts";
 import type { Log } from "../../log/log.ts";
 import { POLL_TICKS, TICK_MS } from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
@@ -34,6 +35,12 @@ import { SyncDelays } from "./sync-delays.ts";
 
 /** A resource without which a server cannot store entries. */
 export type Resource = Shortage | "memory";
+
+/** How many bytes of writes a leader may have in progress, and what further writes wait for. */
+export interface WriteRoom {
+  readonly bytes: number;
+  readonly cause: WaitCause;
+}
 
 /** Observations of the disk that holds the data directory. */
 export interface DiskCondition {
@@ -137,11 +144,15 @@ export class ServerHealth {
     return this.backlog.isFull;
   }
 
-  /** How many bytes of writes a leader may have in progress. Pacing is of no use while checkpoints fail. */
-  get writableBytes(): number {
+  /** Pacing is of no use while checkpoints fail. */
+  get writeRoom(): WriteRoom {
     const { storeShortage, historyRoomBytes } = this.parts;
-    if (storeShortage() !== null) return Number.POSITIVE_INFINITY;
-    return Math.min(this.backlog.roomBytes, historyRoomBytes());
+    if (storeShortage() !== null) return { bytes: Number.POSITIVE_INFINITY, cause: "checkpoint" };
+    const historyBytes = historyRoomBytes();
+    const { roomBytes } = this.backlog;
+    return historyBytes < roomBytes
+      ? { bytes: historyBytes, cause: "history_removal" }
+      : { bytes: roomBytes, cause: "checkpoint" };
   }
 
   /**

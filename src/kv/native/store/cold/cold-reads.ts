@@ -43,6 +43,11 @@ export class ColdReads {
     return this.loader?.isCold === true;
   }
 
+  /** Whether a read that is not small would have to wait for the end of other large reads. */
+  wouldQueueLargeRead(reader: Reader): boolean {
+    return !this.queue.copyMemoryFor(reader, COLD_ROUND_BYTES).hasRoomFor(reader);
+  }
+
   /**
    * Runs `read` until no missing record interrupts it. It returns a promise only if it has to wait.
    * @param read must be synchronous, and safe to run again after any of its reads. The store can change between two runs.

@@ -1,4 +1,4 @@
-import { COLD_BULK_READS, COLD_BULK_READS_EACH } from "../../policy.ts";
+import { COLD_LARGE_READS_BYTES, COLD_ROUND_BYTES, COLD_SMALL_READ_BYTES } from "../../policy.ts";
 import type { DiskTurn } from "../format/record-loader.ts";
 import { FairSlots } from "./fair-slots.ts";
 
@@ -13,10 +13,8 @@ export const BACKGROUND: Reader = Symbol("background");
 /** Divides the disk, and the memory for loaded records, among the readers of a cold store. */
 export class DiskQueue {
   private readonly threads: FairSlots<Reader>;
-  private readonly clientCopies = new FairSlots<Reader>({
-    total: COLD_BULK_READS,
-    limitFor: () => COLD_BULK_READS_EACH,
-  });
+  private readonly largeCopies = sharedMemory(COLD_LARGE_READS_BYTES);
+  private readonly smallCopies = sharedMemory(COLD_ROUND_BYTES);
   private readonly ownCopies = new FairSlots<Reader>({ total: Number.POSITIVE_INFINITY, limitFor: () => 1 });
 
   /** @param concurrency the number of disk reads that may run at once */
@@ -40,8 +38,16 @@ export class DiskQueue {
     };
   }
 
-  /** Returns the slots of which a read needs one to keep copies. The server's own reads never wait for a client's. */
-  copySlotsOf(reader: Reader): FairSlots<Reader> {
-    return reader === APPLYING || reader === BACKGROUND ? this.ownCopies : this.clientCopies;
+  /**
+   * Returns the memory from which a read takes this many bytes for its copies. A small read never waits for a large
+   * one, and the server's own reads never wait for a client's.
+   */
+  copyMemoryFor(reader: Reader, bytes: number): FairSlots<Reader> {
+    if (reader === APPLYING || reader === BACKGROUND) return this.ownCopies;
+    return bytes <= COLD_SMALL_READ_BYTES ? this.smallCopies : this.largeCopies;
   }
+}
+
+function sharedMemory(bytes: number): FairSlots<Reader> {
+  return new FairSlots({ total: bytes, limitFor: () => bytes / 2 });
 }

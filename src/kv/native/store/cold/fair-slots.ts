@@ -8,11 +8,19 @@ export interface SlotLimits<Owner> {
   readonly preferred?: Owner;
 }
 
-/** A semaphore whose waiting owners take turns. */
+interface Waiter {
+  readonly count: number;
+  readonly resolve: () => void;
+}
+
+/**
+ * A semaphore whose waiting owners take turns. A request for several slots is granted as soon as one is free, so that
+ * smaller requests cannot starve it. The limits can therefore be exceeded by one request.
+ */
 export class FairSlots<Owner> {
   private readonly limits: SlotLimits<Owner>;
-  private readonly preferredQueue = new RoundRobinQueue<Owner, () => void>();
-  private readonly queue = new RoundRobinQueue<Owner, () => void>();
+  private readonly preferredQueue = new RoundRobinQueue<Owner, Waiter>();
+  private readonly queue = new RoundRobinQueue<Owner, Waiter>();
   private readonly held = new Map<Owner, number>();
   private used = 0;
 
@@ -25,39 +33,39 @@ export class FairSlots<Owner> {
     return this.used > this.heldBy(owner);
   }
 
-  /** Takes a slot if that needs no wait, and returns whether it did. */
-  tryToTake(owner: Owner): boolean {
+  hasRoomFor(owner: Owner): boolean {
+    return this.used < this.limits.total && this.heldBy(owner) < this.limits.limitFor(owner);
+  }
+
+  /** Takes slots if that needs no wait, and returns whether it did. */
+  tryToTake(owner: Owner, count: number = 1): boolean {
     if (!this.hasRoomFor(owner)) return false;
-    this.held.set(owner, this.heldBy(owner) + 1);
-    this.used += 1;
+    this.held.set(owner, this.heldBy(owner) + count);
+    this.used += count;
     return true;
   }
 
-  /** Resolves when the owner holds one more slot. */
-  take(owner: Owner): Promise<void> {
-    if (this.tryToTake(owner)) return Promise.resolve();
+  /** Resolves when the owner holds `count` more slots. */
+  take(owner: Owner, count: number = 1): Promise<void> {
+    if (this.tryToTake(owner, count)) return Promise.resolve();
     const queue = owner === this.limits.preferred ? this.preferredQueue : this.queue;
-    return new Promise((resolve) => queue.add(owner, resolve));
+    return new Promise((resolve) => queue.add(owner, { count, resolve }));
   }
 
-  release(owner: Owner): void {
-    const left = this.heldBy(owner) - 1;
+  release(owner: Owner, count: number = 1): void {
+    const left = this.heldBy(owner) - count;
     if (left === 0) this.held.delete(owner);
     else this.held.set(owner, left);
-    this.used -= 1;
+    this.used -= count;
     for (const queue of [this.preferredQueue, this.queue]) {
-      for (const resolve of queue.takeWhile((next) => this.tryToTake(next))) {
+      for (const { resolve } of queue.takeWhile((next, waiter) => this.tryToTake(next, waiter.count))) {
         resolve();
-        if (this.used === this.limits.total) return;
+        if (this.used >= this.limits.total) return;
       }
     }
   }
 
   private heldBy(owner: Owner): number {
     return this.held.get(owner) ?? 0;
-  }
-
-  private hasRoomFor(owner: Owner): boolean {
-    return this.used < this.limits.total && this.heldBy(owner) < this.limits.limitFor(owner);
   }
 }

@@ -1,9 +1,8 @@
 import type { Change } from "../../../record-format/change-codec.ts";
-import { COLD_BATCH_RECORDS, COLD_ROUND_BYTES, COLD_UNCOPIED_RECORDS } from "../../policy.ts";
+import { COLD_BATCH_RECORDS, COLD_ROUND_BYTES, COLD_SMALL_READ_BYTES, COLD_UNCOPIED_RECORDS } from "../../policy.ts";
 import type { DiskTurn, RecordLoader, SpanToLoad } from "../format/record-loader.ts";
 import type { RecordStore } from "../format/record-store.ts";
 import type { DiskQueue, Reader } from "./disk-queue.ts";
-import type { FairSlots } from "./fair-slots.ts";
 import type { RecordsNeeded } from "./records-needed.ts";
 
 interface LoadedRecord {
@@ -13,7 +12,9 @@ interface LoadedRecord {
 }
 
 /** The factor by which the batches of a round grow. The first is small, because the size of the records is unknown. */
-const BATCH_GROWTH = 2;
+const BATCH_GROWTH = 8;
+/** The least memory that a copy is assumed to take. It also limits the number of disk reads in a small read. */
+const COPY_BYTES_MIN = 512;
 
 /** What has been loaded for one interrupted read. Each attempt of that read gets further than the one before. */
 export class WaitingRead {
@@ -21,22 +22,19 @@ export class WaitingRead {
   private readonly loader: RecordLoader;
   readonly reader: Reader;
   private readonly turn: DiskTurn;
-  private readonly copySlots: FairSlots<Reader>;
+  private readonly queue: DiskQueue;
   private readonly loaded = new Map<number, LoadedRecord>();
   private readonly outlines = new Map<number, Change>();
   private spans: { readonly first: number; readonly last: number }[] = [];
-  private keepsCopies = false;
+  /** The memory that this read has for copies, or waits for. A round's memory suffices for any read. */
+  private reservedBytes = 0;
 
   constructor(records: RecordStore, queue: DiskQueue, reader: Reader) {
     this.records = records;
     this.loader = records.loader!;
     this.reader = reader;
     this.turn = queue.turnsOf(reader);
-    this.copySlots = queue.copySlotsOf(reader);
-  }
-
-  get isEmpty(): boolean {
-    return this.loaded.size + this.outlines.size + this.spans.length === 0;
+    this.queue = queue;
   }
 
   has(revision: number): boolean {
@@ -72,13 +70,11 @@ export class WaitingRead {
   /** Resolves when the read should be attempted again. Rejects with StoreDamagedError. */
   load({ wanted }: RecordsNeeded): Promise<void> {
     if ("first" in wanted) return this.loadSpan(wanted);
-    if (this.keepsCopies) return this.copy(wanted);
+    if (this.reservedBytes > 0) return this.copy(wanted);
     if (this.loaded.size + wanted.length <= COLD_UNCOPIED_RECORDS) return this.loadIntoPageCache(wanted);
     // The page cache may not keep the records so far for as long as this read takes.
     this.release();
-    this.keepsCopies = true;
-    // After a wait for the slot, the next attempt finds out what is needed by then.
-    return this.copySlots.tryToTake(this.reader) ? this.copy(wanted) : this.copySlots.take(this.reader);
+    return this.reserve(wanted.length * COPY_BYTES_MIN) ?? this.copy(wanted);
   }
 
   /** Frees all that has been loaded. The read can start again afterwards. Do not call it during `load`. */
@@ -86,8 +82,30 @@ export class WaitingRead {
     this.loaded.clear();
     this.outlines.clear();
     this.spans = [];
-    if (this.keepsCopies) this.copySlots.release(this.reader);
-    this.keepsCopies = false;
+    this.releaseMemory();
+  }
+
+  private releaseMemory(): void {
+    const { queue, reader, reservedBytes } = this;
+    this.reservedBytes = 0;
+    if (reservedBytes > 0) queue.copyMemoryFor(reader, reservedBytes).release(reader, reservedBytes);
+  }
+
+  /**
+   * Makes sure of the memory for this many bytes of copies. If it must wait, it first drops the copies, so that two reads
+   * cannot wait for each other, and returns a promise. The next attempt then finds out what is needed by that time.
+   */
+  private reserve(neededBytes: number): Promise<void> | undefined {
+    const { queue, reader, reservedBytes } = this;
+    if (Math.min(neededBytes, COLD_ROUND_BYTES) <= reservedBytes) return undefined;
+    const smallBytes = Math.min(2 * Math.ceil(neededBytes), COLD_SMALL_READ_BYTES);
+    const bytes = neededBytes <= smallBytes ? smallBytes : COLD_ROUND_BYTES;
+    const memory = queue.copyMemoryFor(reader, bytes);
+    this.releaseMemory();
+    const isTaken = memory.tryToTake(reader, bytes);
+    if (!isTaken) this.release();
+    this.reservedBytes = bytes;
+    return isTaken ? undefined : memory.take(reader, bytes);
   }
 
   private async loadSpan(span: SpanToLoad): Promise<void> {
@@ -106,6 +124,9 @@ export class WaitingRead {
     const wanted = new Set(revisions);
     let leftBytes = COLD_ROUND_BYTES - this.dropUnreadExcept(wanted);
     const missing = [...wanted].filter((revision) => !this.loaded.has(revision));
+    let heldBytes = 0;
+    for (const { copy } of this.loaded.values()) heldBytes += memoryOf(copy);
+    const wantedCount = this.loaded.size + missing.length;
     let largestBytes = 1;
     let count = 1;
     while (count > 0 && missing.length > 0) {
@@ -115,6 +136,9 @@ export class WaitingRead {
       for (const revision of batch) {
         const copy = this.records.record(revision);
         this.loaded.set(revision, { copy, wasRead: false });
+        heldBytes += memoryOf(copy);
+        const waiting = this.reserve((heldBytes / this.loaded.size) * wantedCount);
+        if (waiting !== undefined) return waiting;
         largestBytes = Math.max(largestBytes, copy?.length ?? 0);
         leftBytes -= copy?.length ?? 0;
         if (leftBytes <= 0) return;
@@ -133,4 +157,8 @@ export class WaitingRead {
     }
     return keptBytes;
   }
+}
+
+function memoryOf(copy: Uint8Array | undefined): number {
+  return Math.max(copy?.length ?? 0, COPY_BYTES_MIN);
 }

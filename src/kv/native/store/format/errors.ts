@@ -19,6 +19,20 @@ export class StoreDamagedError extends Error {
   }
 }
 
+/** The system could not read the store's file. The caller must end the process: a read of the mapping would kill it. */
+export class StoreUnreadableError extends Error {
+  override readonly name: string = "StoreUnreadableError";
+  /** The errno code, such as `EIO`. */
+  readonly code: string;
+  readonly path: string;
+
+  constructor(path: string, code: string, cause: unknown) {
+    super(`${path} cannot be read (${code})`, { cause });
+    this.code = code;
+    this.path = path;
+  }
+}
+
 /** The keys of the store, and their history, do not fit into the memory that this process may use. */
 export class StoreTooLargeError extends Error {
   override readonly name: string = "StoreTooLargeError";

@@ -11,7 +11,7 @@ export interface SpanToLoad {
 
 /**
  * Brings parts of a `RecordStore` into the page cache without blocking the event loop (ADR 60). Loading never changes
- * what the store returns, and never rejects: the read that follows reports any damage.
+ * what the store returns. It rejects only with StoreUnreadableError: the read that follows reports any damage.
  */
 export interface RecordLoader {
   /** Whether a read is likely to wait for the disk. Any read of the store can turn this on. */

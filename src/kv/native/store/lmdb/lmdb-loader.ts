@@ -1,5 +1,7 @@
 import type { FileHandle } from "node:fs/promises";
 import { logFor } from "../../../../base/debug-log.ts";
+import { errnoOf } from "../../../../base/system-error.ts";
+import { StoreUnreadableError } from "../format/errors.ts";
 import { COLD_THREADS_MAX, LOG_THREADS } from "../../policy.ts";
 import type { DiskTurn, RecordLoader, SpanToLoad } from "../format/record-loader.ts";
 import { ColdMode } from "./cold-mode.ts";
@@ -18,6 +20,7 @@ export class LmdbLoader implements RecordLoader {
   readonly mode: ColdMode = new ColdMode();
   readonly concurrency: number = spareThreads();
   isClosed = false;
+  private readonly path: string;
   private pageBytes: number;
   private readonly onRead: (read: Promise<unknown>) => void;
   private file: FileHandle;
@@ -25,7 +28,8 @@ export class LmdbLoader implements RecordLoader {
   private readerUntilMs = 0;
 
   /** @param onRead called when a disk read starts, with a promise that settles when it has ended */
-  constructor(file: FileHandle, pageBytes: number, onRead: (read: Promise<unknown>) => void) {
+  constructor(path: string, file: FileHandle, pageBytes: number, onRead: (read: Promise<unknown>) => void) {
+    this.path = path;
     this.file = file;
     this.pageBytes = pageBytes;
     this.onRead = onRead;
@@ -70,7 +74,7 @@ export class LmdbLoader implements RecordLoader {
     return this.file.close();
   }
 
-  /** Returns undefined if the walk keeps failing. LMDB then reads the pages itself. */
+  /** Returns undefined if the walk keeps meeting pages that make no sense. LMDB then reads the pages itself. */
   private async walk<Result>(
     turn: DiskTurn,
     load: (walk: TreeWalk) => Promise<Result>,
@@ -79,6 +83,8 @@ export class LmdbLoader implements RecordLoader {
       try {
         return await load(new TreeWalk(this.currentReader, turn));
       } catch (error) {
+        if (isReadFailure(error) && !this.isClosed)
+          throw new StoreUnreadableError(this.path, errnoOf(error)!, error);
         debug("pages could not be loaded: %O", error);
         this.forgetPages();
       }
@@ -101,6 +107,11 @@ export class LmdbLoader implements RecordLoader {
     this.mode.noteLoad();
     return read;
   };
+}
+
+/** Whether the system has failed a read. It reports EINVAL for the absurd position that a reused page can lead to. */
+function isReadFailure(error: unknown): boolean {
+  return error instanceof Error && "syscall" in error && errnoOf(error) !== "EINVAL";
 }
 
 /** Returns the number of threads in libuv's pool that loads may use. `bin/kv_server` sets the size of the pool. */

@@ -113,7 +113,7 @@ export class LmdbRecordStore implements RecordStore {
     this.onTransaction = onTransaction;
     this.lmdb = lmdb;
     this.file = openEnvironment(lmdb, path);
-    this.loader = new LmdbLoader(handle, sizesOf(this.file).pageBytes, onTransaction);
+    this.loader = new LmdbLoader(path, handle, sizesOf(this.file).pageBytes, onTransaction);
     this.writer = new LmdbWriter({
       lmdb,
       path,
