@@ -5,7 +5,8 @@ import { capital, count, nameOf, size } from "./words.js";
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").ResourceData} ResourceData */
 
 /** Draws the use of each resource on each server. Behind a proxy, an older server may have sent none. @param {PageData} data */
-export function drawResources({ servers, resources = [], warnings = [] }) {
+export function drawResources({ servers, resources = [], warnings = [], notes = [] }) {
+  show("level", notes, () => [element("span", {}, notes.join(" "))]);
   show("warnings", warnings, () => warnings.map((warning) => element("li", {}, `Warning: ${warning}.`)));
   const titles = ["Resource", ...servers.map(({ server }) => capital(nameOf(server)))];
   show("resources", [titles, resources], () => [table(titles, resources.map(cellsOf))]);

@@ -50,6 +50,7 @@ const COMMON_OPTIONS: OptionTypes<CommonOptions> = {
   logRetainMib: INTEGER,
   keyMemoryMib: INTEGER,
   diskReserveMib: INTEGER,
+  compatibleWith: STRING,
   restore: STRING,
   keepRevisions: BOOLEAN,
   acceptNetworkDisk: BOOLEAN,

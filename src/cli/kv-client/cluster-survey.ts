@@ -10,7 +10,6 @@ import {
 } from "../../kv/front/diagnosis/cluster-view.ts";
 import { diagnose } from "../../kv/front/diagnosis/diagnosis.ts";
 import type { Diagnosis } from "../../kv/front/diagnosis/problems.ts";
-import { needsAttention } from "../../kv/protocol/resources.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import type { CommandContext } from "./command-context.ts";
 
@@ -42,7 +41,7 @@ export class ClusterSurvey {
   }
 
   private async collect(): Promise<Survey> {
-    const named = await this.namedServers.statusWithStorage(needsAttention);
+    const named = await this.namedServers.statusWithStorage();
     const active = named
       .filter((report) => report.up)
       .filter((report) => !isUnformed(report) && !isGateway(report));
@@ -64,7 +63,7 @@ export class ClusterSurvey {
       const error = new KvUnavailableError(`${address}: ${reason}`, [{ server: address, reason }], undefined);
       return { up: false, address, reason, error };
     }
-    const [report] = await this.clientFor(address).statusWithStorage(needsAttention);
+    const [report] = await this.clientFor(address).statusWithStorage();
     return report!;
   }
 

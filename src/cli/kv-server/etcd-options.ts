@@ -35,6 +35,7 @@ const MEMBER_FLAGS: readonly string[] = [
   "--inspect",
   "--salvage",
   "--keep-revisions",
+  "--compatible-with",
   "--accept-loss",
   "--accept-network-disk",
   "--heartbeat-ms",

@@ -11,6 +11,7 @@ import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import type { CertificateEvent, PortEvent } from "../../kv/front/events.ts";
 import type { ThrottleReason } from "../../kv/front/monitor/meters.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
+import { describeRise } from "./call-log.ts";
 import { type RaftMember, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Awaited } from "../../kv/native/members/formation.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
@@ -84,6 +85,10 @@ export function describeEvent(
     case "accessEnded":
       return describeCertificateEvent(event);
     case "etcdProblem":
+    case "levelRose":
+      return describeRise(event.level, event.cause);
+    case "holdTooLate":
+      return `the feature level is already ${event.level}, so a downgrade to ${event.release} is impossible; --compatible-with=${event.release} only prevents a further rise`;
     case "finding":
       return event.message;
     default:
@@ -334,6 +339,7 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   clientCertificateEnds: KvSeverity.KV_WARNING,
   etcdProblem: KvSeverity.KV_WARNING,
   excluded: KvSeverity.KV_WARNING,
+  holdTooLate: KvSeverity.KV_WARNING,
   httpNameIsLoopback: KvSeverity.KV_WARNING,
   ownNameIsLoopback: KvSeverity.KV_WARNING,
   expectedAt: KvSeverity.KV_WARNING,

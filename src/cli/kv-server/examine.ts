@@ -80,11 +80,13 @@ function writeBackup(file: string, chunks: Iterable<Uint8Array>): Promise<void> 
   });
 }
 
-function summaryText({ server, cluster, lastTerm, lastIndex, revision, keys }: SurvivorSummary): string {
+function summaryText({ server, cluster, lastTerm, lastIndex, revision, keys, compatibility }: SurvivorSummary): string {
   return [
     `server ${server} of cluster ${cluster}\n`,
     `last log entry: term ${lastTerm}, index ${lastIndex}\n`,
     `revision: ${revision}\n`,
     `keys: ${keys}\n`,
+    `feature level: ${compatibility.featureLevel}\n`,
+    `oldest release that can run this data: ${compatibility.oldestRelease}\n`,
   ].join("");
 }

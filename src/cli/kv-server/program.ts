@@ -62,6 +62,10 @@ export function buildServerProgram(
     .option("--data-dir <directory>", "data directory (default: ./kv_data/server-<id>)");
   return addMonitoring(addLimits(addEtcdFlags(addRecovery(program))))
     .option(
+      "--compatible-with <release>",
+      "keep a downgrade to this release possible, by refusing the features that it lacks; see docs/operations/upgrading.md",
+    )
+    .option(
       "--accept-loss",
       "start with the remaining entries after the end of the log was lost; see docs/operations/troubleshooting.md",
     )
@@ -106,7 +110,7 @@ function addRecovery(program: Command): Command {
       "--keep-revisions",
       "with --restore: continue from the backup's last revision; revisions and fencing tokens issued after the backup will be reused",
     )
-    .option("--inspect", "print the term and index of the last log entry in --data-dir, and exit")
+    .option("--inspect", "print the last log entry and the feature level of --data-dir, and exit")
     .option("--salvage <file>", "write everything in --data-dir to a backup file for --restore, and exit");
 }
 

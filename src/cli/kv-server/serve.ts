@@ -137,7 +137,7 @@ function exitAfter(error: unknown, options: EngineOptions, log: ServerLog): neve
 
 /** Logs an event. Some events name a client, so they stay out of the recent events that every user can query. */
 function logEvent(log: ServerLog, event: Parameters<typeof describeEvent>[0]): void {
-  const isPrivate = event.kind === "heavyClient" || event.kind === "largestHolder";
+  const isPrivate = ["heavyClient", "largestHolder", "levelRose"].includes(event.kind);
   log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind, isPrivate });
 }
 

@@ -12,6 +12,7 @@ import { KvServerError } from "../../kv/platform/server-error.ts";
 import { snapshotFileAt } from "../../kv/snapshot-file/file-on-disk.ts";
 import type { StoredSnapshotFile } from "../../kv/snapshot-file/reader.ts";
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
+import { HOLDABLE_RELEASES, holdFor, type LevelHold } from "../../kv/protocol/releases.ts";
 import { DEFAULT_ELECTION_TIMEOUT_MS, RANGE_BYTES } from "../policy.ts";
 import { usageText } from "../usage-text.ts";
 import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
@@ -35,6 +36,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly logRetainMib: number;
   readonly keyMemoryMib?: number;
   readonly diskReserveMib?: number;
+  readonly compatibleWith?: string;
   readonly certs?: string;
   readonly audit?: string;
   readonly insecure?: true;
@@ -98,8 +100,15 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     logRetainBytes: flags.logRetainMib * 2 ** 20,
     ...(flags.keyMemoryMib !== undefined && { keyMemoryBytes: flags.keyMemoryMib * 2 ** 20 }),
     ...(flags.diskReserveMib !== undefined && { diskReserveBytes: flags.diskReserveMib * 2 ** 20 }),
+    ...(flags.compatibleWith !== undefined && { hold: levelHold(flags.compatibleWith) }),
     ...portOptions(flags, advertise),
   };
+}
+
+function levelHold(version: string): LevelHold {
+  const hold = holdFor(version);
+  if (hold !== undefined) return hold;
+  throw usage(`--compatible-with must be one of ${HOLDABLE_RELEASES.join(", ")}; got ${JSON.stringify(version)}`);
 }
 
 /** Returns a founding member's id for `--id=auto`, from its entry in `--peers`, or 0 if it must wait to be added. */

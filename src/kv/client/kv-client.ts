@@ -34,7 +34,6 @@ import { KvCluster } from "./admin/kv-cluster.ts";
 import type { KvSnapshot } from "./admin/kv-snapshot.ts";
 import { countReplicas } from "./admin/replicas.ts";
 import {
-  type NeedsMetrics,
   reportsOf,
   reportsWithStorage,
   type ServerReport,
@@ -558,8 +557,8 @@ export class KvClient {
   }
 
   /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
-  statusWithStorage(needsMetrics?: NeedsMetrics): Promise<ServerReport[]> {
-    return reportsWithStorage(this.core, needsMetrics);
+  statusWithStorage(): Promise<ServerReport[]> {
+    return reportsWithStorage(this.core);
   }
 
   /**

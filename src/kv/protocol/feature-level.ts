@@ -22,11 +22,14 @@ import { KvStatus } from "../gen/kv.ts";
  *    15   a lock can have several holders (KV_LOCK_WITH_LIMIT)
  *    16   the entries of a lock can have different limits (`native/handlers/mixed-limits.ts`)
  *
- * To add a feature, raise `FEATURE_LEVEL`, add a line here, and set `since` on the procedures that need it. A cluster
+ * To add a feature, raise `FEATURE_LEVEL`, add a line here and in `releases.ts`, and set `since` on the procedures that need it. A cluster
  * moves to a level when one of its features is first requested, provided that every member supports the level
  * (`native/node/feature-levels.ts`).
  */
 export const FEATURE_LEVEL = 16;
+
+/** The id of the state item that holds the level in checkpoints and backups. Data without that item is at level 1. */
+export const LEVEL_ITEM_ID = "level";
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;

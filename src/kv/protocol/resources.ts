@@ -10,7 +10,6 @@ import {
   type KvResource,
 } from "../gen/kv.ts";
 import type { LimitSource } from "./limit-sources.ts";
-import { NOTICEABLE_WAIT_SECONDS } from "./write-waits.ts";
 
 export type ResourceName =
   | "connections"
@@ -20,7 +19,6 @@ export type ResourceName =
   | "engine_requests"
   | "partial_requests"
   | "unread_responses"
-  | "write_waits"
   | "clients"
   | "permissions"
   | "permission_memory"
@@ -118,7 +116,6 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
   },
   partial_requests: { title: "partly received requests", unit: "bytes", advice: SEND_LESS },
   unread_responses: { title: "unread responses", unit: "bytes", advice: SEND_LESS },
-  write_waits: { title: "seconds of the last minute in which writes waited", unit: "count" },
   clients: { title: "remembered clients", unit: "count", isNormallyFull: true },
   permissions: { title: "permissions and revocations", unit: "count", advice: FEWER_RULES, isShared: true },
   permission_memory: {
@@ -266,8 +263,7 @@ export function isNearLimit(resource: Pick<KvResource, "name" | "used" | "limit"
   return (usageRatio(resource) ?? 0) > WARNING_SHARE;
 }
 
-/** Whether `kv_client status` and the page warn of a resource, and so need its holder and the server's metrics. */
+/** Whether `kv_client status` and the page warn of a resource, and so need its holder. */
 export function needsAttention(resource: KvResource): boolean {
-  const hasWaits = resource.name === "write_waits" && resource.used >= NOTICEABLE_WAIT_SECONDS;
-  return resource.refusing || isNearLimit(resource) || hasWaits;
+  return resource.refusing || isNearLimit(resource);
 }

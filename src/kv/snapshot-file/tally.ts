@@ -1,4 +1,5 @@
 import { StoreRecordKind, storeStateItemCodec } from "../gen/store.ts";
+import { LEVEL_ITEM_ID } from "../protocol/feature-level.ts";
 import { type Change, changeCodec } from "../record-format/change-codec.ts";
 import type { ItemRun } from "../record-format/item-run.ts";
 import { isLeap } from "../record-format/leap.ts";
@@ -6,6 +7,8 @@ import { RecordChain } from "../record-format/record-chain.ts";
 import { decodeVerified, requireChecksum, SealError, wordAt } from "../record-format/record-codec.ts";
 import { SnapshotPartError } from "./errors.ts";
 import type { SnapshotAbout } from "./header.ts";
+
+const LEVEL_ID = Buffer.from(LEVEL_ITEM_ID);
 
 /**
  * Counts and checks the items of a snapshot in the order of the file: first all state items, then the records.
@@ -16,6 +19,7 @@ export class SnapshotTally {
   private stateItemsSum = 0;
   private stateItemCount = 0;
   private keyCount = 0;
+  private level = 1;
 
   constructor(about: SnapshotAbout) {
     this.about = about;
@@ -34,6 +38,11 @@ export class SnapshotTally {
   /** The number of keys that exist as of the last record that was added. */
   get keys(): number {
     return this.keyCount;
+  }
+
+  /** The cluster's feature level. It is known once all state items have been added. */
+  get featureLevel(): number {
+    return this.level;
   }
 
   get hasAllStateItems(): boolean {
@@ -97,7 +106,9 @@ export class SnapshotTally {
       this.addRecord(decodeVerified(changeCodec, bytes, start, end), checksum);
       return;
     }
-    decodeVerified(storeStateItemCodec, bytes, start, end);
+    const { id, state } = decodeVerified(storeStateItemCodec, bytes, start, end);
+    // The state of every item begins with a number.
+    if (LEVEL_ID.equals(id) && state.length >= 8) this.level = Number(Buffer.from(state).readBigUInt64BE());
     this.stateItemCount += 1;
     this.stateItemsSum += checksum;
   }

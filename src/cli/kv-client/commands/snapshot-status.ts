@@ -1,3 +1,4 @@
+import { type Compatibility, compatibilityText, oldestReleaseFor } from "../../../kv/protocol/releases.ts";
 import type { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { backupAt, verified } from "../backup/backup-file.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -16,10 +17,14 @@ export async function snapshotStatus(
   const { output } = context.options;
   const backup = backupAt(context.io, file);
   const reader = await verified(backup);
+  const { featureLevel } = reader.tally;
+  const compatibility: Compatibility = { featureLevel, oldestRelease: oldestReleaseFor(featureLevel) };
   const text = logPosition
     ? positionText(output, reader)
-    : summaryText(output, "good:", backup.path, summaryOf(reader));
+    : summaryText(output, "good:", backup.path, { ...summaryOf(reader), ...compatibility });
   await context.io.stdout.write(await text);
+  // Scripts read the released line, so this one goes to standard error.
+  if (output !== "json") await context.note(`the ${compatibilityText(compatibility)}`);
 }
 
 function summaryOf({ about, tally, sizeBytes, hash }: SnapshotFileReader): SnapshotSummary {

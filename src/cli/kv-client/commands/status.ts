@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { ServerReport } from "../../../kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../../kv/client/errors.ts";
+import { levelNotes, levelWarnings } from "../../../kv/front/diagnosis/level-notes.ts";
 import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
 import { resourceWarnings } from "../../../kv/front/diagnosis/resource-problems.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
@@ -80,14 +81,15 @@ function summaryText({ options }: CommandContext, status: string, message: strin
 
 /** The lines between the table and the summary. They describe conditions that `--check` does not count as problems. */
 function linesBelowTable({ members }: Survey): string {
-  const warnings = [lockPauseWarning(members), ...resourceWarnings(members)];
+  const warnings = [lockPauseWarning(members), ...levelWarnings(members), ...resourceWarnings(members)];
   const lines = warnings.map((warning) => (warning === undefined ? "" : `Warning: ${warning}.\n`));
-  return `${historyLine(members)}${lines.join("")}`;
+  const notes = levelNotes(members).map((note) => `${note}\n`);
+  return `${notes.join("")}${historyLine(members)}${lines.join("")}`;
 }
 
 /** Prints the warnings of `linesBelowTable` as notes, for the forms of output that have no table. */
 async function noteWarnings({ note }: CommandContext, { members }: Survey): Promise<void> {
-  for (const warning of [historyWarning(members), lockPauseWarning(members), ...resourceWarnings(members)])
+  for (const warning of [historyWarning(members), lockPauseWarning(members), ...levelWarnings(members), ...resourceWarnings(members)])
     if (warning !== undefined) await note(warning);
 }
 

@@ -32,6 +32,7 @@ import {
   type KvMember,
   KvRole,
 } from "../../../kv/gen/kv.ts";
+import { compatibilityIn } from "../../../kv/protocol/releases.ts";
 import { healthOf } from "../../../kv/protocol/health.ts";
 import { resourceNamed } from "../../../kv/protocol/resources.ts";
 import type { Table } from "./table.ts";
@@ -219,6 +220,7 @@ export function reportJson(report: ServerReport): Record<string, unknown> {
     syncedTerm: report.storage?.lastTerm,
     syncedIndex: report.storage?.lastIndex,
     resources: report.resources,
+    ...compatibilityIn(report.metrics ?? []),
   };
 }
 

@@ -42,12 +42,9 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
   readonly lockPauseMs?: number | undefined;
   /** Undefined if the use of resources is not known, as with servers of release 1.0.0 and earlier. */
   readonly resources?: readonly KvResource[] | undefined;
-  /** The metrics, which show what sets the limits of `resources`. Undefined if they were not requested. */
+  /** The metrics, which show the feature level, what writes wait for, and what sets the limits of `resources`. */
   readonly metrics?: readonly KvMetric[] | undefined;
 };
-
-/** Decides whether the state of a resource justifies fetching its server's metrics. */
-export type NeedsMetrics = (resource: KvResource) => boolean;
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
 
@@ -86,7 +83,6 @@ export async function reportsOf(core: ClientCore, options: KvCallOptions): Promi
 /** Implements `KvClient.statusWithStorage`. */
 export function reportsWithStorage(
   core: ClientCore,
-  needsMetrics: NeedsMetrics = () => false,
 ): Promise<ServerReport[]> {
   const { tryTimeoutMs, timeoutMs } = core;
   const servers = core.connections.data;
@@ -94,7 +90,7 @@ export function reportsWithStorage(
   const limitMs = servers.policy.deadline === undefined ? timeoutMs : Math.min(tryTimeoutMs, timeoutMs);
   return Promise.all(
     servers.endpoints.map((endpoint) =>
-      reportWithStorage(servers, endpoint, limitMs, timeoutMs, needsMetrics),
+      reportWithStorage(servers, endpoint, limitMs, timeoutMs),
     ),
   );
 }
@@ -190,17 +186,16 @@ async function reportWithStorage(
   endpoint: Endpoint,
   timeoutMs: number,
   totalMs: number,
-  needsMetrics: NeedsMetrics,
 ): Promise<ServerReport> {
   const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
   if (!report.up) return report;
-  const [detailed, use] = await Promise.all([
-    (isGateway(report) ? withLockPause : withStorage)(report, endpoint, timeoutMs),
+  const [detailed, use, metrics] = await Promise.all([
+    isGateway(report) ? report : withStorage(report, endpoint, timeoutMs),
     endpoint.rpc.call(KV_RESOURCES, { withHolders: true }, { timeoutMs }).catch(() => undefined),
+    metricsOf(report, endpoint, timeoutMs),
   ]);
-  const resources = use?.resources;
-  if (!resources?.some(needsMetrics)) return { ...detailed, resources };
-  return { ...detailed, resources, metrics: await metricsOf(report, endpoint, timeoutMs) };
+  const pause = metrics.find(({ name }) => name === "sundial_lock_pause_seconds");
+  return { ...detailed, resources: use?.resources, metrics, lockPauseMs: pause && pause.value * 1_000 };
 }
 
 async function withStorage(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {
@@ -217,12 +212,6 @@ async function withStorage(report: UpReport, endpoint: Endpoint, timeoutMs: numb
     historyMs: settings && historyReachOf(settings),
     storeSizes: settings && storeSizesOf(settings),
   };
-}
-
-async function withLockPause(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {
-  const metrics = await metricsOf(report, endpoint, timeoutMs);
-  const pause = metrics.find(({ name }) => name === "sundial_lock_pause_seconds");
-  return { ...report, lockPauseMs: pause && pause.value * 1_000 };
 }
 
 /** Returns a server's metrics, or none if they are not available. */

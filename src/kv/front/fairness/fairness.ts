@@ -146,7 +146,6 @@ export class Fairness {
         ...this.pollingPool.use,
         holders: () => this.holders(({ polling }) => polling.bytes),
       }),
-      write_waits: () => this.options.meters.writeWaits.use,
       engine_requests: () => ({
         used: this.window.usedBytes,
         limit: WINDOW_BYTES,

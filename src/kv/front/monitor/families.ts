@@ -45,6 +45,7 @@ import { healthOf } from "../../protocol/health.ts";
 import { isWrite } from "../../protocol/procedures.ts";
 import type { Outcome } from "./call-counter.ts";
 import { RECENT_WAITS_METRIC, WAIT_CAUSES } from "../../protocol/write-waits.ts";
+import type { Compatibility } from "../../protocol/releases.ts";
 import type { Meters } from "./meters.ts";
 import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
 
@@ -79,6 +80,7 @@ export interface DataHoldings {
   readonly diskFreeBytes: number;
   /** The age of the oldest unfinished write or sync; 0 if there is none. */
   readonly diskPendingMs: number;
+  readonly compatibility?: Compatibility;
 }
 
 /** The inputs from which a server's metrics are built. */
@@ -251,6 +253,17 @@ function storeMetrics({ status: { header, status }, settings, holdings }: Findin
     ),
     gauge("sessions", "Number of stored client sessions.", status.sessions),
     ...(settings.length === 0 ? [] : quotas),
+    gauge("feature_level", "The cluster's feature level.", holdings.compatibility?.featureLevel ?? []),
+    gauge(
+      "oldest_release_info",
+      "1 for the oldest release that can run this server's data.",
+      releaseSeries(holdings.compatibility?.oldestRelease),
+    ),
+    gauge(
+      "compatible_with_info",
+      "1 for the release in --compatible-with.",
+      releaseSeries(holdings.compatibility?.compatibleWith),
+    ),
     gauge("key_memory_bytes", "Memory used by the key index.", holdings.keyMemoryBytes),
     gauge(
       "key_memory_limit_bytes",
@@ -367,4 +380,8 @@ function processMetrics({ meters, status: { status }, holdings }: Findings): Met
 
 function flag(holds: boolean): number {
   return holds ? 1 : 0;
+}
+
+function releaseSeries(release: string | undefined): (readonly [Labels, number])[] {
+  return release === undefined ? [] : [[{ release }, 1]];
 }

@@ -14,6 +14,7 @@ import { RESOURCES, type Resource, resourceNamed, usageRatio } from "../../proto
 import { ownMemoryOf } from "../diagnosis/cluster-view.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
+import { levelNotes, levelWarnings } from "../diagnosis/level-notes.ts";
 import { resourceWarnings } from "../diagnosis/resource-problems.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
 import type { Figures } from "./figures.ts";
@@ -27,8 +28,10 @@ export interface PageData {
   readonly mayListClients?: boolean;
   readonly sentence: string;
   readonly problems: readonly Problem[];
-  /** The limits that are near. */
+  /** The limits that are near, and other conditions that are no problems yet. */
   readonly warnings: readonly string[];
+  /** The sentences on the feature level. */
+  readonly notes?: readonly string[];
   readonly servers: readonly ServerData[];
   readonly resources: readonly ResourceData[];
   /** The times of `charts`, oldest first. */
@@ -139,7 +142,8 @@ export function pageData(
     timeMs: nowMs,
     mayListClients: isAdmin,
     ...diagnose(members),
-    warnings: resourceWarnings(members),
+    warnings: [...levelWarnings(members), ...resourceWarnings(members)],
+    notes: levelNotes(members),
     resources: resourceData(members),
     servers: members.map((member) => serverData(member, last)),
     times: moments.map(({ timeMs }) => timeMs),

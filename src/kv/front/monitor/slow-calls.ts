@@ -62,7 +62,8 @@ export class SlowCalls {
   };
 }
 
-function touchedBy(name: KvName, { argBytes }: CallContext): Touched {
+/** Returns the keys that a call reads and writes. */
+export function touchedBy(name: KvName, { argBytes }: Pick<CallContext, "argBytes">): Touched {
   const { call, touches } = PROCEDURES[name];
   return (touches as (args: unknown) => Touched)(decodeXdr<unknown>(call.args, argBytes));
 }

@@ -1,5 +1,4 @@
 import type { Clock } from "../../platform/ports.ts";
-import type { ResourceUse } from "../../protocol/resources.ts";
 import { WAIT_CAUSES, type WaitCause, type WaitObserver, WRITE_WAITS } from "../../protocol/write-waits.ts";
 import { ORDINARY_WAIT_MS } from "../policy.ts";
 import type { TimeSpent } from "./time-spent.ts";
@@ -18,11 +17,6 @@ export class WriteWaitMeter {
   constructor(clock: Pick<Clock, "nowMs">, timeSpent: TimeSpent) {
     this.clock = clock;
     this.timeSpent = timeSpent;
-  }
-
-  /** The seconds of the last minute in which writes have waited for the most frequent cause. */
-  get use(): ResourceUse {
-    return { used: Math.floor(Math.max(...WAIT_CAUSES.map((cause) => this.lastMinuteSeconds(cause)))) };
   }
 
   /** What the engine's writes have waited for most of the last second, if anything. */

@@ -1,60 +1,62 @@
-import { LOCK_LIMIT_LEVEL, MIXED_LIMITS_LEVEL } from "../../protocol/feature-level.ts";
+/**
+ * Lets a waiting lock request join a queue with another limit, in a cluster below `MIXED_LIMITS_LEVEL` (ADR 58).
+ *
+ * The state machine refuses such a request, as release 1.1.0 does. Only that refusal makes the leader raise the level and
+ * submit the request again.
+ */
+import { createHash } from "node:crypto";
+import { KvStatus } from "../../gen/kv.ts";
+import { hasSession } from "../../protocol/arguments.ts";
+import { MIXED_LIMITS_LEVEL } from "../../protocol/feature-level.ts";
 import type { LockArgs } from "../../protocol/lease.ts";
-import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { isOtherLimitMessage } from "../../protocol/model/locks.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { FeatureLevels } from "../node/feature-levels.ts";
-import { firstLimitOf } from "../state/locks.ts";
-import type { StateMachine } from "../state/state-machine.ts";
+import type { WriteAnswer } from "../node/pending-write.ts";
+
+/** The arguments of a write begin with the session id and the sequence number, which have eight bytes each. */
+const SESSION_BYTES = 8;
+const CALL_ID_BYTES = 16;
 
 export interface MixedLimitsParts {
-  readonly machine: Pick<StateMachine, "featureLevel" | "leases" | "store">;
-  readonly levels: Pick<FeatureLevels, "reachForWrite">;
+  readonly levels: Pick<FeatureLevels, "reached" | "obstacleTo" | "holdAgainst">;
 }
 
-/** The unanswered requests for one lock. Its queue does not show them yet. */
-interface PendingRequests {
-  /** The limit of the earliest request. */
-  readonly limit: number;
-  isMixed: boolean;
-  count: number;
+export interface LockRequest {
+  readonly args: LockArgs;
+  readonly argBytes: Uint8Array;
+  /** Whether an earlier attempt has been applied. Repeating a refused request does not raise the level. */
+  readonly isRetry: boolean;
+  /** Queues a request. With `since`, it waits until the cluster has that level. */
+  readonly submit: (argBytes: Uint8Array, since?: number) => PromiseLike<WriteAnswer>;
+}
+
+/** Submits a request that is willing to wait, and resolves with its outcome. */
+export async function joinAnyLimit(
+  { levels }: MixedLimitsParts,
+  { args, argBytes, isRetry, submit }: LockRequest,
+): Promise<WriteAnswer> {
+  // The request's buffer does not outlive the wait.
+  const bytes = Buffer.from(argBytes);
+  const needsSession = hasSession(args);
+  const answer = await submit(bytes);
+  if (!("message" in answer && answer.status === KvStatus.KV_INVALID && isOtherLimitMessage(answer.message)))
+    return answer;
+  if (levels.reached < MIXED_LIMITS_LEVEL) {
+    const hold = levels.holdAgainst(MIXED_LIMITS_LEVEL);
+    if (hold !== undefined) return refusal(answer.status, `${hold}, and ${answer.message}`);
+    if (isRetry || levels.obstacleTo(MIXED_LIMITS_LEVEL) !== undefined) return answer;
+  }
+  if (needsSession) deriveSession(bytes);
+  return submit(bytes, MIXED_LIMITS_LEVEL);
 }
 
 /**
- * Raises the feature level on the leader when a lock request is about to meet another limit (ADR 58). The request does
- * not wait for that, because the level's entry precedes it in the log. If the level cannot rise, the state machine
- * refuses the other limit.
+ * Moves a request to a session of its own, because the client's has saved the refusal. Every leader derives the same
+ * session, so a retry finds the same entry.
  */
-export class MixedLimits {
-  private readonly parts: MixedLimitsParts;
-  /** The requests by their lock's name in latin1. */
-  private readonly pending = new Map<string, PendingRequests>();
-
-  constructor(parts: MixedLimitsParts) {
-    this.parts = parts;
-  }
-
-  /** Examines a request before it is queued. Returns the function that must be called instead of `reply`. */
-  admit<Answer, Reply>(
-    { name, onlyIfFree, limit = 1 }: LockArgs,
-    reply: (answer: Answer) => Reply,
-  ): (answer: Answer) => Reply {
-    const { machine, levels } = this.parts;
-    if (machine.featureLevel >= MIXED_LIMITS_LEVEL) return reply;
-    const key = toLatin1(name);
-    const requests = this.pending.get(key) ?? { limit, isMixed: false, count: 0 };
-    this.pending.set(key, requests);
-    requests.count += 1;
-    requests.isMixed ||= requests.limit !== limit;
-    if (!onlyIfFree && (requests.isMixed || this.hasOtherLimit(name, limit)))
-      void levels.reachForWrite(MIXED_LIMITS_LEVEL);
-    return (answer) => {
-      if (--requests.count === 0) this.pending.delete(key);
-      return reply(answer);
-    };
-  }
-
-  private hasOtherLimit(name: Uint8Array, limit: number): boolean {
-    const { machine } = this.parts;
-    if (limit === 1 && machine.featureLevel < LOCK_LIMIT_LEVEL) return false;
-    return (firstLimitOf(machine, name) ?? limit) !== limit;
-  }
+function deriveSession(argBytes: Buffer): void {
+  const digest = createHash("sha256").update(argBytes.subarray(0, CALL_ID_BYTES)).digest();
+  digest.copy(argBytes, 0, 0, SESSION_BYTES);
+  argBytes.writeBigUInt64BE(1n, SESSION_BYTES);
 }

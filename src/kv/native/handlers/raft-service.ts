@@ -1,4 +1,3 @@
-import { SOFTWARE } from "../../../base/version.ts";
 import { AcceptStat, CallRefusal } from "../../../oncrpc/index.ts";
 import { encodeResult } from "../../../oncrpc/late-result.ts";
 import { madeOf } from "../../../oncrpc/pending-result.ts";
@@ -56,8 +55,8 @@ export interface RaftServiceParts {
   readonly hashCheck: Pick<HashCheck, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
   readonly clock: Clock;
-  /** The highest feature level that this server supports. See `kv/protocol/feature-level.ts`. */
-  readonly level: number;
+  /** The software and the feature level that this server reports. See `kv/protocol/feature-level.ts`. */
+  readonly version: RaftVersionOk;
 }
 
 const { RAFT_OK, RAFT_NOT_LEADING, RAFT_NO_SNAPSHOT, RAFT_NO_SPACE, RAFT_NOT_NOW, RAFT_LEAVING } = RaftStatus;
@@ -135,7 +134,7 @@ function forMembers<Args extends { readonly header: RaftHeader }, Res>(
 function consensusHandlers(
   parts: RaftServiceParts,
 ): Pick<RaftHandlers, "vote" | "append" | "timeoutNow" | "readIndex" | "readIndexInTerm" | "version"> {
-  const { membership, raft, node, reads, health, level } = parts;
+  const { membership, raft, node, reads, health, version } = parts;
   const { server } = membership.self;
   const diskHung = refused(RAFT_NOT_NOW, `the disk of server ${server} does not respond`);
   const backlogFull = refused(
@@ -188,7 +187,7 @@ function consensusHandlers(
       return { status: RAFT_OK };
     }),
 
-    version: forMembers(parts, () => ({ status: RAFT_OK, ok: { software: SOFTWARE, level } })),
+    version: forMembers(parts, () => ({ status: RAFT_OK, ok: version })),
 
     readIndex: forMembers(parts, () => readIndexFor(undefined)),
 

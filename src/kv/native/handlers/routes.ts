@@ -30,7 +30,7 @@ import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { userOf } from "./caller.ts";
 import { readerOf } from "./late-reads.ts";
-import { MixedLimits, type MixedLimitsParts } from "./mixed-limits.ts";
+import { joinAnyLimit, type MixedLimitsParts } from "./mixed-limits.ts";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
@@ -56,10 +56,9 @@ export interface RouteParts extends AnswerHeaderParts, MixedLimitsParts {
  */
 export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   const answer = (result: unknown): unknown => ({ header: answerHeader(parts), result });
-  const mixedLimits = new MixedLimits(parts);
   return handlersFrom((name) => {
     const { problem } = PROCEDURES[name];
-    const handler = handlerFor(name, answers, parts, mixedLimits);
+    const handler = handlerFor(name, answers, parts);
     if (problem === undefined) return handler;
     return (args, context) => {
       const found = problem(args as never, parts.limits);
@@ -72,7 +71,6 @@ function handlerFor(
   name: KvName,
   answers: KvAnswers,
   parts: RouteParts,
-  mixedLimits: MixedLimits,
 ): AnyHandler {
   const { writes, reads } = parts;
   const { route, call, since, again, frees } = PROCEDURES[name];
@@ -103,11 +101,15 @@ function handlerFor(
       const exactlyOnce = again !== "inSession" || ("session" in args && hasSession(args));
       const procedure = isPlain ? written : callWith(args, context);
       const user = userOf(context, parts.machine.access);
-      const reply =
-        isLock && parts.raft.role === "leader"
-          ? mixedLimits.admit(args as ArgsOf<"lock">, answered)
-          : answered;
-      return writes.submitFor(reply, procedure, argBytes, exactlyOnce, rightsVersion, user);
+      if (!isLock || (args as ArgsOf<"lock">).onlyIfFree)
+        return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, user);
+      return joinAnyLimit(parts, {
+        args: args as ArgsOf<"lock">,
+        argBytes,
+        isRetry: isApplied(parts.machine, args),
+        submit: (bytes, level = since) =>
+          writes.submit({ ...procedure, since: level }, bytes, exactlyOnce, rightsVersion, user),
+      }).then(answered);
     };
     return (args, context) => {
       const { rightsVersion = parts.machine.access.version } = context;

@@ -1,13 +1,25 @@
 import { SOFTWARE } from "../../../base/version.ts";
 import { EntryKind, type Raft } from "../../../raft/index.ts";
 import { encodeXdr, uint32Codec } from "../../../xdr/index.ts";
-import { RaftStanding } from "../../gen/raft.ts";
+import { RaftStanding, type RaftVersionOk } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import type { LevelHold } from "../../protocol/releases.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+
+/** The write for which the level is raised. */
+export interface RaisingRequest {
+  readonly proc: number;
+  readonly argBytes: Uint8Array;
+  /** The user of the client's certificate, or "". */
+  readonly user: string;
+}
+
+/** Why a leader raises the level: a request, or a description of the cluster's own need. */
+export type RiseCause = RaisingRequest | string;
 
 export interface FeatureLevelsParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "propose">;
@@ -18,7 +30,14 @@ export interface FeatureLevelsParts {
   readonly wake: () => void;
   /** The highest feature level that this server supports. */
   readonly level: number;
+  /** Makes this server report only the level of an earlier release. */
+  readonly hold?: LevelHold | undefined;
+  /** Called when the level has risen. Only the leader that has raised it knows the cause. */
+  readonly onRise?: ((level: number, cause: RiseCause | undefined) => void) | undefined;
 }
+
+/** Stands between the software and the release in the version of a server with a hold. Older leaders show that text too. */
+const HOLD_MARK = " with --compatible-with=";
 
 /** The polling interval while waiting for a new feature level to be applied. */
 const LEVEL_POLL_MS = 10;
@@ -36,18 +55,36 @@ export class FeatureLevels {
   private readonly parts: FeatureLevelsParts;
   /** The attempts in progress to raise the feature level, by target level. */
   private readonly reaching = new Map<number, Promise<string | undefined>>();
+  private readonly causes = new Map<number, RiseCause>();
+  private reportedLevel: number;
   private isStopped = false;
 
   constructor(parts: FeatureLevelsParts) {
     this.parts = parts;
+    this.reportedLevel = parts.machine.featureLevel;
   }
 
-  /** @throws KvServerError if the cluster's feature level is higher than this server supports */
+  /** What this server tells the others about itself. */
+  get ownVersion(): RaftVersionOk {
+    const { level, hold } = this.parts;
+    if (hold === undefined) return { software: SOFTWARE, level };
+    return { software: `${SOFTWARE}${HOLD_MARK}${hold.release}`, level: Math.min(level, hold.level) };
+  }
+
+  /**
+   * Call it whenever the cluster's feature level may have changed.
+   * @throws KvServerError if that is higher than this server supports
+   */
   requireKnown(): void {
-    const { machine, level } = this.parts;
-    if (machine.featureLevel <= level) return;
-    const problem = `the cluster is at feature level ${machine.featureLevel}, but ${SOFTWARE} supports only level ${level}`;
-    throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
+    const { machine, level, onRise } = this.parts;
+    const { featureLevel } = machine;
+    if (featureLevel > level) {
+      const problem = `the cluster is at feature level ${featureLevel}, but ${SOFTWARE} supports only level ${level}`;
+      throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
+    }
+    const isNewCluster = featureLevel === STAMP_LEVEL && !machine.hasTime;
+    if (featureLevel > this.reportedLevel && !isNewCluster) onRise?.(featureLevel, this.causes.get(featureLevel));
+    this.reportedLevel = featureLevel;
   }
 
   /** The cluster's current feature level, which determines the commands that the log may contain. */
@@ -61,15 +98,22 @@ export class FeatureLevels {
     if (machine.featureLevel >= level) return false;
     // Most clusters stay at the level of a new cluster. A member that is merely down holds nothing back there.
     if (machine.featureLevel >= STAMP_LEVEL) return this.hasOlderMember(level);
-    return this.obstacleTo(level) !== undefined;
+    const { older, unknown } = this.membersBelow(level);
+    return older.length + unknown.length > 0;
   }
 
   /** Returns a message that explains why the cluster cannot rise to `level`, or undefined if no reason is known. */
   obstacleTo(level: number): string | undefined {
-    const { older, unknown } = this.membersBelow(level);
+    const { older, held, unknown } = this.membersBelow(level);
+    if (held.length > 0) return `${[...held, ...older].join(", ")}: this feature would prevent a downgrade; to use it, run all servers without that flag`;
     if (older.length > 0) return `${[...older, ...unknown].join(", ")}: upgrade all servers first`;
     if (unknown.length > 0) return `${unknown.join(", ")}: start or remove the servers that are down`;
     return undefined;
+  }
+
+  /** Describes a member whose `--compatible-with` keeps the cluster below `level`, if there is one. */
+  holdAgainst(level: number): string | undefined {
+    return this.membersBelow(level).held[0];
   }
 
   /** Whether a member is known not to support `level`. */
@@ -77,26 +121,27 @@ export class FeatureLevels {
     return this.membersBelow(level).older.length > 0;
   }
 
-  /** Describes the members that do not support `level`, and those whose version is unknown. */
-  private membersBelow(level: number): { readonly older: string[]; readonly unknown: string[] } {
-    const { raft, membership, level: own } = this.parts;
+  /** Describes the members that do not support `level`, those that are told not to, and those whose version is unknown. */
+  private membersBelow(level: number): Readonly<Record<"older" | "held" | "unknown", string[]>> {
+    const { raft, membership } = this.parts;
     // A follower checks only the leader's version, because the leader may know versions that the follower does not.
     const asked =
       raft.role === "leader"
         ? membership.members
         : membership.members.filter(({ server }) => server === raft.leader);
     const older: string[] = [];
+    const held: string[] = [];
     const unknown: string[] = [];
     for (const { server, address, standing } of asked) {
       // Ignore the version of a server that was added but never started. It is treated as joining after the level has
       // risen.
       if (standing !== RaftStanding.RAFT_VOTER && membership.incarnationOf(server) === 0) continue;
       const isSelf = server === membership.self.server;
-      const version = isSelf ? { software: SOFTWARE, level: own } : membership.versionOf(server);
+      const version = isSelf ? this.ownVersion : membership.versionOf(server);
       if (version === undefined) unknown.push(`server ${server} (${address}) has not reported its version`);
-      else if (version.level < level) older.push(`server ${server} (${address}) runs ${version.software}`);
+      else if (version.level < level) (version.software.includes(HOLD_MARK) ? held : older).push(`server ${server} (${address}) runs ${version.software}`);
     }
-    return { older, unknown };
+    return { older, held, unknown };
   }
 
   /**
@@ -104,8 +149,8 @@ export class FeatureLevels {
    * @returns the reason why that is impossible, or undefined once the level is reached, leadership is lost or the
    *   server stops
    */
-  reach(level: number): Promise<string | undefined> {
-    const asked = this.reaching.get(level) ?? this.propose(level).finally(() => this.reaching.delete(level));
+  reach(level: number, cause?: RiseCause): Promise<string | undefined> {
+    const asked = this.reaching.get(level) ?? this.propose(level, cause).finally(() => this.reaching.delete(level));
     this.reaching.set(level, asked);
     return asked;
   }
@@ -115,7 +160,7 @@ export class FeatureLevels {
    * which only the operator may turn on in a cluster that has had a write.
    * @returns the reason to refuse the write, or undefined if it should be tried again
    */
-  async reachForWrite(level: number): Promise<string | undefined> {
+  async reachForWrite(level: number, request?: RaisingRequest): Promise<string | undefined> {
     const { raft, machine, clock } = this.parts;
     if (level > STAMP_LEVEL) {
       // A new leader knows the cluster's level only once it has applied an entry of its own term.
@@ -125,7 +170,7 @@ export class FeatureLevels {
       }
       if (machine.featureLevel < STAMP_LEVEL && machine.hasTime) return NEEDS_STAMPS;
     }
-    await this.reach(level);
+    await this.reach(level, request);
     return undefined;
   }
 
@@ -134,7 +179,7 @@ export class FeatureLevels {
     this.isStopped = true;
   }
 
-  private async propose(level: number): Promise<string | undefined> {
+  private async propose(level: number, cause: RiseCause | undefined): Promise<string | undefined> {
     const { raft, machine, clock, wake } = this.parts;
     let proposedIn = 0;
     while (machine.featureLevel < level && raft.role === "leader" && !this.isStopped) {
@@ -143,6 +188,7 @@ export class FeatureLevels {
       if (proposedIn !== raft.term) {
         const result = raft.propose([encodeXdr(uint32Codec, level)], EntryKind.LEVEL);
         if (result.outcome === "accepted") proposedIn = result.term;
+        if (cause !== undefined) this.causes.set(level, cause);
         wake();
       }
       await sleep(clock, LEVEL_POLL_MS);

@@ -164,8 +164,9 @@ export class WriteQueue {
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number = 0,
+    user: string = "",
   ): PromiseLike<WriteAnswer> {
-    return this.submitFor(unchanged, procedure, argBytes, exactlyOnce, rightsVersion);
+    return this.submitFor(unchanged, procedure, argBytes, exactlyOnce, rightsVersion, user);
   }
 
   /** The same as `submit(…).then(reply)`, without a promise. */
@@ -371,7 +372,8 @@ export class WriteQueue {
       else {
         this.awaitingLevel.add(write);
         this.awaitingLevelBytes += write.command.length;
-        void levels.reachForWrite(since).then((reason) => {
+        const request = { proc: write.procedure.proc, argBytes: commandArgs(write.command), user: write.user };
+        void levels.reachForWrite(since, request).then((reason) => {
           if (this.release(write)) {
             if (reason === undefined) this.tryAgain(write);
             else answer(write, refusal(uncertainOr(write, KvStatus.KV_INVALID), reason));

@@ -45,6 +45,7 @@ export function dataHoldings(
   keyMemoryLimitBytes: () => number,
   snapshotPercent: () => number | undefined,
   watchdog: Pick<DiskWatchdog, "pendingMs">,
+  compatibleWith?: string,
 ): () => Promise<DataHoldings> {
   // Cache the disk usage, because measuring it in the thread pool would delay each metrics scrape on a busy server.
   const usage = recent(
@@ -62,6 +63,7 @@ export function dataHoldings(
       logFileBytes: log.sizeBytes,
       diskFreeBytes: freeBytes,
       diskPendingMs: watchdog.pendingMs,
+      compatibility: { ...machine.compatibility, compatibleWith },
     };
   };
 }

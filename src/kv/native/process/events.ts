@@ -5,6 +5,7 @@ import type { RaftCommittedConfiguration } from "../../gen/raft.ts";
 import type { Health, HealthCause } from "../../protocol/health.ts";
 import type { Awaited } from "../members/formation.ts";
 import type { ExpiredLeases } from "../node/background/lease-expirer.ts";
+import type { RiseCause } from "../node/feature-levels.ts";
 import type { FileSystemKind } from "./file-system.ts";
 
 /** The events that a server reports to its operator. */
@@ -84,6 +85,10 @@ export type ServerEvent =
       readonly address: string;
       readonly awayMs: number;
     }
+  /** The cluster's feature level has risen. Only the leader knows the cause. */
+  | { readonly kind: "levelRose"; readonly level: number; readonly cause: RiseCause | undefined }
+  /** The level is higher than the release in `--compatible-with` supports. The server keeps running. */
+  | { readonly kind: "holdTooLate"; readonly level: number; readonly release: string }
   /** A warning from the server's self-checks. The server keeps running. */
   | { readonly kind: "finding"; readonly message: string }
   | ({ readonly kind: "leasesExpired" } & ExpiredLeases)

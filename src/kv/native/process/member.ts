@@ -34,7 +34,7 @@ import { Housekeeper, type HousekeeperParts } from "../node/background/housekeep
 import { ImageKeeper, type ImageKeeperParts } from "../node/background/image-keeper.ts";
 import { type CheckEvents, SelfChecks } from "../node/background/self-checks.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
-import { FeatureLevels } from "../node/feature-levels.ts";
+import { FeatureLevels, type FeatureLevelsParts } from "../node/feature-levels.ts";
 import { GrowthGate } from "../node/growth-gate.ts";
 import { FollowerHealth } from "../node/health/follower-health.ts";
 import { Handover } from "../node/health/handover.ts";
@@ -118,6 +118,9 @@ export interface MemberOptions {
   readonly onTimesCorrected?: StamperParts["onTimesCorrected"];
   /** The highest feature level that this server supports. Default: `FEATURE_LEVEL`. */
   readonly level?: number;
+  /** The earlier release whose feature level this server reports. Default: none. */
+  readonly hold?: FeatureLevelsParts["hold"];
+  readonly onLevelRise?: FeatureLevelsParts["onRise"];
   readonly events: NodeEvents &
     SnapshotEvents &
     CheckEvents & {
@@ -187,8 +190,8 @@ export class Member implements KnownRights {
     this.core = raft;
     this.peers = peers;
     this.detector = new FailureDetector({ ...options, raft, peers });
-    const { level = FEATURE_LEVEL } = options;
-    this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
+    const { level = FEATURE_LEVEL, hold, onLevelRise: onRise } = options;
+    this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level, hold, onRise });
     this.stamper = this.makeStamper();
     this.searches = new Searches(store.cold, clock, requestTimeoutMs, options.searchPace);
     this.late = new LateReads({ cold: store.cold, clock, header: () => this.header, requestTimeoutMs });
@@ -626,7 +629,7 @@ export class Member implements KnownRights {
       hashCheck: this.checks.hashCheck,
       changes: this.changes,
       clock: this.options.clock,
-      level: this.options.level ?? FEATURE_LEVEL,
+      version: this.levels.ownVersion,
     });
   }
 }

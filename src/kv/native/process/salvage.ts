@@ -17,6 +17,7 @@ import { LogDamagedError } from "../log/errors.ts";
 import { Log } from "../log/log.ts";
 import { foundingCluster } from "../members/cluster.ts";
 import { type DirectoryIdentity, readIdentity } from "../members/identity.ts";
+import type { Compatibility } from "../../protocol/releases.ts";
 import { EntryError } from "../state/entry-error.ts";
 import { openingStateMachine } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -50,6 +51,7 @@ export interface SurvivorSummary {
   readonly lastIndex: number;
   readonly revision: number;
   readonly keys: number;
+  readonly compatibility: Compatibility;
   /** Messages about damage that was found, and about writes that may be missing. */
   readonly warnings: readonly string[];
 }
@@ -166,7 +168,7 @@ async function salvageCopy(
         "USAGE",
         `${directory} has no data: its server ${identity.cluster === null ? "has never been part of a cluster" : "has not received its cluster's data yet"}`,
       );
-    const { store } = machine;
+    const { store, compatibility } = machine;
     // Remove all compacted history first, so that all copies of one data directory produce the same snapshot file.
     while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
     if (save !== undefined) await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
@@ -177,6 +179,7 @@ async function salvageCopy(
       lastIndex: machine.appliedIndex,
       revision: machine.revision,
       keys: store.keyCount,
+      compatibility,
       warnings: identity === UNKNOWN_IDENTITY ? [unknownIdentityWarning(directory), ...warnings] : warnings,
     };
   } finally {

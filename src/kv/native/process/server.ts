@@ -48,6 +48,7 @@ import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
+import type { LevelHold } from "../../protocol/releases.ts";
 import { Member } from "./member.ts";
 import { chargeStore, defaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
@@ -64,6 +65,8 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
   readonly keyMemoryBytes?: number;
   /** The disk space that is kept for deletes, or 0 for none. By default, it depends on the number of keys. */
   readonly diskReserveBytes?: number;
+  /** The earlier release with which the cluster's data must stay compatible. */
+  readonly hold?: LevelHold;
   readonly onEvent: (event: ServerEvent) => void;
 }
 
@@ -172,6 +175,7 @@ export class KvServer {
       this.keyMemoryBytes,
       () => this.member?.snapshotPercent,
       this.watchdog,
+      this.options.hold?.release,
     );
     const storage = (): KvStorage => storageReport(this.identity, this.opened.log, this.obstacle);
     this.port.serve({
@@ -357,6 +361,10 @@ export class KvServer {
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onDiskWait: port.observation.meters.onDiskWait,
       onWriteWait: port.observation.meters.writeWaits.ofEngine,
+      onLevelRise: (level, cause) => {
+        onEvent({ kind: "levelRose", level, cause });
+        this.checkHold();
+      },
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
       onTimesCorrected: ({ revision, timeMs }) =>
         onEvent({
@@ -388,7 +396,14 @@ export class KvServer {
     this.serve(this.member.kv);
     this.raft = raftService(this.member.raft);
     this.news.changed("follower", 0, 0);
+    this.checkHold();
     this.member.start();
+  }
+
+  private checkHold(): void {
+    const { hold, onEvent } = this.options;
+    const level = this.opened.machine.featureLevel;
+    if (hold !== undefined && level > hold.level) onEvent({ kind: "holdTooLate", level, release: hold.release });
   }
 
   private reportHealth(health: Health, shortage: Shortage | null): void {

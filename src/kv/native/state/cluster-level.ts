@@ -1,6 +1,5 @@
+import { LEVEL_ITEM_ID } from "../../protocol/feature-level.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
-
-const ID = "level";
 
 /**
  * The cluster's feature level, which limits the entries that the log may contain (see `feature-level.ts`).
@@ -21,13 +20,13 @@ export class ClusterLevel implements Section {
   }
 
   owns(id: string): boolean {
-    return id === ID;
+    return id === LEVEL_ITEM_ID;
   }
 
   takeChanged(): string[] {
     const { isChanged } = this;
     this.isChanged = false;
-    return isChanged ? [ID] : [];
+    return isChanged ? [LEVEL_ITEM_ID] : [];
   }
 
   save(): Item {

@@ -96,7 +96,7 @@ function frontOfQueue({ store }: Queues, name: Uint8Array, limit: number): Uint8
 }
 
 /** Returns the limit of the first key in a lock's queue, or undefined if that is missing or no lock entry. */
-export function firstLimitOf(state: Queues, name: Uint8Array): number | undefined {
+function firstLimitOf(state: Queues, name: Uint8Array): number | undefined {
   const [first] = frontOfQueue(state, name, 1);
   return first && limitAt(state, first);
 }

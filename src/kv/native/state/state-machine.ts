@@ -14,6 +14,7 @@ import { type Access, RIGHTS_CHANGED } from "../../protocol/model/access.ts";
 import { carryOut, type Decision, Effect, resultOf } from "../../protocol/model/decision.ts";
 import type { WriteName } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import { type Compatibility, oldestReleaseFor } from "../../protocol/releases.ts";
 import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
@@ -119,6 +120,12 @@ export class StateMachine {
   /** The cluster's feature level, which limits the entries that the log may contain. See `feature-level.ts`. */
   get featureLevel(): number {
     return this.parts.featureLevel.value;
+  }
+
+  /** What a release must support to run this server's data. */
+  get compatibility(): Compatibility {
+    const { featureLevel, store } = this;
+    return { featureLevel, oldestRelease: oldestReleaseFor(featureLevel, store.hasSplitRecords) };
   }
 
   get revision(): number {

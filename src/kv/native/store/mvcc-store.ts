@@ -202,6 +202,11 @@ export class MvccStore {
     return this.records.reusableBytes;
   }
 
+  /** Whether the file has store format 5. */
+  get hasSplitRecords(): boolean {
+    return this.records.hasSplitRecords === true;
+  }
+
   /** Looks up a key in the index, without reading the disk. The result is valid until the next write. */
   locate(key: Uint8Array): LocatedKey {
     const { index } = this;

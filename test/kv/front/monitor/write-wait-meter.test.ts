@@ -19,9 +19,9 @@ function meterAt() {
 test("the queue of a full load does not count, but a long wait counts from its start", () => {
   const { meter, report } = meterAt();
   report("replication", 30_000, () => 400);
-  assert.equal([meter.totalSeconds("replication"), meter.use.used, meter.engineCause], [0, 0, undefined]);
+  assert.equal([meter.totalSeconds("replication"), meter.engineCause], [0, undefined]);
   report("replication", 3_000, (ms) => ms);
-  assert.equal([meter.totalSeconds("replication"), meter.use.used, meter.engineCause], [3, 3, "replication"]);
+  assert.equal([meter.totalSeconds("replication"), meter.engineCause], [3, "replication"]);
 });
 
 test("many short waits for the removal of history add up, and leave the last minute again", () => {

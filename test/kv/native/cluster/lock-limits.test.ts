@@ -2,7 +2,7 @@
 /** What a lock with several holders costs a cluster, what it survives, and when it is refused. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
+import { KvStatus, KvV1Client } from "../../../../src/kv/gen/kv.ts";
 import {
   FEATURE_LEVEL,
   LOCK_LIMIT_LEVEL,
@@ -18,6 +18,14 @@ import { simulated } from "../../client/stage.ts";
 
 const LIMIT = 4;
 const TURNS = 8;
+const REQUEST = {
+  session: new Uint8Array(8).fill(7),
+  sequence: 1,
+  name: Buffer.from("pool"),
+  value: new Uint8Array(0),
+  ttlMs: 60_000,
+  onlyIfFree: false,
+};
 
 /** Counts the work of `TURNS` releases at a server with this many waiting calls. */
 async function costOfTurns(waiters: number): Promise<Record<string, number>> {
@@ -112,6 +120,29 @@ for (const limits of [
       assert.is(cluster.leader!.machine.featureLevel, MIXED_LIMITS_LEVEL);
     },
   );
+
+simulated("refused and resent requests beside other waiters do not raise the level", async ({ cluster, kv }) => {
+  const { address, machine } = cluster.leader!;
+  const stub = new KvV1Client(cluster.network.host("client").link(address));
+  const request = { ...REQUEST, limit: 2 };
+  await kv.delete(granted((await stub.lockWithLimit(request)).result).place, { force: true });
+  await kv.lock("pool", { limit: 4 });
+  const others = [kv.lock("pool", { limit: 4 }), kv.lock("pool", { limit: 4 })];
+  const [{ result }] = await Promise.all([
+    stub.lockWithLimit(request),
+    failureOfClass(Error, kv.lock("pool", { waitMs: 0 })),
+    ...others,
+  ]);
+  assert.equal([result.status, machine.featureLevel], [KvStatus.KV_GONE, LOCK_LIMIT_LEVEL]);
+});
+
+simulated("the request that raises the level joins the queue once, however often it is sent", async ({ cluster, kv }) => {
+  const stub = new KvV1Client(cluster.network.host("client").link(cluster.leader!.address));
+  await kv.lock("pool", { limit: 4 });
+  const send = async () => granted((await stub.lockWithLimit({ ...REQUEST, limit: 2 })).result).ticket;
+  const tickets = [...(await Promise.all([send(), send()])), await send()];
+  assert.equal([new Set(tickets).size, await kv.count({ prefix: "pool/" })], [1, 2]);
+});
 
 test("neither a limit nor URI users turn on the recording of times and authors", async () => {
   const cluster = await SimulatedCluster.start({ servers: 1, level: STAMP_LEVEL - 1 });

@@ -89,6 +89,8 @@ export interface RecordStore {
   unstage(revision: number): Promise<void>;
   /** The free space within the file, which later checkpoints can use. */
   readonly reusableBytes: number;
+  /** Whether a full disk has made the store write some records in pieces. Default: false. */
+  readonly hasSplitRecords?: boolean;
   /** Most of the file is free space. */
   readonly isLoose: boolean;
   /** Creates an empty second file. Rejects with CheckpointError `ENOSPC` if a copy would not fit on the disk. */

@@ -28,7 +28,7 @@ import { readMeta, writeMeta } from "./meta-slot.ts";
 import { requireWithinLimits } from "./process-limits.ts";
 import { RecordWriter } from "./record-writer.ts";
 import { SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, type StoredStateItem, stateItemsAfter } from "./slices.ts";
-import { type RecordLayout, wholeRecord } from "./split-records.ts";
+import { hasPieces, type RecordLayout, wholeRecord } from "./split-records.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace } from "./write-failure.ts";
 
@@ -247,6 +247,10 @@ export class LmdbRecordStore implements RecordStore {
     }
     // The checkpoint is now committed. If moving the staged state items fails, it is retried later.
     if (isStaged) await this.applyStagedStateItems().catch(() => {});
+  }
+
+  get hasSplitRecords(): boolean {
+    return hasPieces(this.file);
   }
 
   get reusableBytes(): number {
