@@ -3,16 +3,18 @@
 /** The exit code of Node.js for a top-level await that never ends. */
 const UNFINISHED = 13;
 
-/** Runs a launcher's code. If that fails in an unbuilt clone, the user is told to build it. */
+/** Runs a launcher's code. In a clone, the user is told if the build is missing or old. */
 module.exports = async function launch(main) {
   const fail = () => {
     process.exitCode ??= UNFINISHED;
   };
   process.on("beforeExit", fail);
+  const { checkManifest, requireBuild } = await import("./require-build.mjs");
+  checkManifest();
   try {
     await main();
   } catch (error) {
-    await import("./require-build.mjs");
+    requireBuild();
     throw error;
   }
   process.off("beforeExit", fail);

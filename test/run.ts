@@ -1,8 +1,9 @@
 /**
- * The test runner: `tsx test/run.ts [--full | --rest] [--all] [--changed[=REVISION]] [part-of-a-path …]`.
+ * The test runner: `tsx test/run.ts [--full | --rest | --costly] [--all] [--changed[=REVISION]] [--times] [part-of-a-path …]`.
  *
  * Without arguments it runs the quick suite (`support/runner/suites.ts`). `--rest` runs CI's other files, and every other
- * argument selects among all files.
+ * argument selects among all files. `--costly` runs the unit tests that are part of the rest only because of their time,
+ * and `--without-costly` leaves them out. `--times` runs nothing, and lists the costliest files as of their last run.
  *
  * uvu exits 0 for a file that forgot `.run()`, that ran no test, or that threw something other than an Error.
  * So each `*.test.ts` file has a time limit, and its summary is read: a file without one, or with no test in it, has
@@ -27,8 +28,9 @@ import { changedFiles, Reach } from "./support/runner/changed.ts";
 import { groupsOf, jobOf } from "./support/runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
 import { runJob } from "./support/runner/run-job.ts";
+import { describeSavedTimes, saveTimes } from "./support/runner/saved-times.ts";
 import { runAll, thisMachine } from "./support/runner/schedule.ts";
-import { isQuick, QUICK_SUITE_BYTES, VARIANT_FILES } from "./support/runner/suites.ts";
+import { isCostly, isQuick, QUICK_SUITE_BYTES, VARIANT_FILES } from "./support/runner/suites.ts";
 import { TestFile } from "./support/runner/test-file.ts";
 import { SEED } from "./support/seeds.ts";
 import { isolateEnvironment } from "./support/user-settings.ts";
@@ -36,7 +38,8 @@ import { IS_ALL } from "./support/variants.ts";
 
 /** The series that derive from a seed below this number stay within 31 bits. */
 const NEW_SEEDS_END = 100_000;
-const FLAGS = ["--full", "--rest", "--all"];
+const FLAGS = ["--full", "--rest", "--costly", "--without-costly", "--all"];
+const TIMES_LISTED = 20;
 const CHANGED = /^--changed(?:=(.+))?$/;
 
 function chosenFiles(args: readonly string[], reach: Reach, isAll: boolean): TestFile[] {
@@ -56,8 +59,10 @@ function chosenFiles(args: readonly string[], reach: Reach, isAll: boolean): Tes
   if (changed !== undefined) console.log(`${chosen.length} of ${paths.length} files reach what has changed`);
   const files = chosen.map((path) => new TestFile(path));
   if (args.length === 0) return files.filter((file) => isQuick(file, reach));
-  if (!args.includes("--rest")) return files;
-  return files.filter((file) => !isQuick(file, reach) && (isAll || !VARIANT_FILES.has(file.path)));
+  if (args.includes("--costly")) return files.filter(isCostly);
+  const wanted = args.includes("--without-costly") ? files.filter((file) => !isCostly(file)) : files;
+  if (!args.includes("--rest")) return wanted;
+  return wanted.filter((file) => !isQuick(file, reach) && (isAll || !VARIANT_FILES.has(file.path)));
 }
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */
@@ -97,11 +102,13 @@ function chooseSeed(isAll: boolean): string {
 async function main(args: readonly string[]): Promise<void> {
   isolateEnvironment();
   const isAll = IS_ALL || args.includes("--all");
-  const repeat = chooseSeed(isAll);
   const reach = new Reach();
-  const files = chosenFiles(args, reach, isAll);
+  const files = chosenFiles(args.filter((arg) => arg !== "--times"), reach, isAll);
+  if (args.includes("--times")) return console.log(describeSavedTimes(files.map(({ path }) => path), TIMES_LISTED));
+  const repeat = chooseSeed(isAll);
   if (reach.startsPrograms(files.map(({ path }) => path))) buildIfOld();
   const outcomes = await runFiles(files, reach, args.length === 0 ? QUICK_SUITE_BYTES : Infinity);
+  saveTimes(outcomes);
   const sum = (pick: (outcome: Outcome) => number): number =>
     outcomes.reduce((all, one) => all + pick(one), 0);
   const [passed, failed] = [sum((outcome) => outcome.passed), sum((outcome) => outcome.failed)];

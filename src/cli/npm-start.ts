@@ -134,15 +134,15 @@ function sayWhatNext(servers: readonly Server[]): void {
   console.log(`
 ${what}. In another terminal, try:
 
-  ${client} --server=localhost:9001 put mykey "Hello World"
+  ${client} --server=localhost:9003 put mykey "Hello World"
   ${client} --server=localhost:9002 get mykey${etcdctl}
-  kill -9 ${servers[0]!.process.pid}
-  ${client} --server=localhost:9003 get mykey
+  kill -9 ${servers[2]!.process.pid}
+  ${client} --server=localhost:9001 get mykey
   ${client} status
   ${client} --help
   curl localhost:${PORTS[1] + HTTP_PORT_STEP}/v1/keys/mykey
 
-The kill command crashes server 1; the others keep running.
+The kill command crashes server 3; the others keep running.
 See how they are doing at http://localhost:${PORTS[0] + HTTP_PORT_STEP}/
 Their keys can be read and changed there too, by anybody on this machine (--http-data).
 Ctrl-C stops all three.

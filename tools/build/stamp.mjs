@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 
-/** `bin/require-build.mjs` also looks for this file. */
+/** It ends with a copy of `package.json`, which `bin/require-build.mjs` compares. */
 const STAMP = "dist/.stamp";
 const SOURCES = ["src", "tools", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"];
 const OUTPUTS = ["dist", "man"];
@@ -47,11 +47,19 @@ function hashOfInputs() {
 }
 
 /**
+ * @param {string} inputs  their hash
+ * @returns {string}
+ */
+function stampFor(inputs) {
+  return `${inputs} ${hashOf(OUTPUTS)}\n${readFileSync("package.json", "utf8")}`;
+}
+
+/**
  * Whether a build has finished, and neither its inputs nor its outputs have changed since. Writes nothing.
  * @returns {boolean}
  */
 export function isBuildCurrent() {
-  return existsSync(STAMP) && readFileSync(STAMP, "utf8") === `${hashOfInputs()} ${hashOf(OUTPUTS)}`;
+  return existsSync(STAMP) && readFileSync(STAMP, "utf8") === stampFor(hashOfInputs());
 }
 
 /**
@@ -62,5 +70,5 @@ export function withStamp(build) {
   rmSync(STAMP, { force: true });
   const inputs = hashOfInputs();
   build();
-  writeFileSync(STAMP, `${inputs} ${hashOf(OUTPUTS)}`);
+  writeFileSync(STAMP, stampFor(inputs));
 }

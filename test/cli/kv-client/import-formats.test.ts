@@ -37,6 +37,36 @@ for (const [format, text] of [
       assert.equal(await contents(server.kv), before);
     }));
 
+const SECTIONS = "db:\n  url: db1\napp:\n  name: shop\n";
+const COMMENTED = '{\n  // the port\n  "port": 80\n}\n';
+
+for (const [what, text, option, key, advice] of [
+  ["a prefix that filters the file", SECTIONS, "--prefix=app/", "app/db/url", "--add-prefix"],
+  ["a comment in a name", COMMENTED, "--add-prefix=app/", "app/port", "--format=json"],
+] as const)
+  test(`--delete-others writes nothing because of ${what}`, () =>
+    withLocalServer(async (server) => {
+      await server.kv.put(key, "old");
+      const args = ["import", "--format=yaml", fileWith(text), option, "--delete-others"];
+      const { exitCode, stderr } = await runKvClient(server, args);
+      assert.is(exitCode, 2);
+      assert.match(stderr, new RegExp(`nothing written or deleted: .*${advice}`));
+      assert.equal(await contents(server.kv), [`${key}=old`]);
+    }));
+
+for (const [what, text, options, stale] of [
+  ["one section", SECTIONS, ["--prefix=app/"], "app/stale"],
+  ["a section as advised", SECTIONS, ["--strip-prefix=app/", "--add-prefix=app/"], "app/db/url"],
+  ["a comment in a value", "name: shop // ours\n", ["--add-prefix=app/"], "app/stale"],
+] as const)
+  test(`--delete-others still works for ${what}`, () =>
+    withLocalServer(async (server) => {
+      await server.kv.put(stale, "old");
+      const args = ["import", "--format=yaml", fileWith(text), ...options, "--delete-others"];
+      assert.is((await runKvClient(server, args)).exitCode, 0);
+      assert.match(String(await contents(server.kv)), /^app\/name=[^,]*$/);
+    }));
+
 test("a doubtful configuration file writes and deletes nothing", () =>
   withLocalServer(async (server) => {
     await server.kv.put("app/kept", "old");

@@ -1,4 +1,5 @@
 import type { Reach } from "./changed.ts";
+import { COSTLY_FILES } from "./costly-files.ts";
 import type { TestFile } from "./test-file.ts";
 
 const SYSTEM_OR_FAULT_TEST = /^test\/(?:system|faults)\//;
@@ -8,11 +9,16 @@ export const QUICK_SUITE_BYTES: number = 2 * 2 ** 30;
 
 /**
  * Whether a file belongs to the quick suite, which `npm test` runs. That suite needs only Node.js, skips nothing, and takes
- * three to four minutes on two cores. It consists of the unit tests, and of a few other files that are marked as quick.
+ * about two minutes on two cores. It consists of the unit tests that are not costly, and of a few other files that are marked as quick.
  */
 export function isQuick(file: TestFile, reach: Reach): boolean {
+  if (isCostly(file)) return false;
   if (file.isMarkedQuick) return true;
   return !SYSTEM_OR_FAULT_TEST.test(file.path) && !file.isSlow && !reach.needsMoreThanNode(file.path);
+}
+
+export function isCostly({ path }: TestFile): boolean {
+  return COSTLY_FILES.has(path);
 }
 
 /**

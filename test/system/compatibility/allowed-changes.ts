@@ -56,4 +56,14 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     concerns: /lease/,
     row: ["grants a lease while a server hangs", "gets a lease with a new id from the retry, so that the late request cannot revive it. An unused lease may exist until its TTL ends.", "None."],
   },
+  "misread-input": {
+    wrongResult: "`import --delete-others` deleted keys that were in its input.",
+    concerns: /import/,
+    row: ["runs `import --delete-others` with `--prefix` on a file that was imported with `--add-prefix`, or on YAML in which a `//` comment becomes part of a key", "writes nothing and exits with 2, if it would delete a key because of that", "Follow the message."],
+  },
+  "npm-start": {
+    wrongResult: "`npm start` ran an outdated build, and linked to the server that it suggested to kill.",
+    concerns: /npm-start|readme/,
+    row: ["runs `npm start` in a clone", "has an outdated build replaced first, and is told to crash server 3 instead of server 1", "None."],
+  },
 };

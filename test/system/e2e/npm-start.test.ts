@@ -60,7 +60,7 @@ function children(pid: number): number[] {
 
 test("npm start is what package.json says it is", () => {
   const { scripts } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
-  assert.is(scripts.start, "node dist/cli/npm-start.js");
+  assert.is(scripts.start, "node bin/npm-start.mjs");
 });
 
 testThatNeeds(lack, "npm start brings up three servers, and each command that it proposes works", () =>
@@ -69,23 +69,25 @@ testThatNeeds(lack, "npm start brings up three servers, and each command that it
     const outputs: [string, string][] = [];
     for (const command of proposals(program)) outputs.push([command, await shell.run(command)]);
     const [put, get, kill, getAgain, status, help, curl] = outputs;
-    assert.match(put![0], /kv_client --server=localhost:9001 put mykey "Hello World"$/);
+    assert.match(put![0], /kv_client --server=localhost:9003 put mykey "Hello World"$/);
     assert.is(put![1], "OK (replicated to 3 nodes)\n");
     assert.is(get![1], "Hello World\n");
     assert.match(kill![0], /^kill -9 \d+$/);
     assert.is(getAgain![1], "Hello World\n");
-    assert.match(status![1], /^1\s+localhost:9001\s+down/m);
+    assert.match(status![1], /^1\s+localhost:9001\s+(leader|follower)/m);
     assert.match(status![1], /^2\s+localhost:9002\s+(leader|follower)/m);
-    assert.match(status![1], /^3\s+localhost:9003\s+(leader|follower)/m);
+    assert.match(status![1], /^3\s+localhost:9003\s+down/m);
     assert.match(help![1], /^Usage: kv_client/);
     assert.is(curl![1], "Hello World");
     assert.is(outputs.length, 7);
+    const page = /http:\/\/localhost:\d+\//.exec(program.stdout())![0];
+    assert.match(await shell.run(`curl -s ${page}`), "<h1>Sundial</h1>");
 
-    await untilSaid(program, "server 1 has ended (SIGKILL); the others keep running. To start it again: ");
+    await untilSaid(program, "server 3 has ended (SIGKILL); the others keep running. To start it again: ");
     const restart = /To start it again: (.*)$/m.exec(program.stderr())![1]!;
     await shell.run(`${restart} &`);
-    await eventually("server 1 follows again", () =>
-      /server 1: following server/.test(shell.stderr) ? true : undefined,
+    await eventually("server 3 follows again", () =>
+      /server 3: following server/.test(shell.stderr) ? true : undefined,
     );
     assert.is(await shell.run(put![0]), "OK (replicated to 3 nodes)\n");
   }),

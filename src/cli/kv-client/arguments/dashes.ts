@@ -94,7 +94,7 @@ export function commandAfterDashes(command: Command, words: readonly string[]): 
   if (typedWords(command).at(-words.length - 1) === "--") return words;
   const own = command.registeredArguments.length - 1;
   return command.error(
-    `error: too many arguments for '${command.name()}'. Expected ${own} arguments but got ${own + words.length}.`,
+    `error: too many arguments for '${command.name()}'. Expected ${own} arguments but got ${own + words.length}. Put text that contains spaces in quotes.`,
     { code: "commander.excessArguments" },
   );
 }

@@ -54,7 +54,10 @@ async function delKey(context: CommandContext, keyText: string, options: DelOpti
   const kv = context.connect();
   const ifRevision = await resolveCondition(context, key, options.ifRevision);
   const ok = await withCondition(key, hex, ifRevision, (condition) => kv.delete(key, condition));
-  if (ok === undefined) throw keyNotFound([key], hex);
+  if (ok === undefined) {
+    if (keyText.endsWith("/")) await context.note("to delete all keys with this prefix, use --prefix");
+    throw keyNotFound([key], hex);
+  }
   context.io.stdout.reportWrite();
   const text = await render(output, {
     simple: () => "OK\n",

@@ -33,6 +33,7 @@ import { parseData, quoteData } from "../data-text.ts";
 import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { ImportInput, type Selection } from "../import-export/import-input.ts";
 import { type ImportSource, openSource } from "../import-export/import-source.ts";
+import { misreadingOf, type ReadInput, rejectMisreading } from "../import-export/misreading.ts";
 import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
@@ -54,10 +55,6 @@ export interface ImportOptions extends ExcludeOptions, DryRunOptions, StrictOpti
 
 const WRITTEN_SINCE_START: SkipReason = {
   message: "did not delete keys that another client changed during the import",
-  isFailure: false,
-};
-const BELOW_EMPTY_DIRECTORY: SkipReason = {
-  message: "the store has keys below a directory that is empty in the input",
   isFailure: false,
 };
 const OUTSIDE_EXPORT: SkipReason = {
@@ -227,7 +224,7 @@ async function importInput(
   input: ImportInput,
   options: ImportOptions,
 ): Promise<void> {
-  const { deleteOthers, assumeComplete, dryRun = false } = options;
+  const { deleteOthers, assumeComplete = false, dryRun = false } = options;
   // Older servers report their revision only in the response to a read, so fall back to reading a key from the input.
   let startRevision = Promise.resolve(0);
   await Progress.of(context.io.stderr, "keys checked", (progress) =>
@@ -266,14 +263,11 @@ async function importInput(
     revision: () => startRevision,
     async *describe(plan) {
       yield* planPuts(plan, reader, input, options);
-      yield* planDeletions(plan, reader, input, ranges, options);
+      yield* planDeletions(plan, reader, { input, configWarnings, assumeComplete }, ranges);
     },
     async review(plan) {
       if (deleteOthers) await selection.exclusions.warnOfUnmatched(context);
-      if (plan.warnings.has(BELOW_EMPTY_DIRECTORY))
-        throw rejection(
-          "an empty directory may be a missing submodule or an unmounted volume; to delete its keys, remove the directory or add --assume-complete",
-        );
+      rejectMisreading(plan.warnings);
       doubts.check(plan, selection.exclusions);
     },
   });
@@ -306,7 +300,7 @@ async function prefixesToClean(
   { note, options: { hex } }: CommandContext,
   { coverage, hasIncompleteEnd }: ImportInput,
   { rename, prefix }: Selection,
-  { assumeComplete, wholeStore, prefix: statedPrefix }: ImportOptions,
+  { assumeComplete, wholeStore, format, prefix: statedPrefix }: ImportOptions,
 ): Promise<Buffer[]> {
   if ((hasIncompleteEnd || coverage.lacksFirstLine) && !assumeComplete) throw rejection(CUT_SHORT);
   const areKeysRenamed = coverage.hasRangeWithoutKeys && !coverage.isRecorded;
@@ -327,7 +321,7 @@ async function prefixesToClean(
   const isExportOfWholeStore = coverage.isRecorded && rename.from.length === 0;
   if (isWholeStore && !isExportOfWholeStore && !wholeStore)
     throw usage(
-      "--delete-others would delete keys anywhere in the store; limit it with --prefix, or add --whole-store",
+      `--delete-others would delete keys anywhere in the store; limit it with ${format === undefined ? "--prefix" : "--add-prefix"}, or add --whole-store`,
     );
   if (isWholeStore && !wholeStore)
     await note("--delete-others applies to the whole store, which is the range of the export");
@@ -361,15 +355,13 @@ async function* planPuts(
 async function* planDeletions(
   plan: Plan,
   reader: StoreReader,
-  input: ImportInput,
+  read: ReadInput,
   ranges: readonly KeySpan[],
-  { assumeComplete }: ImportOptions,
 ): AsyncGenerator<number> {
   for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
     for (const entry of entries) {
-      if (!input.provesAbsent(entry, plan.skipped)) continue;
-      const isDoubtful = !assumeComplete && input.isBelowEmptyDirectory(entry.key);
-      plan.delete(entry, WRITTEN_SINCE_START, isDoubtful ? BELOW_EMPTY_DIRECTORY : undefined);
+      if (read.input.provesAbsent(entry, plan.skipped))
+        plan.delete(entry, WRITTEN_SINCE_START, misreadingOf(read, entry.key));
     }
     yield entries.length;
   }

@@ -41,7 +41,7 @@ export async function range(
   };
   if (keysOnly) await printList(context, keyPages(client, request), keys);
   else await printList(context, pairPages(client, request), pairFormat(hex));
-  if (start?.endsWith("/") === true && end === undefined && context.io.stdout.isTerminal)
+  if (start?.endsWith("/") === true && end === undefined)
     await context.note(
       "this range runs from START to the last key; use --prefix to print only the keys with that prefix",
     );

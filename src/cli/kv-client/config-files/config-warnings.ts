@@ -14,6 +14,8 @@ interface Places {
  * `--strict` accepts it. A warning contains no value, because the file often holds passwords.
  */
 export class ConfigWarnings {
+  /** Whether text that was probably meant as a comment has become part of a key's name. */
+  hasCommentInName = false;
   private readonly problems = new Map<string, Places>();
 
   add(problem: string, line: number, key?: string): void {

@@ -11,6 +11,7 @@ import {
   type ParsedNode,
   Parser,
   type YAMLMap,
+  type YAMLSeq,
 } from "yaml";
 import { LineError } from "../../json-splitter.ts";
 import {
@@ -148,6 +149,8 @@ class Converter {
   private readonly comment: RegExp;
   private readonly budget = new SizeBudget();
   private readonly anchors = new Map<string, ConfigNode>();
+  /** The number of lists around the current node. A list is one value, so the names in it are no keys. */
+  private listDepth = 0;
 
   constructor(lines: LineCounter, warnings: ConfigWarnings, comment: RegExp) {
     this.lines = lines;
@@ -173,9 +176,16 @@ class Converter {
     let converted: ConfigNode;
     if (isScalar(node)) converted = scalarOf(node, tag, line);
     else if (isMap(node)) converted = this.mapOf(node, line);
-    else converted = { kind: "list", line, items: node.items.map((item) => this.convert(item, line)) };
+    else converted = this.listOf(node, line);
     if (node.anchor !== undefined) this.anchors.set(node.anchor, converted);
     return converted;
+  }
+
+  private listOf(node: YAMLSeq.Parsed, line: number): ConfigNode {
+    this.listDepth += 1;
+    const items = node.items.map((item) => this.convert(item, line));
+    this.listDepth -= 1;
+    return { kind: "list", line, items };
   }
 
   private anchored(name: string, line: number): ConfigNode {
@@ -205,8 +215,10 @@ class Converter {
     const converted = this.convert(key, line);
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
-    if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("//"))
+    if (isScalar(key) && key.type === "PLAIN" && (key.source.startsWith("//") || this.comment.test(key.source))) {
       this.warnings.add(NOT_A_COMMENT, line);
+      this.warnings.hasCommentInName ||= this.listDepth === 0;
+    }
     if (isScalar(key)) return key.source;
     if ("text" in converted && converted.kind !== "null") return converted.text;
     throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");

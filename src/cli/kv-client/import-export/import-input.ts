@@ -195,6 +195,13 @@ export class ImportInput {
     }
   }
 
+  /** Whether a key of the store is `--prefix` followed by a key that `--prefix` has skipped, as `--add-prefix` would write it. */
+  hasSkippedKeyBehindPrefix(key: Buffer): boolean {
+    const { prefix, rename } = this.selection;
+    const rest = key.subarray(prefix.length);
+    return rename.to.length === 0 && !startsWith(rest, prefix) && this.keys.has(this.inputKeyOf(rest));
+  }
+
   isBelowEmptyDirectory(key: Buffer): boolean {
     return this.source.tree?.isBelowEmptyDirectory(this.inputKeyOf(key)) === true;
   }

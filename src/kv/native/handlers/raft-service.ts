@@ -15,6 +15,7 @@ import {
   type RaftReadIndexRes,
   type RaftRefusal,
   RaftStatus,
+  type RaftVersionOk,
 } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { AnyHandler, KvContext, KvHandlers } from "../../protocol/handlers.ts";

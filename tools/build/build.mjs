@@ -1,0 +1,43 @@
+/** The files in this folder are plain JavaScript, because they also run when the development dependencies are missing. */
+import { spawnSync } from "node:child_process";
+import { isBuildCurrent, withStamp } from "./stamp.mjs";
+
+const STEPS = "tsc -p tsconfig.build.json && tsx tools/bundle.ts";
+
+/**
+ * Whether the development dependencies are installed. They are not with NODE_ENV=production.
+ * @returns {boolean}
+ */
+export function hasTools() {
+  try {
+    for (const name of ["tsx", "typescript"]) import.meta.resolve(`${name}/package.json`);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Exits with one line of advice if the development dependencies are missing. */
+export function requireTools() {
+  if (hasTools()) return;
+  console.error(`Sundial's build tools are not installed; run "npm ci --include=dev" in the clone`);
+  process.exit(1);
+}
+
+/** Builds `dist/` and `man/`, and exits if that fails. */
+export function build() {
+  requireTools();
+  withStamp(() => {
+    const { status } = spawnSync(STEPS, { shell: true, stdio: "inherit" });
+    if (status === 0) return;
+    console.error(`the build has failed; if the dependencies have changed, run "npm ci --include=dev"`);
+    process.exit(status ?? 1);
+  });
+}
+
+export function buildIfNeeded() {
+  if (isBuildCurrent()) return;
+  requireTools();
+  console.log("building dist/, which is missing or out of date");
+  build();
+}
