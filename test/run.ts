@@ -103,8 +103,18 @@ async function main(args: readonly string[]): Promise<void> {
   isolateEnvironment();
   const isAll = IS_ALL || args.includes("--all");
   const reach = new Reach();
-  const files = chosenFiles(args.filter((arg) => arg !== "--times"), reach, isAll);
-  if (args.includes("--times")) return console.log(describeSavedTimes(files.map(({ path }) => path), TIMES_LISTED));
+  const files = chosenFiles(
+    args.filter((arg) => arg !== "--times"),
+    reach,
+    isAll,
+  );
+  if (args.includes("--times"))
+    return console.log(
+      describeSavedTimes(
+        files.map(({ path }) => path),
+        TIMES_LISTED,
+      ),
+    );
   const repeat = chooseSeed(isAll);
   if (reach.startsPrograms(files.map(({ path }) => path))) buildIfOld();
   const outcomes = await runFiles(files, reach, args.length === 0 ? QUICK_SUITE_BYTES : Infinity);

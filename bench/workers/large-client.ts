@@ -122,7 +122,8 @@ async function crowdedWatch(): Promise<void> {
   }, CHANGE_INTERVAL_MS);
   await pause(WATCH_BEHIND_MS);
   const beganMs = performance.now();
-  for await (const { modRevision } of connect().watch({ prefix: "events/", from })) if (modRevision >= latest) break;
+  for await (const { modRevision } of connect().watch({ prefix: "events/", from }))
+    if (modRevision >= latest) break;
   progress.remark = `the watch caught up in ${Math.round(performance.now() - beganMs)} ms`;
   isOver = true;
   clearInterval(changing);
@@ -173,7 +174,8 @@ const CALLS: Record<LargeJob["kind"], (number: number) => Promise<void>> = {
       const { results } = await kv.txn().range({ prefix: randomPrefix() }).commit();
       for (const pair of results[0].pairs) receive(pair.value);
     }),
-  "put-burst": () => burstBesideLock(BURST_PUTS, () => kv.put(keyAt(randomInt(job.keys)), value, { ifExists: true })),
+  "put-burst": () =>
+    burstBesideLock(BURST_PUTS, () => kv.put(keyAt(randomInt(job.keys)), value, { ifExists: true })),
   "crowded-watch": crowdedWatch,
   async backup() {
     for await (const chunk of await kv.snapshot()) progress.bytes += chunk.length;

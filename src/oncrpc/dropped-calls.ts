@@ -64,7 +64,10 @@ export function evictedReplies(peer: string): DroppedCall {
 }
 
 /** Describes the call or the replies of a peer that was closed because it made no progress. */
-export function stalledPeer(peer: string, limit: "unfinishedLimitBytes" | "allUnsentLimitBytes"): DroppedCall {
+export function stalledPeer(
+  peer: string,
+  limit: "unfinishedLimitBytes" | "allUnsentLimitBytes",
+): DroppedCall {
   return {
     cause: "memory",
     peer,

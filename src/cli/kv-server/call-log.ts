@@ -1,13 +1,13 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { Guard } from "../../kv/front/guard.ts";
-import { WRITE_WAITS } from "../../kv/protocol/write-waits.ts";
 import { type SlowCall, touchedBy } from "../../kv/front/monitor/slow-calls.ts";
 import { KvStatus } from "../../kv/gen/kv.ts";
-import type { Touched } from "../../kv/protocol/procedure-row.ts";
 import type { RiseCause } from "../../kv/native/node/feature-levels.ts";
+import type { Touched } from "../../kv/protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../kv/protocol/procedures.ts";
 import { oldestReleaseFor } from "../../kv/protocol/releases.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
+import { WRITE_WAITS } from "../../kv/protocol/write-waits.ts";
 
 /** The most keys or key ranges that a log line shows for one call. */
 const SPANS_SHOWN = 3;
@@ -46,7 +46,16 @@ function calledText(name: KvName, { reads = [], writes = [] }: Touched): string 
 }
 
 /** Formats the log line for a slow call, with a breakdown of where its time went. */
-export function describeSlowCall({ name, touched, peer, outcome, ms, spent, held, others }: SlowCall): string {
+export function describeSlowCall({
+  name,
+  touched,
+  peer,
+  outcome,
+  ms,
+  spent,
+  held,
+  others,
+}: SlowCall): string {
   const { disk, busy, leaderless } = spent;
   const known = [
     [disk, "this server's disk"],

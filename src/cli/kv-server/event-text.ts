@@ -11,7 +11,6 @@ import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import type { CertificateEvent, PortEvent } from "../../kv/front/events.ts";
 import type { ThrottleReason } from "../../kv/front/monitor/meters.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
-import { describeRise } from "./call-log.ts";
 import { type RaftMember, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Awaited } from "../../kv/native/members/formation.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
@@ -19,6 +18,7 @@ import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
 import { REPLACE_AUTHORITY } from "../../kv/platform/certs/validity.ts";
 import type { Health, HealthCause } from "../../kv/protocol/health.ts";
 import { adviceFor, limitText } from "../../kv/protocol/resource-text.ts";
+import { describeRise } from "./call-log.ts";
 
 /** Formats a server event as a log line. */
 export function describeEvent(
@@ -84,11 +84,11 @@ export function describeEvent(
     case "peerNotTrusted":
     case "accessEnded":
       return describeCertificateEvent(event);
-    case "etcdProblem":
     case "levelRose":
       return describeRise(event.level, event.cause);
     case "holdTooLate":
       return `the feature level is already ${event.level}, so a downgrade to ${event.release} is impossible; --compatible-with=${event.release} only prevents a further rise`;
+    case "etcdProblem":
     case "finding":
       return event.message;
     default:

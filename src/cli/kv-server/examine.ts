@@ -80,7 +80,15 @@ function writeBackup(file: string, chunks: Iterable<Uint8Array>): Promise<void> 
   });
 }
 
-function summaryText({ server, cluster, lastTerm, lastIndex, revision, keys, compatibility }: SurvivorSummary): string {
+function summaryText({
+  server,
+  cluster,
+  lastTerm,
+  lastIndex,
+  revision,
+  keys,
+  compatibility,
+}: SurvivorSummary): string {
   return [
     `server ${server} of cluster ${cluster}\n`,
     `last log entry: term ${lastTerm}, index ${lastIndex}\n`,

@@ -9,10 +9,10 @@ import { memberAddress } from "../../kv/native/members/address.ts";
 import type { PeerList } from "../../kv/native/members/cluster-search.ts";
 import type { KvServerOptions } from "../../kv/native/process/server.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
+import { HOLDABLE_RELEASES, holdFor, type LevelHold } from "../../kv/protocol/releases.ts";
 import { snapshotFileAt } from "../../kv/snapshot-file/file-on-disk.ts";
 import type { StoredSnapshotFile } from "../../kv/snapshot-file/reader.ts";
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
-import { HOLDABLE_RELEASES, holdFor, type LevelHold } from "../../kv/protocol/releases.ts";
 import { DEFAULT_ELECTION_TIMEOUT_MS, RANGE_BYTES } from "../policy.ts";
 import { usageText } from "../usage-text.ts";
 import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
@@ -108,7 +108,9 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
 function levelHold(version: string): LevelHold {
   const hold = holdFor(version);
   if (hold !== undefined) return hold;
-  throw usage(`--compatible-with must be one of ${HOLDABLE_RELEASES.join(", ")}; got ${JSON.stringify(version)}`);
+  throw usage(
+    `--compatible-with must be one of ${HOLDABLE_RELEASES.join(", ")}; got ${JSON.stringify(version)}`,
+  );
 }
 
 /** Returns a founding member's id for `--id=auto`, from its entry in `--peers`, or 0 if it must wait to be added. */

@@ -33,11 +33,7 @@ import { KvAccess } from "./admin/kv-access.ts";
 import { KvCluster } from "./admin/kv-cluster.ts";
 import type { KvSnapshot } from "./admin/kv-snapshot.ts";
 import { countReplicas } from "./admin/replicas.ts";
-import {
-  reportsOf,
-  reportsWithStorage,
-  type ServerReport,
-} from "./admin/server-report.ts";
+import { reportsOf, reportsWithStorage, type ServerReport } from "./admin/server-report.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./admin/settings.ts";
 import { copyKey } from "./arguments/argument-copies.ts";
 import type {

@@ -2301,9 +2301,9 @@ export const kvLogResCodec: Codec<KvLogRes> = {
  * lease
  * after a third of ttl_ms, so that one lost response does no harm.
  *
- * Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a
- * revoked
- * lease. That lease has no keys, and exists until it expires.
+ * Never reuse a lease id, not even to retry a KV_LEASE_GRANT whose outcome is unknown. A delayed copy of that
+ * call
+ * could recreate the lease after it has ended, without its keys.
  */
 export const KV_LEASE_MIN_MS = 2000;
 /**

@@ -426,7 +426,6 @@ export const COLD_CALLS_MAX = 4_096;
 /** How long loaded records are kept for a connection that cannot take its response. */
 export const COLD_UNCLAIMED_MS = 250;
 
-
 // Snapshots
 
 /** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */

@@ -345,7 +345,13 @@ export const PROCEDURES: {
   },
   // A lease has no recorded owner: any writer who knows its id can renew or revoke it. A gateway also checks the
   // keys of a lease that Sundial did not grant (`etcd/lease-permissions.ts`).
-  leaseGrant: { call: KV_LEASE_GRANT, ...LEASE_DEFAULTS, again: "recreates", cost: costs.none, problem: unfitGrant },
+  leaseGrant: {
+    call: KV_LEASE_GRANT,
+    ...LEASE_DEFAULTS,
+    again: "recreates",
+    cost: costs.none,
+    problem: unfitGrant,
+  },
   leaseRenew: {
     call: KV_LEASE_RENEW,
     ...LEASE_DEFAULTS,

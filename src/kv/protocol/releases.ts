@@ -62,7 +62,8 @@ export function compatibilityText({ featureLevel, oldestRelease }: Compatibility
 /** Reads a server's compatibility from the response to KV_METRICS. Gateways and releases up to 1.2.0 report none. */
 export function compatibilityIn(metrics: readonly KvMetric[]): Compatibility | undefined {
   const sample = (name: string): KvMetric | undefined => metrics.find((metric) => metric.name === name);
-  const releaseIn = (name: string): string | undefined => /^release="(.+)"$/.exec(sample(name)?.labels ?? "")?.[1];
+  const releaseIn = (name: string): string | undefined =>
+    /^release="(.+)"$/.exec(sample(name)?.labels ?? "")?.[1];
   const featureLevel = sample("sundial_feature_level")?.value;
   if (featureLevel === undefined) return undefined;
   return {

@@ -17,7 +17,13 @@ import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { RecordQueue } from "../message/record-queue.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
-import { FLUSH_BYTES, OVERTAKING_FACTOR, READ_AHEAD_BYTES, STALLED_PEER_MS, UPLOAD_BYTES } from "../policy.ts";
+import {
+  FLUSH_BYTES,
+  OVERTAKING_FACTOR,
+  READ_AHEAD_BYTES,
+  STALLED_PEER_MS,
+  UPLOAD_BYTES,
+} from "../policy.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";

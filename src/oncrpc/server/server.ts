@@ -41,7 +41,13 @@ import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.t
 import { ConnectionSlots } from "./connection-slots.ts";
 import { InFlightMemory } from "./in-flight-memory.ts";
 import { OutputBuffers } from "./output-buffers.ts";
-import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner, SharedMemory } from "./rpc-connection.ts";
+import type {
+  BudgetFactory,
+  RpcConnection,
+  ServeOptions,
+  ServerConnectionOwner,
+  SharedMemory,
+} from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import {
   DEFAULT_SERVER_LIMITS,

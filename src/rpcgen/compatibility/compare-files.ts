@@ -241,7 +241,8 @@ class FileComparison {
     const hasStayed = (old: NamedValue, value: NamedValue): boolean =>
       old.kind === "const"
         ? kept.has(old)
-        : value.kind === "member" && [namesakes.get(old.owner), this.successors.get(old.owner)].includes(value.owner);
+        : value.kind === "member" &&
+          [namesakes.get(old.owner), this.successors.get(old.owner)].includes(value.owner);
     for (const old of this.files.old.namedValues) {
       const candidates = current.get(old.name) ?? [];
       const isSame = (value: NamedValue): boolean => String(value.value) === String(old.value);

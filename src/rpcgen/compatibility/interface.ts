@@ -7,8 +7,8 @@ import { resolveModules } from "../project/compile.ts";
 import { depthFirst } from "../resolve/depth-first.ts";
 import {
   type ConstantModel,
-  importedModules,
   type EnumMemberModel,
+  importedModules,
   type Model,
   type NamedType,
   type ProcedureModel,

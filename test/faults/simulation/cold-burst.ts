@@ -16,7 +16,9 @@ const keysOf = (group: number) => Array.from({ length: GROUP_KEYS }, (_, at) => 
 type Lease = Awaited<ReturnType<KvClient["leases"]["grant"]>>;
 
 /** Each function sends the writes that read one group of keys. */
-export const BURSTS: Readonly<Record<string, (kv: KvClient, group: number, lease: Lease) => Promise<unknown>>> = {
+export const BURSTS: Readonly<
+  Record<string, (kv: KvClient, group: number, lease: Lease) => Promise<unknown>>
+> = {
   ranges: (kv, group) =>
     kv
       .txn()
@@ -26,7 +28,8 @@ export const BURSTS: Readonly<Record<string, (kv: KvClient, group: number, lease
     keysOf(group)
       .reduce((txn, key) => txn.get(key) as never, kv.txn().put("x", ""))
       .commit(),
-  "puts with options": (kv, group) => Promise.all(keysOf(group).map((key) => kv.put(key, "2", { ifExists: true }))),
+  "puts with options": (kv, group) =>
+    Promise.all(keysOf(group).map((key) => kv.put(key, "2", { ifExists: true }))),
   comparisons: (kv, group) =>
     keysOf(group)
       .reduce((txn, key) => txn.if(key).is("1") as never, kv.txn())
@@ -53,7 +56,12 @@ export function drawBurst(seed: number): BurstPlan {
  * Sends a burst of writes that read from slow disks to a healthy cluster, while another client holds a lock.
  * @throws Violation if that lock is lost
  */
-export async function runColdBurst({ seed, kind, holderCallsFollower, changesLeader }: BurstPlan): Promise<void> {
+export async function runColdBurst({
+  seed,
+  kind,
+  holderCallsFollower,
+  changesLeader,
+}: BurstPlan): Promise<void> {
   const cluster = await SimulatedCluster.start({
     seed,
     servers: 3,

@@ -74,7 +74,10 @@ export class Workload {
     this.clients.push(...ended);
     const lockers = beginLocking(cluster, scenario, () => this.isOver);
     this.locks = lockers.witness;
-    this.clients.push(...lockers.ended, endLeases(cluster, scenario, () => this.isOver));
+    this.clients.push(
+      ...lockers.ended,
+      endLeases(cluster, scenario, () => this.isOver),
+    );
   }
 
   /** Resolves when all have an answer to what they asked last. */

@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { ByteStream } from "../../../src/oncrpc/index.ts";
+import type { ByteStream, ServerLimits } from "../../../src/oncrpc/index.ts";
 import {
   BULK_TLS_AFTER_BYTES,
   BULK_TLS_CONNECTIONS,
@@ -9,10 +9,13 @@ import {
 } from "../../../src/oncrpc/policy.ts";
 import { OutputBuffers } from "../../../src/oncrpc/server/output-buffers.ts";
 import { ReplyOutput } from "../../../src/oncrpc/server/reply-output.ts";
+import type { SharedMemory } from "../../../src/oncrpc/server/rpc-connection.ts";
 import { UnreadReplies } from "../../../src/oncrpc/server/unread-replies.ts";
 import { NEW_BUFFER_BYTES, PART_BYTES } from "../../../src/oncrpc/stream/corked-output.ts";
 
-const newServer = () => ({ unread: new UnreadReplies(1 << 30), outputBuffers: new OutputBuffers() });
+const LIMITS = { allUnsentLimitBytes: 1 << 30, unsentLimitBytes: 1 << 20 } as ServerLimits;
+const newServer = () =>
+  ({ unread: new UnreadReplies(LIMITS, false), outputBuffers: new OutputBuffers() }) as SharedMemory;
 
 /** A connection's output. Like Node's sockets, it takes a write at once without TLS, and a turn later with TLS. */
 class Connection {

@@ -250,7 +250,10 @@ test("a name that moves to another definition changes a meaning if its number ch
 
 test("two constants of one name that are merged change the meaning of the one that loses its value", () => {
   const files = (...values: number[]) =>
-    new Interface(values.map((value, at) => new Source(`const BUSY = ${value};`, `${at}.x`)), {});
+    new Interface(
+      values.map((value, at) => new Source(`const BUSY = ${value};`, `${at}.x`)),
+      {},
+    );
   const { changes } = compareInterfaces({ old: files(1, 2), new: files(1) });
   assert.is(changes[0]!.message, "BUSY changed from 2 (a constant) to 1 (a constant)");
 });

@@ -67,7 +67,9 @@ export class SimulatedPageCache implements RecordLoader {
     this.loadedRecords += revisions.length;
     await turn(async () => {
       await this.gate;
-      await new Promise<void>((resolve) => after(loadMs * random() ** 2 + this.recordMs * revisions.length, resolve));
+      await new Promise<void>((resolve) =>
+        after(loadMs * random() ** 2 + this.recordMs * revisions.length, resolve),
+      );
     });
     for (const revision of revisions) this.cached.add(revision);
     if (random() < switchChance) this.isCold = false;

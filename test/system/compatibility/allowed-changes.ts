@@ -39,31 +39,56 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
   "large-messages-wait": {
     wrongResult: "RPC servers were killed by large calls, or closed peers that were still reading.",
     concerns: /oncrpc|memory|servers|unread|upload/,
-    row: ["runs an RPC server or a store with more large calls or replies than its memory holds", "has them [wait for room](rpc-servers.md#memory). A peer is closed only if it makes no progress for 15 seconds while others need its room.", "None."],
+    row: [
+      "runs an RPC server or a store with more large calls or replies than its memory holds",
+      "has them [wait for room](rpc-servers.md#memory). A peer is closed only if it makes no progress for 15 seconds while others need its room.",
+      "None.",
+    ],
   },
   "renumbered-names": {
-    wrongResult: "`--compatible-with` accepted a name that had moved to another definition with a new number.",
+    wrongResult:
+      "`--compatible-with` accepted a name that had moved to another definition with a new number.",
     concerns: /compatib/,
-    row: ["runs `rpcgen-ts --compatible-with`", "gets exit code 1 if a name has a new number in another kind of definition", "Restore the number."],
+    row: [
+      "runs `rpcgen-ts --compatible-with`",
+      "gets exit code 1 if a name has a new number in another kind of definition",
+      "Restore the number.",
+    ],
   },
   "unreadable-store": {
     wrongResult: "A read error of the disk killed the server with SIGBUS, and without a message.",
     concerns: /damage|disk/,
-    row: ["supervises a server whose disk fails a read", "usually sees exit code 7 and the error, instead of SIGBUS", "None."],
+    row: [
+      "supervises a server whose disk fails a read",
+      "usually sees exit code 7 and the error, instead of SIGBUS",
+      "None.",
+    ],
   },
   "ended-leases-stay-ended": {
     wrongResult: "A late copy of a grant revived a lease that had ended.",
     concerns: /lease/,
-    row: ["grants a lease while a server hangs", "gets a lease with a new id from the retry, so that the late request cannot revive it. An unused lease may exist until its TTL ends.", "None."],
+    row: [
+      "grants a lease while a server hangs",
+      "gets a lease with a new id from the retry, so that the late request cannot revive it. An unused lease may exist until its TTL ends.",
+      "None.",
+    ],
   },
   "misread-input": {
     wrongResult: "`import --delete-others` deleted keys that were in its input.",
     concerns: /import/,
-    row: ["runs `import --delete-others` with `--prefix` on a file that was imported with `--add-prefix`, or on YAML in which a `//` comment becomes part of a key", "writes nothing and exits with 2, if it would delete a key because of that", "Follow the message."],
+    row: [
+      "runs `import --delete-others` with `--prefix` on a file that was imported with `--add-prefix`, or on YAML in which a `//` comment becomes part of a key",
+      "writes nothing and exits with 2, if it would delete a key because of that",
+      "Follow the message.",
+    ],
   },
   "npm-start": {
     wrongResult: "`npm start` ran an outdated build, and linked to the server that it suggested to kill.",
     concerns: /npm-start|readme/,
-    row: ["runs `npm start` in a clone", "has an outdated build replaced first, and is told to crash server 3 instead of server 1", "None."],
+    row: [
+      "runs `npm start` in a clone",
+      "has an outdated build replaced first, and is told to crash server 3 instead of server 1",
+      "None.",
+    ],
   },
 };

@@ -1,6 +1,7 @@
 // test-limit-ms: 400000
 // test-budget-s: 40
 /** Follows docs/operations/upgrading.md, while clients write and use a lock with different limits. */
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -9,6 +10,7 @@ import { KV_CLIENT, KV_SERVER, run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { withCluster } from "../../support/real-cluster.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { CountingWriters } from "./counting-writers.ts";
 import { Release } from "./release.ts";
 
@@ -45,7 +47,8 @@ for (const version of ["1.1.0", "1.2.0"])
     await withCluster({ size: 3, executable: oldServer }, async (cluster) => {
       const clients = [0, 1].map(() => new KvClient({ servers: cluster.addresses, timeoutMs: 60_000 }));
       const [kv] = clients as [KvClient];
-      const command = (...args: string[]) => run([KV_CLIENT, `--server=${cluster.addresses.join()}`, ...args]);
+      const command = (...args: string[]) =>
+        run([KV_CLIENT, `--server=${cluster.addresses.join()}`, ...args]);
       const statusLines = async () => {
         const { stdout, stderr } = await command("status");
         return `${stdout}${stderr}`;
@@ -62,7 +65,10 @@ for (const version of ["1.1.0", "1.2.0"])
           server.executable = executable;
           server.flags = [...server.flags.filter((flag) => flag !== hold), ...flags];
           server.start();
-          await eventually("status reports no problem", async () => (await command("status", "--check")).code === 0);
+          await eventually(
+            "status reports no problem",
+            async () => (await command("status", "--check")).code === 0,
+          );
           await writers.goOn();
         }
       };
@@ -88,11 +94,15 @@ for (const version of ["1.1.0", "1.2.0"])
         await writers.requireAll(kv);
 
         // The last resort.
-        const exported = await command("export", "--strict", "--prefix", "writer ");
+        const file = join(scratchDirectory(), "keys.jsonl");
+        assert.is((await command("export", "--strict", file)).code, 0);
         await withCluster({ size: 1, executable: oldServer }, async ({ addresses }) => {
           const old = [await release.program("kv_client"), `--server=${addresses[0]}`, "--timeout=60s"];
-          assert.is((await run([...old, "import", "--strict", "-"], { input: exported.stdout })).code, 0);
-          assert.is((await run([...old, "get", "writer 0"])).stdout, (await command("get", "writer 0")).stdout);
+          assert.is((await run([...old, "import", "--strict", file])).code, 0);
+          assert.is(
+            (await run([...old, "get", "writer 0"])).stdout,
+            (await command("get", "writer 0")).stdout,
+          );
         });
       } finally {
         for (const client of clients) client.close();

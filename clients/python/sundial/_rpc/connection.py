@@ -142,7 +142,9 @@ class Connection:
             )
         length = messages.call_length(args.data, self._credential)
         if length > self._record_limit:
-            raise RpcError("TOO_LARGE", f"the call has {length} bytes; the limit is {self._record_limit} (record_limit)")
+            raise RpcError(
+                "TOO_LARGE", f"the call has {length} bytes; the limit is {self._record_limit} (record_limit)"
+            )
         if timeout <= 0 or not self._turn.acquire(timeout=timeout):
             raise RpcError("TIMEOUT", "nothing was sent")
         try:

@@ -26,7 +26,8 @@ _ACCEPT_RETRY_DELAY = 0.05
 _FIRST_RESERVATION_BYTES = 1 << 20
 # In seconds. It replaces ServerLimits.stall_timeout for a connection whose room others wait for.
 _CONTENDED_STALL_TIMEOUT = 15
-# In seconds. The selector reports room in a send buffer only when a third of it is free, so the server then tries to send.
+# In seconds. The selector reports room in a send buffer only when a third of it is free,
+# so the server then tries to send.
 _CHECK_READER_AFTER = 1
 _BUFFERS_FULL = "the server's buffers are full (ServerLimits.buffered_bytes)"
 # The most input that is discarded before a connection is closed.
@@ -195,7 +196,9 @@ class _Connection:
             elif self.unsent:
                 self._send_rest()
                 self._answer_buffered_calls()
-            elif not (chunk := self._socket.recv(_CHUNK_BYTES if self.reserved_bytes else _CHUNK_BYTES - self.held_bytes)):
+            elif not (
+                chunk := self._socket.recv(_CHUNK_BYTES if self.reserved_bytes else _CHUNK_BYTES - self.held_bytes)
+            ):
                 self.close()
             elif not self.held_bytes and self._records.is_one_record(chunk):
                 # Nearly every read is exactly one call, which needs no buffering.

@@ -1946,8 +1946,8 @@ def write_kv_log_res(w: xdr.Writer, v: KvLogRes) -> None:
 # is delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
 # after a third of ttl_ms, so that one lost response does no harm.
 #
-# Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a revoked
-# lease. That lease has no keys, and exists until it expires.
+# Never reuse a lease id, not even to retry a KV_LEASE_GRANT whose outcome is unknown. A delayed copy of that call
+# could recreate the lease after it has ended, without its keys.
 KV_LEASE_MIN_MS: Final = 2000
 # 30 days; written in hex because the decimal value is not a valid int in
 # Java

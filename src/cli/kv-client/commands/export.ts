@@ -60,7 +60,9 @@ export async function exportPairs(
     await run.writeLines((text) => stdout.write(text), stdout.isTerminal);
   } else {
     if (file.endsWith("/"))
-      await context.note("the argument names the output file; to export the keys with a prefix, use --prefix");
+      await context.note(
+        "the argument names the output file; to export the keys with a prefix, use --prefix",
+      );
     // The export replaces its output file, so refuse anything but a regular file, such as a device or a pipe.
     if ((await stat(file).catch(() => undefined))?.isFile() === false)
       throw new CommandFailure(

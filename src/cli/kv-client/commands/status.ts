@@ -89,7 +89,12 @@ function linesBelowTable({ members }: Survey): string {
 
 /** Prints the warnings of `linesBelowTable` as notes, for the forms of output that have no table. */
 async function noteWarnings({ note }: CommandContext, { members }: Survey): Promise<void> {
-  for (const warning of [historyWarning(members), lockPauseWarning(members), ...levelWarnings(members), ...resourceWarnings(members)])
+  for (const warning of [
+    historyWarning(members),
+    lockPauseWarning(members),
+    ...levelWarnings(members),
+    ...resourceWarnings(members),
+  ])
     if (warning !== undefined) await note(warning);
 }
 

@@ -215,7 +215,11 @@ class Converter {
     const converted = this.convert(key, line);
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
-    if (isScalar(key) && key.type === "PLAIN" && (key.source.startsWith("//") || this.comment.test(key.source))) {
+    if (
+      isScalar(key) &&
+      key.type === "PLAIN" &&
+      (key.source.startsWith("//") || this.comment.test(key.source))
+    ) {
       this.warnings.add(NOT_A_COMMENT, line);
       this.warnings.hasCommentInName ||= this.listDepth === 0;
     }

@@ -32,8 +32,8 @@ import {
   type KvMember,
   KvRole,
 } from "../../../kv/gen/kv.ts";
-import { compatibilityIn } from "../../../kv/protocol/releases.ts";
 import { healthOf } from "../../../kv/protocol/health.ts";
+import { compatibilityIn } from "../../../kv/protocol/releases.ts";
 import { resourceNamed } from "../../../kv/protocol/resources.ts";
 import type { Table } from "./table.ts";
 

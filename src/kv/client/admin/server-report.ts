@@ -81,17 +81,13 @@ export async function reportsOf(core: ClientCore, options: KvCallOptions): Promi
 }
 
 /** Implements `KvClient.statusWithStorage`. */
-export function reportsWithStorage(
-  core: ClientCore,
-): Promise<ServerReport[]> {
+export function reportsWithStorage(core: ClientCore): Promise<ServerReport[]> {
   const { tryTimeoutMs, timeoutMs } = core;
   const servers = core.connections.data;
   // A fixed timeout does not grow with the server's distance, so the one attempt gets all of it.
   const limitMs = servers.policy.deadline === undefined ? timeoutMs : Math.min(tryTimeoutMs, timeoutMs);
   return Promise.all(
-    servers.endpoints.map((endpoint) =>
-      reportWithStorage(servers, endpoint, limitMs, timeoutMs),
-    ),
+    servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, timeoutMs)),
   );
 }
 

@@ -1,5 +1,10 @@
 /** What `kv_client status` and the status page say about the feature level, and about the way back from an upgrade. */
-import { type Compatibility, compatibilityIn, compatibilityText, levelOfRelease } from "../../protocol/releases.ts";
+import {
+  type Compatibility,
+  compatibilityIn,
+  compatibilityText,
+  levelOfRelease,
+} from "../../protocol/releases.ts";
 import type { MemberView } from "./cluster-view.ts";
 
 interface ServerCompatibility extends Compatibility {
@@ -10,9 +15,7 @@ interface ServerCompatibility extends Compatibility {
 export function levelNotes(views: readonly MemberView[]): string[] {
   const all = compatibilitiesOf(views);
   // A follower may not have applied a rise yet, and only some servers may have split records.
-  const [newest] = all.toSorted(
-    (a, b) => b.featureLevel - a.featureLevel || neededLevel(b) - neededLevel(a),
-  );
+  const [newest] = all.toSorted((a, b) => b.featureLevel - a.featureLevel || neededLevel(b) - neededLevel(a));
   if (newest === undefined) return [];
   const reminders = holdsAmong(all.filter((one) => !isExceeded(one))).map(
     (hold) => `The level is held by ${hold}; remove the flag when you no longer need to go back.`,
@@ -23,7 +26,8 @@ export function levelNotes(views: readonly MemberView[]): string[] {
 /** Returns a warning for each hold that has come too late. */
 export function levelWarnings(views: readonly MemberView[]): string[] {
   return holdsAmong(compatibilitiesOf(views).filter(isExceeded)).map(
-    (hold) => `the feature level is already too high for ${hold}, so a downgrade to that release is impossible`,
+    (hold) =>
+      `the feature level is already too high for ${hold}, so a downgrade to that release is impossible`,
   );
 }
 

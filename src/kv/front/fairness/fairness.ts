@@ -97,10 +97,14 @@ export class Fairness {
     this.pollingPool = new MemoryPool(poolBytes);
     this.refusedPool = new MemoryPool(DELAYED_REFUSALS_SHARE * poolBytes);
     const { unfinishedLimitBytes = () => SERVER_UNFINISHED_LIMIT_BYTES } = options;
-    this.uploads = new UploadQueue(clock, {
-      receivingBytes: () => RUNNING_UPLOADS_SHARE * unfinishedLimitBytes(),
-      workingBytes: () => LARGE_REQUESTS_SHARE * this.activePool.limitBytes,
-    }, options.meters.writeWaits.ofUploads);
+    this.uploads = new UploadQueue(
+      clock,
+      {
+        receivingBytes: () => RUNNING_UPLOADS_SHARE * unfinishedLimitBytes(),
+        workingBytes: () => LARGE_REQUESTS_SHARE * this.activePool.limitBytes,
+      },
+      options.meters.writeWaits.ofUploads,
+    );
     this.log = new ThrottleLog(clock, onHeavyClient);
   }
 

@@ -67,7 +67,8 @@ async function grantAndPut(
 ): Promise<Reply> {
   const { kv, idempotency, timeoutMs } = request;
   // A lease from an earlier request with this Idempotency-Key may have a key, so it must never be revoked here.
-  if (idempotency !== undefined && (await kv.leases.renew(firstId, { timeoutMs })) !== undefined) return put(firstId);
+  if (idempotency !== undefined && (await kv.leases.renew(firstId, { timeoutMs })) !== undefined)
+    return put(firstId);
   const id = await create(request, firstId, ttlMs, true);
   try {
     return await put(id);

@@ -1,8 +1,8 @@
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
-import { MemoryPool } from "../fairness/memory-pool.ts";
 import type { WaitObserver } from "../../protocol/write-waits.ts";
+import { MemoryPool } from "../fairness/memory-pool.ts";
 import { UploadQueue } from "../fairness/upload-queue.ts";
 import {
   HTTP_FREE_BYTES,
@@ -58,10 +58,14 @@ export class MemoryBudget {
 
   constructor(clock: Pick<Clock, "after" | "endOfTurn">) {
     this.clock = clock;
-    this.uploads = new UploadQueue(clock, {
-      receivingBytes: () => this.pool.limitBytes / 2,
-      workingBytes: () => Math.min(this.pool.limitBytes / 2, HTTP_WORKING_BYTES),
-    }, (cause, waitedMs) => this.onWait(cause, waitedMs));
+    this.uploads = new UploadQueue(
+      clock,
+      {
+        receivingBytes: () => this.pool.limitBytes / 2,
+        workingBytes: () => Math.min(this.pool.limitBytes / 2, HTTP_WORKING_BYTES),
+      },
+      (cause, waitedMs) => this.onWait(cause, waitedMs),
+    );
   }
 
   get use(): ResourceUse {

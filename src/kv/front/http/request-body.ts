@@ -101,7 +101,7 @@ export class RequestBody implements Transfer {
   }
 
   isStalled(): boolean {
-    return this.bytes > 0 && this.upload?.isRunning === false;
+    return this.bytes > 0 && this.upload?.reservedBytes === 0;
   }
 
   giveUp(): void {

@@ -43,9 +43,9 @@ import {
 } from "../../gen/kv.ts";
 import { healthOf } from "../../protocol/health.ts";
 import { isWrite } from "../../protocol/procedures.ts";
-import type { Outcome } from "./call-counter.ts";
-import { RECENT_WAITS_METRIC, WAIT_CAUSES } from "../../protocol/write-waits.ts";
 import type { Compatibility } from "../../protocol/releases.ts";
+import { RECENT_WAITS_METRIC, WAIT_CAUSES } from "../../protocol/write-waits.ts";
+import type { Outcome } from "./call-counter.ts";
 import type { Meters } from "./meters.ts";
 import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
 

@@ -57,8 +57,18 @@ export class SlowCalls {
     this.others = 0;
     const of = (reason: Reason | WaitCause): number => timeSpent.between(reason, nowMs - ms, nowMs);
     const spent = { disk: of("disk"), busy: of("busy"), leaderless: of("leaderless") };
-    const held = PROCEDURES[name].route === "log" ? WAIT_CAUSES.map((cause) => [cause, of(cause)] as const) : [];
-    this.report({ name, touched: touchedBy(name, context), peer: context.peer, outcome, ms, spent, held, others });
+    const held =
+      PROCEDURES[name].route === "log" ? WAIT_CAUSES.map((cause) => [cause, of(cause)] as const) : [];
+    this.report({
+      name,
+      touched: touchedBy(name, context),
+      peer: context.peer,
+      outcome,
+      ms,
+      spent,
+      held,
+      others,
+    });
   };
 }
 

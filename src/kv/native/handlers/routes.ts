@@ -17,15 +17,15 @@ import { refusal } from "../../protocol/refusal.ts";
 import type { GrowthGate, GrowthRefusal } from "../node/growth-gate.ts";
 import type { ServerHealth } from "../node/health/server-health.ts";
 import type { LeaseCapacity, LeaseRefusal } from "../node/lease-capacity.ts";
+import type { WriteCall } from "../node/pending-write.ts";
 import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { DiskReserve } from "../node/space/disk-reserve.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
-import type { WriteCall } from "../node/pending-write.ts";
-import { writeOf } from "../state/writes.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { writeOf } from "../state/writes.ts";
 import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { userOf } from "./caller.ts";
@@ -38,7 +38,7 @@ export type KvAnswers = Omit<KvHandlers, WriteName>;
 export interface RouteParts extends AnswerHeaderParts, MixedLimitsParts {
   readonly raft: Pick<Raft, "term" | "role">;
   readonly machine: StateMachine;
-  readonly writes: Pick<WriteQueue, "submitFor">;
+  readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
@@ -67,11 +67,7 @@ export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   });
 }
 
-function handlerFor(
-  name: KvName,
-  answers: KvAnswers,
-  parts: RouteParts,
-): AnyHandler {
+function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
   const { writes, reads } = parts;
   const { route, call, since, again, frees } = PROCEDURES[name];
   if (isWrite(name)) {

@@ -83,7 +83,8 @@ export class FeatureLevels {
       throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
     }
     const isNewCluster = featureLevel === STAMP_LEVEL && !machine.hasTime;
-    if (featureLevel > this.reportedLevel && !isNewCluster) onRise?.(featureLevel, this.causes.get(featureLevel));
+    if (featureLevel > this.reportedLevel && !isNewCluster)
+      onRise?.(featureLevel, this.causes.get(featureLevel));
     this.reportedLevel = featureLevel;
   }
 
@@ -105,7 +106,8 @@ export class FeatureLevels {
   /** Returns a message that explains why the cluster cannot rise to `level`, or undefined if no reason is known. */
   obstacleTo(level: number): string | undefined {
     const { older, held, unknown } = this.membersBelow(level);
-    if (held.length > 0) return `${[...held, ...older].join(", ")}: this feature would prevent a downgrade; to use it, run all servers without that flag`;
+    if (held.length > 0)
+      return `${[...held, ...older].join(", ")}: this feature would prevent a downgrade; to use it, run all servers without that flag`;
     if (older.length > 0) return `${[...older, ...unknown].join(", ")}: upgrade all servers first`;
     if (unknown.length > 0) return `${unknown.join(", ")}: start or remove the servers that are down`;
     return undefined;
@@ -139,7 +141,10 @@ export class FeatureLevels {
       const isSelf = server === membership.self.server;
       const version = isSelf ? this.ownVersion : membership.versionOf(server);
       if (version === undefined) unknown.push(`server ${server} (${address}) has not reported its version`);
-      else if (version.level < level) (version.software.includes(HOLD_MARK) ? held : older).push(`server ${server} (${address}) runs ${version.software}`);
+      else if (version.level < level)
+        (version.software.includes(HOLD_MARK) ? held : older).push(
+          `server ${server} (${address}) runs ${version.software}`,
+        );
     }
     return { older, held, unknown };
   }
@@ -150,7 +155,8 @@ export class FeatureLevels {
    *   server stops
    */
   reach(level: number, cause?: RiseCause): Promise<string | undefined> {
-    const asked = this.reaching.get(level) ?? this.propose(level, cause).finally(() => this.reaching.delete(level));
+    const asked =
+      this.reaching.get(level) ?? this.propose(level, cause).finally(() => this.reaching.delete(level));
     this.reaching.set(level, asked);
     return asked;
   }

@@ -180,8 +180,11 @@ export class Node {
   get logDelay(): WaitCause {
     const { raft, log, machine } = this.parts;
     if (this.reading !== null) return "disk_reads";
-    if (machine.appliedIndex < raft.commitIndex) return this.awaitsCheckpoint() ? "checkpoint" : "replication";
-    return log.durableIndex <= raft.commitIndex && log.durableIndex < log.lastIndex ? "log_writes" : "replication";
+    if (machine.appliedIndex < raft.commitIndex)
+      return this.awaitsCheckpoint() ? "checkpoint" : "replication";
+    return log.durableIndex <= raft.commitIndex && log.durableIndex < log.lastIndex
+      ? "log_writes"
+      : "replication";
   }
 
   start(): void {

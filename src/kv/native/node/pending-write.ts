@@ -4,8 +4,8 @@ import { KvStatus } from "../../gen/kv.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
 import { refusal, statusText } from "../../protocol/refusal.ts";
 import { type WaitCause, withCause } from "../../protocol/write-waits.ts";
-import type { Reader } from "../store/cold/disk-queue.ts";
 import type { WriteResult } from "../state/writes.ts";
+import type { Reader } from "../store/cold/disk-queue.ts";
 
 /** The outcome of a write: a local result, or the leader's encoded response if the write was forwarded. */
 export type WriteAnswer = WriteResult | Uint8Array;

@@ -8,12 +8,12 @@ import { renewsLease } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
 import type { WaitCause, WaitObserver } from "../../protocol/write-waits.ts";
-import { BACKGROUND, type Reader } from "../store/cold/disk-queue.ts";
 import type { Log } from "../log/log.ts";
 import { DEFAULT_WAITING_BYTES, TRANSFER_WAIT_MS } from "../policy.ts";
 import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
+import { BACKGROUND, type Reader } from "../store/cold/disk-queue.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import { ForwardedWrites } from "./forwarded-writes.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
@@ -28,8 +28,8 @@ import {
   giveUpUncertain,
   isDefiniteOutcome,
   type PendingWrite,
-  uncertainOr,
   refusalAfterWait,
+  uncertainOr,
   type WriteAnswer,
   type WriteCall,
 } from "./pending-write.ts";
@@ -372,7 +372,11 @@ export class WriteQueue {
       else {
         this.awaitingLevel.add(write);
         this.awaitingLevelBytes += write.command.length;
-        const request = { proc: write.procedure.proc, argBytes: commandArgs(write.command), user: write.user };
+        const request = {
+          proc: write.procedure.proc,
+          argBytes: commandArgs(write.command),
+          user: write.user,
+        };
         void levels.reachForWrite(since, request).then((reason) => {
           if (this.release(write)) {
             if (reason === undefined) this.tryAgain(write);
@@ -473,11 +477,18 @@ export class WriteQueue {
     const { health, logDelay } = this.options;
     const room = health.writeRoom;
     const roomBytes = room.bytes - this.window.unappliedBytes;
-    const batch = { writes: [] as PendingWrite[], rest: [] as PendingWrite[], bytes: 0, reads: 0, hold: "none" as Hold };
+    const batch = {
+      writes: [] as PendingWrite[],
+      rest: [] as PendingWrite[],
+      bytes: 0,
+      reads: 0,
+      hold: "none" as Hold,
+    };
     for (const write of this.waiting) {
       const { command, procedure } = write;
       const { reads = 0 } = procedure;
-      const fits = batch.hold === "none" && batch.bytes < roomBytes && this.window.fits(command.length, reads, batch);
+      const fits =
+        batch.hold === "none" && batch.bytes < roomBytes && this.window.fits(command.length, reads, batch);
       if (fits || renewsLease(procedure.proc)) {
         batch.writes.push(write);
         batch.bytes += command.length;

@@ -21,6 +21,7 @@ import {
 } from "../../gen/raft.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { Health } from "../../protocol/health.ts";
+import type { LevelHold } from "../../protocol/releases.ts";
 import { forServers } from "../handlers/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../handlers/unformed.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
@@ -48,7 +49,6 @@ import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
-import type { LevelHold } from "../../protocol/releases.ts";
 import { Member } from "./member.ts";
 import { chargeStore, defaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
@@ -403,7 +403,8 @@ export class KvServer {
   private checkHold(): void {
     const { hold, onEvent } = this.options;
     const level = this.opened.machine.featureLevel;
-    if (hold !== undefined && level > hold.level) onEvent({ kind: "holdTooLate", level, release: hold.release });
+    if (hold !== undefined && level > hold.level)
+      onEvent({ kind: "holdTooLate", level, release: hold.release });
   }
 
   private reportHealth(health: Health, shortage: Shortage | null): void {

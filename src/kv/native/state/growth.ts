@@ -7,6 +7,7 @@ import type { KeyChange } from "../../protocol/model/pairs.ts";
 import type { ArgsOf, WriteName } from "../../protocol/procedures.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { LeasedState } from "./leases.ts";
+import { decidingKeys, mayGetTooMuch } from "./needed-values.ts";
 import { StoreNow } from "./store-views.ts";
 
 /** The maximum combined size of the name and value in a lock request that a full store still accepts. */
@@ -32,12 +33,13 @@ export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<Write
 function isShrinking(state: LeasedState, { branches }: KvTxnArgs): boolean {
   try {
     const now = new StoreNow(state);
-    now.expectValuesOf(branches);
+    now.expectValues(() => branches.flatMap((branch) => decidingKeys(state.store, branch)));
     const draft = new Draft(now);
     const ops = branches[failedChecks(now, branches).length]?.ops ?? [];
+    const needsGets = mayGetTooMuch(state.store, ops);
     runOperations(
       draft,
-      ops.filter(({ kind }) => kind !== KvOpKind.KV_OP_RANGE),
+      ops.filter(({ kind }) => kind !== KvOpKind.KV_OP_RANGE && (kind !== KvOpKind.KV_OP_GET || needsGets)),
     );
     const changes = draft.changes();
     state.store.changes.expect(() => changes.map(({ at }) => state.store.recordAt(at)));

@@ -49,9 +49,7 @@ export class StoreAsOf implements DraftBase {
   /** Announces the values of single keys that a transaction may read. */
   expectValues(keys: () => readonly Uint8Array[]): void {
     const { store, revision } = this;
-    store.changes.expectPairs(() =>
-      keys().map((key) => store.recordAt(store.locate(key), revision)),
-    );
+    store.changes.expectPairs(() => keys().map((key) => store.recordAt(store.locate(key), revision)));
   }
 
   get(key: Uint8Array): Pair | undefined {

@@ -1,4 +1,11 @@
-import { type KvOp, KvOpKind, type KvOpResult, KvStatus, type KvTxnArgs, type KvTxnResult } from "../../gen/kv.ts";
+import {
+  type KvOp,
+  KvOpKind,
+  type KvOpResult,
+  KvStatus,
+  type KvTxnArgs,
+  type KvTxnResult,
+} from "../../gen/kv.ts";
 import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";

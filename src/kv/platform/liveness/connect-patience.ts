@@ -21,7 +21,9 @@ export class ConnectPatience {
 
   /** Whether a connection that has not responded yet would be kept. */
   get isPatient(): boolean {
-    return this.untilMs !== undefined || this.path.silentConnections >= (this.path.hasSeveralServers() ? 2 : 1);
+    return (
+      this.untilMs !== undefined || this.path.silentConnections >= (this.path.hasSeveralServers() ? 2 : 1)
+    );
   }
 
   /** Call this whenever a new connection has been silent for the usual time. Returns whether to keep it. */

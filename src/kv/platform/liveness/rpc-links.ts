@@ -26,7 +26,8 @@ export class RpcLinks {
     events: WatchedLinkEvents,
     clock: LivenessClock = processClock,
   ): WatchedLink {
-    const path = this.paths.get(address) ?? new PeerPath(() => hasSeveralServers(address.replace(/:\d+$/, "")));
+    const path =
+      this.paths.get(address) ?? new PeerPath(() => hasSeveralServers(address.replace(/:\d+$/, "")));
     this.paths.set(address, path);
     const open = (rawEvents: RawLinkEvents): RpcClient =>
       new RpcClient(transport, { ...this.options, ...rawEvents });

@@ -40,6 +40,19 @@ test("a near limit is only a warning, and a replicated resource gets one for its
   ]);
 });
 
+test("writes that have waited for a noticeable part of the last minute cause a warning, and no problem", () => {
+  const name = "sundial_write_wait_last_minute_seconds";
+  const metrics = [
+    { name, labels: 'cause="leader"', value: 2 },
+    { name, labels: 'cause="history_removal"', value: 41.2 },
+  ];
+  const leader = { ...report(1, []), metrics };
+  assert.equal(resourceProblems(leader), []);
+  assert.equal(warnings(leader), [
+    "at server 1, writes have waited for the removal of old history (history_removal) during 41 s of the last minute",
+  ]);
+});
+
 test("a warning does not repeat a problem or an alarm", () => {
   const leader = report(1, [use("leases", 100, true), use("data", 100)], KV_ALARM_QUOTA_FULL);
   assert.equal(warnings(leader, report(2, [use("leases", 100)])), []);

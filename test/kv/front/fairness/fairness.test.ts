@@ -3,6 +3,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Fairness } from "../../../../src/kv/front/fairness/fairness.ts";
 import { withHandlers } from "../../../../src/kv/front/guard.ts";
+import { TimeSpent } from "../../../../src/kv/front/monitor/time-spent.ts";
+import { WriteWaitMeter } from "../../../../src/kv/front/monitor/write-wait-meter.ts";
 import { PROMPT_REFUSALS, SENDING_BYTES_MAX, SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
 import { KV_NULL, KV_VALUE_MAX, KvOpKind, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { handlersFrom, kvService } from "../../../../src/kv/protocol/handlers.ts";
@@ -71,6 +73,8 @@ class Bench {
   /** By default, a call waits in the engine until the test finishes it. */
   engine = (_name: KvName, { peer }: CallContext, { sequence }: { sequence: number }): unknown =>
     new Promise((resolve) => this.started.push({ peer, sequence, finish: () => resolve(SERVED) }));
+
+  readonly writeWaits = new WriteWaitMeter({ nowMs: () => this.nowMs }, new TimeSpent());
 
   constructor() {
     this.fairness = new Fairness({

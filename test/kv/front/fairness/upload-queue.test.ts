@@ -11,6 +11,7 @@ class Bench {
   readonly woken: number[] = [];
   readonly uploads: Upload[] = [];
   readonly timers: (() => void)[] = [];
+  readonly waits: [cause: string, ms: number][] = [];
   readonly queue: UploadQueue;
 
   /** Creates a queue with room to receive, and to work on, so many uploads of 1 MiB. */
@@ -22,6 +23,7 @@ class Bench {
     this.queue = new UploadQueue(
       { after },
       { receivingBytes: () => receiving * MIB, workingBytes: () => working * 2 * MIB },
+      (cause, ms) => this.waits.push([cause, ms]),
     );
   }
 
@@ -55,11 +57,24 @@ test("uploads wait while the engine has enough large requests, and start in orde
   assert.equal(bench.woken, [3, 4]);
 });
 
+test("the wait of the oldest upload is reported with its cause", () => {
+  const bench = new Bench(1, 100);
+  bench.begin(1);
+  bench.check();
+  assert.equal(bench.waits, []);
+  bench.begin(1);
+  bench.check(2);
+  assert.equal(bench.waits, [
+    ["uploads", 25],
+    ["uploads", 50],
+  ]);
+});
+
 test("slow uploads run side by side, as far as the memory allows, and keep their room", () => {
   const bench = new Bench(5, 2);
   bench.begin(8);
   for (let check = 1; check <= 3 * UPLOAD_STALLED_CHECKS; check++) {
-    for (const upload of bench.uploads) if (upload.isRunning) upload.mayContinue(check * 10_000);
+    for (const upload of bench.uploads) if (upload.reservedBytes > 0) upload.mayContinue(check * 10_000);
     bench.check();
   }
   assert.equal(bench.woken, [2, 3, 4]);
@@ -78,7 +93,7 @@ for (const [kind, bytesPerCheck] of [
       bench.check();
     }
     assert.equal(bench.woken, [1]);
-    assert.not.ok(slow.isRunning);
+    assert.is(slow.reservedBytes, 0);
     assert.not.ok(slow.mayContinue(1_000));
     bench.uploads[1]!.end();
     assert.equal(bench.woken, [1, 0]);

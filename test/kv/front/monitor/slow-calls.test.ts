@@ -108,9 +108,35 @@ test("when all calls are slow, few are told of, and the rest is counted", async 
 
 test("a slow call whose causes add up to more than its duration is marked as overlapping", () => {
   const spent = { disk: 31, busy: 82, leaderless: 277 };
-  const call = { name: "get", touched: {}, peer: "a:1", outcome: KvStatus.KV_OK, spent, others: 0 } as const;
+  const call = {
+    name: "get",
+    touched: {},
+    peer: "a:1",
+    outcome: KvStatus.KV_OK,
+    spent,
+    held: [],
+    others: 0,
+  } as const;
   assert.match(describeSlowCall({ ...call, ms: 315 }), "overlap");
   assert.not.match(describeSlowCall({ ...call, ms: 400 }), "overlap");
+});
+
+test("a slow write names the cause for which writes were held back, instead of blaming other servers", () => {
+  const spent = { disk: 10, busy: 0, leaderless: 0 };
+  const held = [["history_removal", 290]] as const;
+  const call = {
+    name: "put",
+    touched: {},
+    peer: "a:1",
+    outcome: KvStatus.KV_OK,
+    spent,
+    held,
+    others: 0,
+  } as const;
+  assert.match(
+    describeSlowCall({ ...call, ms: 300 }),
+    /disk, 290 ms waiting for the removal of old history$/,
+  );
 });
 
 test.run();

@@ -2,12 +2,13 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { TimeSpent } from "../../../../src/kv/front/monitor/time-spent.ts";
 import { WriteWaitMeter } from "../../../../src/kv/front/monitor/write-wait-meter.ts";
+import type { WaitCause } from "../../../../src/kv/protocol/write-waits.ts";
 
 function meterAt() {
   const time = { ms: 100_000 };
   const meter = new WriteWaitMeter({ nowMs: () => time.ms }, new TimeSpent());
   /** Reports ten times a second for this long. `waitedMs` gets the time since the first report. */
-  const report = (cause, durationMs, waitedMs) => {
+  const report = (cause: WaitCause, durationMs: number, waitedMs: (ms: number) => number) => {
     for (let ms = 100; ms <= durationMs; ms += 100) {
       time.ms += 100;
       meter.ofEngine(cause, waitedMs(ms));

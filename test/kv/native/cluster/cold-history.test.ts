@@ -51,7 +51,7 @@ async function start() {
 }
 
 test("on three slow disks, the history reaches a plateau, and a writer keeps the rate of the removal", async () => {
-  const { cluster, slowDown, historyMib, write } = await start();
+  const { cluster, leader, slowDown, historyMib, write } = await start();
   cluster.servers.forEach(slowDown);
   await write(50);
   const rounds = [await write(50), await write(50)];
@@ -61,6 +61,7 @@ test("on three slow disks, the history reaches a plateau, and a writer keeps the
     assert.ok(mibPerSecond > 0.8 && slowestMs < 4 * REMOVAL_MS, seen);
   }
   assert.ok(rounds[1]!.peakMib < rounds[0]!.peakMib + 3, seen);
+  assert.ok(leader.waitedMs.get("history_removal")! >= REMOVAL_MS / 2, "the wait has its name");
 
   await cluster.until(() => historyMib() <= LIMIT_MIB, "the history is within its limit", 600_000);
   assert.ok((await write(5)).slowestMs < PAUSE_MS, "the writer is still slowed down");

@@ -121,28 +121,34 @@ for (const limits of [
     },
   );
 
-simulated("refused and resent requests beside other waiters do not raise the level", async ({ cluster, kv }) => {
-  const { address, machine } = cluster.leader!;
-  const stub = new KvV1Client(cluster.network.host("client").link(address));
-  const request = { ...REQUEST, limit: 2 };
-  await kv.delete(granted((await stub.lockWithLimit(request)).result).place, { force: true });
-  await kv.lock("pool", { limit: 4 });
-  const others = [kv.lock("pool", { limit: 4 }), kv.lock("pool", { limit: 4 })];
-  const [{ result }] = await Promise.all([
-    stub.lockWithLimit(request),
-    failureOfClass(Error, kv.lock("pool", { waitMs: 0 })),
-    ...others,
-  ]);
-  assert.equal([result.status, machine.featureLevel], [KvStatus.KV_GONE, LOCK_LIMIT_LEVEL]);
-});
+simulated(
+  "refused and resent requests beside other waiters do not raise the level",
+  async ({ cluster, kv }) => {
+    const { address, machine } = cluster.leader!;
+    const stub = new KvV1Client(cluster.network.host("client").link(address));
+    const request = { ...REQUEST, limit: 2 };
+    await kv.delete(granted((await stub.lockWithLimit(request)).result).place);
+    await kv.lock("pool", { limit: 4 });
+    const others = [kv.lock("pool", { limit: 4 }), kv.lock("pool", { limit: 4 })];
+    const [{ result }] = await Promise.all([
+      stub.lockWithLimit(request),
+      failureOfClass(Error, kv.lock("pool", { waitMs: 0 })),
+      ...others,
+    ]);
+    assert.equal([result.status, machine.featureLevel], [KvStatus.KV_GONE, LOCK_LIMIT_LEVEL]);
+  },
+);
 
-simulated("the request that raises the level joins the queue once, however often it is sent", async ({ cluster, kv }) => {
-  const stub = new KvV1Client(cluster.network.host("client").link(cluster.leader!.address));
-  await kv.lock("pool", { limit: 4 });
-  const send = async () => granted((await stub.lockWithLimit({ ...REQUEST, limit: 2 })).result).ticket;
-  const tickets = [...(await Promise.all([send(), send()])), await send()];
-  assert.equal([new Set(tickets).size, await kv.count({ prefix: "pool/" })], [1, 2]);
-});
+simulated(
+  "the request that raises the level joins the queue once, however often it is sent",
+  async ({ cluster, kv }) => {
+    const stub = new KvV1Client(cluster.network.host("client").link(cluster.leader!.address));
+    await kv.lock("pool", { limit: 4 });
+    const send = async () => granted((await stub.lockWithLimit({ ...REQUEST, limit: 2 })).result).ticket;
+    const tickets = [...(await Promise.all([send(), send()])), await send()];
+    assert.equal([new Set(tickets).size, await kv.count({ prefix: "pool/" })], [1, 2]);
+  },
+);
 
 test("neither a limit nor URI users turn on the recording of times and authors", async () => {
   const cluster = await SimulatedCluster.start({ servers: 1, level: STAMP_LEVEL - 1 });

@@ -110,6 +110,7 @@ export class KvServiceBench {
       machine: this.machine,
       membership: new Membership({ ...MEMBERS[0]!, cluster: CLUSTER }, CLUSTER, () => Promise.resolve()),
       writes: {
+        submit: () => Promise.reject(new Error("no test waits for a lock")),
         submitFor: (reply, { proc }, argBytes, exactlyOnce) => {
           this.submitted.push({ proc, exactlyOnce, argBytes });
           return Promise.resolve(reply(this.answer));
@@ -129,7 +130,7 @@ export class KvServiceBench {
       },
       clock: new ProcessClock(this.clock, 0),
       changes: { change: notAsked, moveLeader: notAsked },
-      levels: { isWaiting: false, reachForWrite: async () => undefined },
+      levels: { isWaiting: false, reached: 1, obstacleTo: () => undefined, holdAgainst: () => undefined },
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
       leaseCapacity: new LeaseCapacity({ machine: this.machine, limitBytes: () => this.leaseMemoryBytes }),
       quota: new Quota(this.machine),

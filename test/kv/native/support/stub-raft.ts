@@ -4,6 +4,7 @@ import type { Entry, ProposeResult, Role } from "../../../../src/raft/index.ts";
 export class StubRaft {
   role: Role = "follower";
   leader = 0;
+  isTransferring = false;
   term = 1;
   lastIndex = 0;
   /** What a leader says to proposals. */

@@ -66,7 +66,10 @@ export class WriteQueueBench {
       logTime: { nowMs: () => this.logTimeMs },
       stamper: { nowMs: () => 0, holdsWrites: () => false },
       replay: async (_argBytes, repeated) => repeated,
-      health: { lackFor: () => this.lack, writeRoom: { bytes: Number.POSITIVE_INFINITY, cause: "checkpoint" } },
+      health: {
+        lackFor: () => this.lack,
+        writeRoom: { bytes: Number.POSITIVE_INFINITY, cause: "checkpoint" },
+      },
       logDelay: () => "replication",
       followers: { quorumRefusal: undefined },
       log: this.log,

@@ -47,9 +47,10 @@ export class HistoryDebt {
     return Math.max(DEBT_BYTES_MIN, Math.min(shareBytes, DEBT_BYTES_MAX));
   }
 
-  /** The share of the time for which the removal should run. */
+  /** The share of the time for which the removal should run. A small history must not rely on the minimum of the limit. */
   get timeShare(): number {
-    const urgency = Math.min(1, this.bytes / (FULL_SPEED_SHARE * this.limitBytes));
+    const limitBytes = Math.min(this.limitBytes, DEBT_LIMIT_SHARE * this.parts.historyLimitBytes());
+    const urgency = Math.min(1, this.bytes / Math.max(1, FULL_SPEED_SHARE * limitBytes));
     return REMOVAL_TIME_SHARE_MIN + urgency * (1 - REMOVAL_TIME_SHARE_MIN);
   }
 

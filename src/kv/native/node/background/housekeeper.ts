@@ -98,7 +98,8 @@ export class Housekeeper {
     if (raft.role !== "leader") return;
     this.leases.poll();
     if (machine.sessions.needsArchive) void levels.reach(ARCHIVE_LEVEL, "the cluster has many sessions");
-    if (this.needsLockReserve) void levels.reach(LOCK_RESERVE_LEVEL, "the cluster is near its limit on leases");
+    if (this.needsLockReserve)
+      void levels.reach(LOCK_RESERVE_LEVEL, "the cluster is near its limit on leases");
     if (raft.term !== this.leadership.term) this.leadership = { term: raft.term, sinceMs: clock.nowMs() };
     const logTimeMs = this.parts.logTime.nowMs();
     if (logTimeMs === undefined) return;

@@ -99,7 +99,11 @@ export class LeaseExpirer {
     };
     const answer = await writes.submitFor(
       told,
-      { proc: KV_LEASE_REVOKE.proc, since: keys > LEASE_KEYS_MAX ? LATE_TWINS_LEVEL : LEASE_LEVEL, reads: keys },
+      {
+        proc: KV_LEASE_REVOKE.proc,
+        since: keys > LEASE_KEYS_MAX ? LATE_TWINS_LEVEL : LEASE_LEVEL,
+        reads: keys,
+      },
       encodeXdr(kvLeaseRevokeArgsCodec, { leases, onlyLate: true }),
       true,
       machine.access.version,

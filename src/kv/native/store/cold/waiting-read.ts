@@ -1,5 +1,10 @@
 import type { Change } from "../../../record-format/change-codec.ts";
-import { COLD_BATCH_RECORDS, COLD_ROUND_BYTES, COLD_SMALL_READ_BYTES, COLD_UNCOPIED_RECORDS } from "../../policy.ts";
+import {
+  COLD_BATCH_RECORDS,
+  COLD_ROUND_BYTES,
+  COLD_SMALL_READ_BYTES,
+  COLD_UNCOPIED_RECORDS,
+} from "../../policy.ts";
 import type { DiskTurn, RecordLoader, SpanToLoad } from "../format/record-loader.ts";
 import type { RecordStore } from "../format/record-store.ts";
 import type { DiskQueue, Reader } from "./disk-queue.ts";

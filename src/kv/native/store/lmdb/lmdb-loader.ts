@@ -1,8 +1,8 @@
 import type { FileHandle } from "node:fs/promises";
 import { logFor } from "../../../../base/debug-log.ts";
 import { errnoOf } from "../../../../base/system-error.ts";
-import { StoreUnreadableError } from "../format/errors.ts";
 import { COLD_THREADS_MAX, LOG_THREADS } from "../../policy.ts";
+import { StoreUnreadableError } from "../format/errors.ts";
 import type { DiskTurn, RecordLoader, SpanToLoad } from "../format/record-loader.ts";
 import { ColdMode } from "./cold-mode.ts";
 import { PageReader } from "./page-reader.ts";

@@ -3,10 +3,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { endingOnDamage } from "../../../../../src/kv/native/process/connection-errors.ts";
+import { toServerError } from "../../../../../src/kv/native/process/to-server-error.ts";
 import type { DiskTurn } from "../../../../../src/kv/native/store/format/record-loader.ts";
 import { sizesOf } from "../../../../../src/kv/native/store/lmdb/lmdb-environment.ts";
 import { LmdbLoader } from "../../../../../src/kv/native/store/lmdb/lmdb-loader.ts";
 import { LmdbRecordStore } from "../../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
+import { failureOf } from "../../../../support/failure.ts";
 import { scratchDirectory } from "../../../../support/scratch-directory.ts";
 import { seededRandom } from "../../../../support/seeded-random.ts";
 
@@ -43,7 +46,7 @@ function loaderOf(file = content) {
     file.copy(loaded, position, position, position + length);
     file.copy(target, 0, position, position + length);
   };
-  const loader = new LmdbLoader({ read } as never, pageBytes, () => {});
+  const loader = new LmdbLoader("store.mdb", { read } as never, pageBytes, () => {});
   return { loader, loaded, reads, has: (revision: number) => loaded.includes(recordAt(revision)) };
 }
 
@@ -100,6 +103,22 @@ test("a removal reads consecutive leaves once and together, and limits the numbe
   assert.ok(reads.count <= 15 && reads.pages * pageBytes < 1_300_000, JSON.stringify(reads));
   const scattered = Array.from({ length: RECORDS / 20 }, (_, at) => 1 + 20 * at);
   assert.ok((await loader.loadForRemoval(scattered, 4 << 20, atOnce)) < scattered.length);
+});
+
+test("a read error of the disk ends the server, with the file and the error", async () => {
+  const read = () => Promise.reject(Object.assign(new Error("i/o error"), { code: "EIO", syscall: "read" }));
+  const loader = new LmdbLoader("data/store.mdb", { read } as never, pageBytes, () => {});
+  const error = await failureOf(loader.loadRecords([1], atOnce));
+  const kinds: string[] = [];
+  endingOnDamage(({ kind }) => kinds.push(kind))({
+    kind: "callFailed",
+    procedure: "get",
+    peer: "a:1",
+    error,
+  });
+  const { code, message } = toServerError(error, "data");
+  assert.equal([kinds, code], [["failed"], "DISK_FAILED"]);
+  assert.match(message, /^data\/store\.mdb: .*EIO/);
 });
 
 test("all state items are loaded", async () => {

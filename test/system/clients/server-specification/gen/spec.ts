@@ -214,6 +214,16 @@ export const SPEC_NEGATE: Procedure<number, number> = {
   },
 };
 
+/** Blocks the server for so many milliseconds, and adds 1 to the counter. */
+export const SPEC_NAP: Procedure<number, void> = {
+  name: "SPEC_NAP",
+  prog: SPEC,
+  vers: SPEC_V1,
+  proc: 11,
+  args: uint32Codec,
+  result: voidCodec,
+};
+
 /** Calls version SPEC_V1 of SPEC. */
 export class SpecV1Client {
   readonly #caller: RpcCaller;
@@ -267,6 +277,11 @@ export class SpecV1Client {
   negate(args: number, options?: CallOptions): Promise<number> {
     return this.#caller.call(SPEC_NEGATE, args, options);
   }
+
+  /** Blocks the server for so many milliseconds, and adds 1 to the counter. */
+  nap(args: number, options?: CallOptions): Promise<void> {
+    return this.#caller.call(SPEC_NAP, args, options);
+  }
 }
 
 /** What a server of version SPEC_V1 of SPEC answers. */
@@ -287,6 +302,8 @@ export interface SpecV1Handlers {
   color(args: Color, context: CallContext): Color | Promise<Color>;
   /** Returns the negated argument, which does not fit the type. */
   negate(args: number, context: CallContext): number | Promise<number>;
+  /** Blocks the server for so many milliseconds, and adds 1 to the counter. */
+  nap(args: number, context: CallContext): void | Promise<void>;
 }
 
 /**
@@ -310,6 +327,7 @@ export function specV1Service(handlers: Partial<SpecV1Handlers>): RpcService {
       dispatch(SPEC_TREE, "tree", (args, context) => handlers.tree!(args, context)),
       dispatch(SPEC_COLOR, "color", (args, context) => handlers.color!(args, context)),
       dispatch(SPEC_NEGATE, "negate", (args, context) => handlers.negate!(args, context)),
+      dispatch(SPEC_NAP, "nap", (args, context) => handlers.nap!(args, context)),
     ]),
   };
 }

@@ -132,4 +132,22 @@ test("a waiting handler learns of a disconnect behind large calls", async () => 
   await server.close();
 });
 
+test("concurrent handlers of large calls can wait for each other, although they hold more than the room for uploads", async () => {
+  const CALLS = 12;
+  let started = 0;
+  let replies = 0;
+  const service = echoService(async (data) => {
+    started += 1;
+    await until(() => started === CALLS, "all handlers have started");
+    replies += 1;
+    return data;
+  });
+  const limits = { recordLimitBytes: CALL_BYTES + 100, unfinishedLimitBytes: 4 * CALL_BYTES };
+  const server = new RpcServer({ services: [service], limits });
+  for (let id = 1; id <= CALLS; id++) upload(server, call(id));
+  await until(() => replies === CALLS, "all handlers have ended");
+  assert.is(server.stats.connectionsGivenUp, 0);
+  await server.close();
+});
+
 test.run();
