@@ -131,9 +131,10 @@ async function measureSundial(load: Job): Promise<Measurement> {
   const httpPorts = await freePorts(SERVERS);
   const flags = (server: number): string[] => [`--http=${httpPorts[server]}`, "--http-data"];
   const probe = pathToFileURL(workerArgs("turn-probe", [])[0]!);
-  const cluster = await withEnvironment(
-    { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB} --import=${probe}` },
-    () => SundialCluster.start(workspace, { root: resolve(options.root), flags }),
+  // In a small heap, Sundial would refuse most of the watches, and so do less work than etcd.
+  const heap = load.kind === "watches" ? "" : `--max-old-space-size=${HEAP_MIB}`;
+  const cluster = await withEnvironment({ NODE_OPTIONS: `${heap} --import=${probe}` }, () =>
+    SundialCluster.start(workspace, { root: resolve(options.root), flags }),
   );
   await pause(WARM_UP_MS);
   const { pids } = cluster;
@@ -166,6 +167,8 @@ function p99Ms({ quiet }: Measurement, firstCall: number = COLD_CALLS, endCall?:
 
 function printRow(load: Job, store: string, measurement: Measurement, etcd?: Measurement): void {
   const { quiet, heavy, serversLost, longestTurnMs } = measurement;
+  // A store that refuses calls has done less work.
+  const isComparison = etcd !== undefined && heavy.failed + etcd.heavy.failed === 0;
   const cells = [
     load.kind,
     store,
@@ -174,7 +177,7 @@ function printRow(load: Job, store: string, measurement: Measurement, etcd?: Mea
     quiet.lostLock ? "LOST" : "held",
     `${quiet.failed} of ${quiet.failed + quiet.completed}`,
     p99Ms(measurement).toFixed(1),
-    etcd && (p99Ms(measurement) / p99Ms(etcd)).toFixed(2),
+    isComparison ? (p99Ms(measurement) / p99Ms(etcd)).toFixed(2) : undefined,
     p99Ms(measurement, 0, COLD_CALLS).toFixed(1),
     heavy.completed,
     heavy.failed,

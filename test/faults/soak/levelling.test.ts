@@ -9,19 +9,19 @@ function hasLevelledOff(sampleAt: (at: number) => number): boolean {
   return judgeLevelling(samples, ALLOWED_GROWTH).hasLevelledOff;
 }
 
-/** Its teeth are ten times as high as the allowed growth, and their period does not divide a third of the run. */
+/** Its teeth are ten times as high as the allowed growth, and their period does not divide a quarter of the run. */
 const sawTooth = (at: number): number => 100 + (50 * (at % 23)) / 23;
 
 test("a flat line is level", () => {
   assert.equal(judgeLevelling(new Array(30).fill(7), 0), {
-    levels: [7, 7, 7],
+    levels: [7, 7, 7, 7],
     growth: 0,
     hasLevelledOff: true,
   });
 });
 
-test("growth that ends in the first third is level", () => {
-  assert.ok(hasLevelledOff((at) => Math.min(at, 100)));
+test("growth that ends in the first quarter is level", () => {
+  assert.ok(hasLevelledOff((at) => Math.min(at, 75)));
 });
 
 test("a saw-tooth is level, wherever the run ends", () => {

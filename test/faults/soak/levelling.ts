@@ -4,15 +4,15 @@
 export const SAMPLES_MIN = 24;
 
 export interface Levelling {
-  /** The level in each third of the run. */
-  readonly levels: readonly [first: number, middle: number, last: number];
-  /** How much higher the last level is than the middle level. */
+  /** The level in each quarter of the run. */
+  readonly levels: readonly number[];
+  /** How much higher the last level is than the second. */
   readonly growth: number;
   readonly hasLevelledOff: boolean;
 }
 
 /**
- * Compares the last third of a run with the middle third. The first third is not judged, because caches, the history and
+ * Compares the last quarter of a run with the second. The first quarter is not judged, because caches, the history and
  * the log are still filling.
  *
  * @param samples  measurements at regular intervals, oldest first
@@ -22,12 +22,12 @@ export interface Levelling {
 export function judgeLevelling(samples: readonly number[], allowedGrowth: number): Levelling {
   if (samples.length < SAMPLES_MIN)
     throw new RangeError(`at least ${SAMPLES_MIN} samples are needed; got ${samples.length}`);
-  const third = Math.floor(samples.length / 3);
-  const first = levelOf(samples.slice(0, third));
-  const middle = levelOf(samples.slice(third, -third));
-  const last = levelOf(samples.slice(-third));
-  const growth = last - middle;
-  return { levels: [first, middle, last], growth, hasLevelledOff: growth <= allowedGrowth };
+  const startOf = (quarter: number): number => Math.floor((quarter * samples.length) / 4);
+  const levels = [0, 1, 2, 3].map((quarter) =>
+    levelOf(samples.slice(startOf(quarter), startOf(quarter + 1))),
+  );
+  const growth = levels[3]! - levels[1]!;
+  return { levels, growth, hasLevelledOff: growth <= allowedGrowth };
 }
 
 /** The lower quartile. A leak raises it, but the peaks before a cleanup and the dips during a restart do not move it. */

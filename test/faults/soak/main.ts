@@ -13,7 +13,7 @@ const MINUTES_MIN = 3;
 const USAGE = `npm run soak -- [options]
   --minutes M     how long to run, at least ${MINUTES_MIN} (default: 60)
   --seed S        selects the order of the restarts and backups (default: random)
-  --memory-mib N  limits each server to N MiB, and stores more than that; needs root
+  --in-service    adds 512 MiB, a limited disk, a full default history and an upgrade; needs root and cgroup v1
 
 exit codes: 0 passed; 1 failed; 2 invalid usage; 130 interrupted`;
 
@@ -21,21 +21,18 @@ const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 const EXIT_INTERRUPTED = 130;
 
-function flagsOf(args: string[]): Pick<SoakOptions, "minutes" | "seed" | "memoryMib"> {
+function flagsOf(args: string[]): Pick<SoakOptions, "minutes" | "seed" | "isInService"> {
   try {
     const { values } = parseArgs({
       args,
-      options: { minutes: { type: "string" }, seed: { type: "string" }, "memory-mib": { type: "string" } },
+      options: { minutes: { type: "string" }, seed: { type: "string" }, "in-service": { type: "boolean" } },
     });
     const minutes = Number(values.minutes ?? 60);
     const seed = Number(values.seed ?? Math.floor(Math.random() * 1e9));
     if (!Number.isFinite(minutes) || minutes < MINUTES_MIN)
       throw new Error(`--minutes must be a number of at least ${MINUTES_MIN}; got ${values.minutes}`);
     if (!Number.isSafeInteger(seed)) throw new Error(`--seed must be an integer; got ${values.seed}`);
-    const limit = values["memory-mib"];
-    if (limit !== undefined && !/^[1-9]\d*$/.test(limit))
-      throw new Error(`--memory-mib must be a positive integer; got ${limit}`);
-    return { minutes, seed, memoryMib: limit === undefined ? undefined : Number(limit) };
+    return { minutes, seed, isInService: values["in-service"] === true };
   } catch (error) {
     console.error(`${(error as Error).message}\n\n${USAGE}`);
     process.exit(EXIT_USAGE);
@@ -47,7 +44,7 @@ function onProgress(text: string): void {
   console.error(`${(performance.now() / 60_000).toFixed(1).padStart(5)} min  ${text}`);
 }
 
-const { minutes, seed, memoryMib } = flagsOf(process.argv.slice(2));
+const { minutes, seed, isInService } = flagsOf(process.argv.slice(2));
 // The programs that were started end with this process.
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(EXIT_INTERRUPTED));
 // A long stall points to an overloaded machine as the cause of a failure.
@@ -58,7 +55,7 @@ const conditions = (): string =>
 onProgress(`seed ${seed}`);
 const resources = new Resources();
 try {
-  const work = await soak({ minutes, seed, memoryMib, resources, onProgress });
+  const work = await soak({ minutes, seed, isInService, resources, onProgress });
   const { table, growing } = resources.judge();
   const verdict =
     growing.length === 0

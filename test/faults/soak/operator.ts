@@ -1,16 +1,21 @@
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KvClient } from "../../../src/kv/index.ts";
+import { KV_SERVER } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
-import type { RealCluster } from "../../support/real-cluster.ts";
+import type { RealCluster, Seat } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import type { Certificates } from "./certificates.ts";
 import type { Jobs } from "./jobs.ts";
+import type { Waits } from "./waits.ts";
 
 /** A run has about this many restarts and backups, unless they would be less than `STEP_MIN_MS` apart. */
 const STEPS = 60;
 const STEP_MIN_MS = 10_000;
 const DOWNTIME_MAX_MS = 4_000;
+const CATCH_UP_MS = 600_000;
 /**
  * The renewal starts this long before the certificates expire. No server is restarted in between, so connections with the
  * old certificates are still open when they expire.
@@ -21,16 +26,18 @@ const EXPIRY_NOTICED_MS = 3_000;
 
 export interface OperatorParts {
   readonly cluster: RealCluster;
-  /** The server that is never restarted. */
+  readonly seats: readonly Seat[];
+  /** The server that is not restarted after the upgrade. */
   readonly steady: RealServer;
   readonly kv: KvClient;
   readonly certificates: Certificates;
   readonly jobs: Pick<Jobs, "waitForRound">;
+  readonly waits: Pick<Waits, "planned">;
   readonly random: () => number;
   readonly onProgress: (text: string) => void;
 }
 
-/** Moves the leadership, restarts servers, makes backups and renews the certificates. */
+/** Moves the leadership, upgrades, restarts and replaces servers, makes backups and renews the certificates. */
 export class Operator {
   /** How often each step was completed, by its description. */
   readonly done: Map<string, number> = new Map();
@@ -42,6 +49,22 @@ export class Operator {
 
   constructor(parts: OperatorParts) {
     this.parts = parts;
+  }
+
+  /** Replaces the servers' program with this repository's, one server at a time. */
+  async upgrade(): Promise<void> {
+    const { cluster, waits, jobs } = this.parts;
+    for (const server of cluster.servers) {
+      await waits.planned(async () => {
+        await server.kill("SIGTERM");
+        server.executable = KV_SERVER;
+        server.start();
+        await server.line(/following server|elected leader/);
+        await this.checkStatus();
+      });
+      await jobs.waitForRound();
+      this.count("upgrade of a server");
+    }
   }
 
   /** @param endMs  the end of the run, in milliseconds since 1970 */
@@ -57,15 +80,20 @@ export class Operator {
     const renewing = sleepUntil(renewalMs).then(() => certificates.distribute());
     await Promise.all([this.takeStepsUntil(renewalMs, stepMs), renewing]);
     await this.checkRenewal();
+    await this.replaceMember();
     await this.takeStepsUntil(endMs, stepMs);
     // However slow the machine is, a run has one whole round, and so moves the leadership in both directions.
     while (this.completedRounds === 0) await this.takeStep();
-    await this.makeLeader(this.parts.steady);
+    await this.parts.waits.planned(() => this.makeLeader(this.parts.steady));
   }
 
   /** Waits until `kv_client status --check` finds no problem. */
-  async checkStatus(): Promise<void> {
-    await eventually("kv_client status --check succeeds", () => this.kvClient("status", "--check"));
+  async checkStatus(patienceMs?: number): Promise<void> {
+    await eventually(
+      "kv_client status --check succeeds",
+      () => this.kvClient("status", "--check"),
+      patienceMs,
+    );
   }
 
   private async takeStepsUntil(endMs: number, stepMs: number): Promise<void> {
@@ -83,11 +111,12 @@ export class Operator {
   }
 
   private allSteps(): (() => Promise<void>)[] {
+    const { waits } = this.parts;
     return [
-      () => this.restart("leader", "SIGTERM"),
-      () => this.restart("leader", "SIGKILL"),
-      () => this.restart("follower", "SIGTERM"),
-      () => this.restart("follower", "SIGKILL"),
+      () => waits.planned(() => this.restart("leader", "SIGTERM")),
+      () => waits.planned(() => this.restart("leader", "SIGKILL")),
+      () => waits.planned(() => this.restart("follower", "SIGTERM")),
+      () => waits.planned(() => this.restart("follower", "SIGKILL")),
       () => this.backUp(),
     ];
   }
@@ -111,6 +140,25 @@ export class Operator {
     // The steady server often wins the election. It must also follow for a while after it has led.
     if (role === "leader") await this.makeLeader(others.find((other) => other !== server)!);
     this.count(`${signal} of a ${role}`);
+  }
+
+  /** Follows "Replacing a failed server" in docs/operations/cluster.md, for a server that has lost its disk. */
+  private async replaceMember(): Promise<void> {
+    const { cluster, seats, steady, certificates, waits } = this.parts;
+    const lost = cluster.servers.at(-1)!;
+    await waits.planned(async () => {
+      await this.makeLeader(steady);
+      await lost.kill("SIGKILL");
+    });
+    for (const name of readdirSync(lost.dataDir)) rmSync(join(lost.dataDir, name), { recursive: true });
+    await this.kvClient("member", "remove", String(lost.id));
+    const successor = cluster.newcomer(await this.kvClient("member", "add", lost.address), seats.at(-1)!);
+    successor.certs = certificates.client;
+    cluster.outsiders.push(successor);
+    cluster.succeed(lost, successor);
+    successor.start();
+    await this.checkStatus(CATCH_UP_MS);
+    this.count("replacement of a member");
   }
 
   private async makeLeader(server: RealServer): Promise<void> {

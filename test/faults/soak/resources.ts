@@ -11,8 +11,10 @@ const MEMORY_GROWTH_MIB = 8;
 const HEAP_GROWTH_MIB = 4;
 /** In an hour, this finds a leak of one descriptor per restart of another server. */
 const DESCRIPTOR_GROWTH = 6;
-/** The log grows and shrinks in segments of 16 MiB, so two thirds of a run can differ by one segment. */
+/** The log grows and shrinks in segments of 16 MiB, so two quarters of a run can differ by one segment. */
 const DISK_GROWTH_MIB = 24;
+/** The speed of a shared machine varies by about as much as a put takes. */
+const LATENCY_GROWTH_MS = 2;
 const TIMELINE_ROWS = 12;
 
 /** The flags that make the memory of a Node.js process show what it retains. V8 otherwise enlarges its heap for minutes. */
@@ -76,6 +78,10 @@ export class Resources {
     this.add(`${name}: disk, MiB`, DISK_GROWTH_MIB, () => diskBytes(directory) / MIB);
   }
 
+  addLatency(name: string, readMs: () => number): void {
+    this.add(`${name}: latency, ms`, LATENCY_GROWTH_MS, readMs);
+  }
+
   sample(): void {
     for (const { read, samples } of this.gauges) samples.push(read());
     this.sampleTimesMs.push(performance.now());
@@ -88,8 +94,8 @@ export class Resources {
   /** Returns a Markdown table of all measurements, and the names of those that have not levelled off. */
   judge(): { table: string; growing: string[] } {
     const lines = [
-      "| resource | first third | middle third | last third | peak | growth | allowed | verdict |",
-      "|---|--:|--:|--:|--:|--:|--:|---|",
+      "| resource | first quarter | second | third | last | peak | growth | allowed | verdict |",
+      "|---|--:|--:|--:|--:|--:|--:|--:|---|",
     ];
     const growing: string[] = [];
     for (const { name, samples, allowedGrowth } of this.gauges) {
