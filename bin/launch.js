@@ -9,13 +9,8 @@ module.exports = async function launch(main) {
     process.exitCode ??= UNFINISHED;
   };
   process.on("beforeExit", fail);
-  const { checkManifest, requireBuild } = await import("./require-build.mjs");
-  checkManifest();
-  try {
-    await main();
-  } catch (error) {
-    requireBuild();
-    throw error;
-  }
+  const { checkBuild, explain } = await import("./require-build.mjs");
+  checkBuild();
+  await main().catch(explain);
   process.off("beforeExit", fail);
 };

@@ -14,20 +14,19 @@ function advice() {
   return `run "${has("node_modules/typescript") ? "npm run build" : "npm ci --include=dev"}" in the clone`;
 }
 
-/** Exits with one line of advice in an unbuilt clone. Call it when a program fails to load. */
-export function requireBuild() {
-  if (!isClone || hasBuild()) return;
-  console.error(`Sundial is not built; ${advice()}`);
-  process.exit(1);
-}
-
 export function warnOfOldBuild() {
   console.error(`warning: the build of Sundial is out of date; ${advice()}`);
 }
 
 /** Warns if `package.json` has changed since the build, as it does with every release. */
-export function checkManifest() {
-  if (!isClone || !hasBuild()) return;
+export function checkBuild() {
   const read = (path) => readFileSync(urlOf(path), "utf8");
-  if (!read("dist/.stamp").endsWith(read("package.json"))) warnOfOldBuild();
+  if (isClone && hasBuild() && !read("dist/.stamp").endsWith(read("package.json"))) warnOfOldBuild();
+}
+
+/** Handles the error of a program that has failed to load. In an unbuilt clone, it exits with one line of advice. */
+export function explain(error) {
+  if (!isClone || hasBuild()) throw error;
+  console.error(`Sundial is not built; ${advice()}`);
+  process.exit(1);
 }

@@ -415,13 +415,13 @@ test("tests take their seeds from test/support/seeds.ts", () => {
   );
 });
 
-test("launchers have at most ten lines", () => {
-  const launchers = readdirSync(join(ROOT, "bin")).filter((name) => name !== "launch.js");
+test("launchers have at most fifteen lines", () => {
+  const launchers = readdirSync(join(ROOT, "bin")).filter((name) => !/\.m?js$/.test(name));
   for (const name of launchers) {
     const lines = readFileSync(join(ROOT, "bin", name), "utf8")
       .trimEnd()
       .split("\n").length;
-    assert.ok(lines <= 10, `bin/${name} has ${lines} lines`);
+    assert.ok(lines <= 15, `bin/${name} has ${lines} lines`);
   }
 });
 

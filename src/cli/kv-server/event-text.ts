@@ -84,15 +84,13 @@ export function describeEvent(
     case "peerNotTrusted":
     case "accessEnded":
       return describeCertificateEvent(event);
-    case "levelRose":
-      return describeRise(event.level, event.cause);
-    case "holdTooLate":
-      return `the feature level is already ${event.level}, so a downgrade to ${event.release} is impossible; --compatible-with=${event.release} only prevents a further rise`;
     case "etcdProblem":
     case "finding":
       return event.message;
     default:
-      return describeMembers(event);
+      return event.kind === "levelRose" || event.kind === "holdTooLate"
+        ? describeLevel(event)
+        : describeMembers(event);
   }
 }
 
@@ -203,6 +201,11 @@ function describeSnapshot(event: SnapshotEvent): string {
     case "sendingSnapshot":
       return `server ${event.to} is too far behind to catch up from the log: sending a snapshot up to revision ${event.revision}`;
   }
+}
+
+function describeLevel(event: Extract<ServerEvent, { kind: "levelRose" | "holdTooLate" }>): string {
+  if (event.kind === "levelRose") return describeRise(event.level, event.cause);
+  return `the feature level is already ${event.level}, so a downgrade to ${event.release} is impossible; --compatible-with=${event.release} only prevents a further rise`;
 }
 
 type OtherServerEvent = Extract<

@@ -28,9 +28,6 @@ import { KvStatus } from "../gen/kv.ts";
  */
 export const FEATURE_LEVEL = 16;
 
-/** The id of the state item that holds the level in checkpoints and backups. Data without that item is at level 1. */
-export const LEVEL_ITEM_ID = "level";
-
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
 export const TRANSACTION_LEVEL = 4;

@@ -1,8 +1,8 @@
 import { StoreRecordKind, storeStateItemCodec } from "../gen/store.ts";
-import { LEVEL_ITEM_ID } from "../protocol/feature-level.ts";
 import { type Change, changeCodec } from "../record-format/change-codec.ts";
 import type { ItemRun } from "../record-format/item-run.ts";
 import { isLeap } from "../record-format/leap.ts";
+import { LEVEL_ITEM_ID } from "../record-format/level-item.ts";
 import { RecordChain } from "../record-format/record-chain.ts";
 import { decodeVerified, requireChecksum, SealError, wordAt } from "../record-format/record-codec.ts";
 import { SnapshotPartError } from "./errors.ts";

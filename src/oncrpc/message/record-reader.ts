@@ -283,7 +283,8 @@ export class RecordReader {
     return this.joinedBytes === this.joined.length ? this.joined : this.joined.subarray(0, this.joinedBytes);
   }
 
-  private endRecord(): void {
+  /** @internal */
+  protected endRecord(): void {
     const bytes = this.earlierBytes + this.joinedBytes;
     const whole =
       this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.filled()], bytes);

@@ -86,9 +86,7 @@ export class CallInput extends RecordReader implements Holding {
     if (records.length > 0) this.lateBytes = records.length === 1 && isInsideRecord ? missingBytes : 0;
     if (!isInsideRecord) this.beganMs = undefined;
     else if (!wasInsideRecord || records.length > 0) this.beganMs = performance.now();
-    if (this.upload === undefined) return records;
-    this.progressMs = performance.now();
-    if (records.length > 0) this.isUploadComplete = true;
+    if (this.upload !== undefined) this.progressMs = performance.now();
     return records;
   }
 
@@ -146,11 +144,18 @@ export class CallInput extends RecordReader implements Holding {
     process.nextTick(this.onGivenUp);
   }
 
+  protected override endRecord(): void {
+    super.endRecord();
+    // The same chunk can begin the next record, which has no room yet.
+    this.isUploadComplete = this.upload !== undefined;
+  }
+
   protected override capacityFor(neededBytes: number): number {
     const { reservedBytes } = this;
     if (reservedBytes >= neededBytes) return reservedBytes;
     const usualBytes = super.capacityFor(neededBytes);
     // An upload that is about to wait holds little more than it has received.
+    if (this.isUpload && (this.upload === undefined || this.isUploadComplete)) return neededBytes;
     const mayWait = this.isUpload && neededBytes <= Math.max(reservedBytes, UPLOAD_BYTES) + UPLOAD_BYTES;
     return mayWait ? Math.max(neededBytes, Math.min(usualBytes, UPLOAD_BYTES)) : usualBytes;
   }

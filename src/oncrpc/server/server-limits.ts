@@ -1,3 +1,4 @@
+import { heapLimitBytes } from "../../base/memory-limit.ts";
 import { warnOfOption } from "../ignored-options.ts";
 import {
   DEFAULT_CALL_TIMEOUT_MS,
@@ -14,7 +15,6 @@ import {
   SERVER_WRITE_TIMEOUT_MS,
 } from "../policy.ts";
 import { DEFAULT_UDP_LIMITS } from "../udp/udp-limits.ts";
-import { defaultAllUnsentLimitBytes } from "./unread-replies.ts";
 
 /**
  * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
@@ -157,4 +157,9 @@ export function sweepIntervalMs(limits: ServerLimits): number {
 /** Whether more than `limitMs` has passed since `sinceMs`. Returns false if `sinceMs` is undefined. */
 export function isOverdue(sinceMs: number | undefined, limitMs: number, nowMs: number): boolean {
   return sinceMs !== undefined && nowMs - sinceMs > limitMs;
+}
+
+/** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
+function defaultAllUnsentLimitBytes(): number {
+  return Math.max(64 << 20, Math.floor(heapLimitBytes() / 8));
 }

@@ -1,15 +1,9 @@
-import { heapLimitBytes, memoryLimit } from "../../base/memory-limit.ts";
+import { memoryLimit } from "../../base/memory-limit.ts";
 import { LARGE_REPLY_BYTES } from "../policy.ts";
 import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
 import type { ServerLimits } from "./server-limits.ts";
 
-const MIB = 1024 * 1024;
 const LARGEST_SHARE = 3 / 4;
-
-/** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
-export function defaultAllUnsentLimitBytes(): number {
-  return Math.max(64 * MIB, Math.floor(heapLimitBytes() / 8));
-}
 
 /** The output that is buffered for one connection until its peer reads it. */
 export interface UnreadOutput extends Holding {
@@ -97,9 +91,10 @@ export class UnreadReplies {
   changed(bytes: number): void {
     this.bytes += bytes;
     this.reserveFromBytes = Math.max(this.limitBytes, Math.min(this.reserveFromBytes, this.bytes));
+    const isExceeded = this.isFull ? this.bytes > this.ceilingBytes : this.bytes >= this.limitBytes;
+    if (isExceeded && !this.isRelieving) this.relieve();
     if (this.bytes >= this.limitBytes) {
-      this.setFull(true);
-      if (this.bytes > this.ceilingBytes && !this.isRelieving) this.relieve();
+      if (!this.isRelieving) this.setFull(true);
     } else if (this.isFull && !this.isOpenScheduled) {
       // The connection that has freed the room is still at work, and must not take it before those that wait.
       this.isOpenScheduled = true;

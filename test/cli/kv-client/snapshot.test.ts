@@ -37,7 +37,7 @@ test("save replaces the file as a whole, for its owner alone; status checks it a
   assert.equal([status.exitCode, status.stdout], [0, `good: ${facts}`]);
   const json = await runKvClient(cluster, ["snapshot", "status", path, "--output", "json"]);
   const expected = { file: path, revision: 51, keys: 50, bytes: bytes.length, hash };
-  assert.equal(JSON.parse(json.stdout), expected);
+  assert.equal(JSON.parse(json.stdout), { ...expected, featureLevel: 1, oldestRelease: "0.1.0" });
 });
 
 test("save --without-history leaves out earlier values, and nothing else beside the file", async () => {

@@ -69,58 +69,50 @@ async function withServer(
   }
 }
 
-test("allUnsentLimitBytes: the client that owes most for longest is ended; others get all when they read", () =>
+test("allUnsentLimitBytes: further large replies wait, and every client gets all when it reads", () =>
   withServer(async (server) => {
-    const greedy = new LazyPeer(server);
-    greedy.ask(10, 100_000);
+    const peers = Array.from({ length: 50 }, () => new LazyPeer(server));
+    for (const peer of peers) peer.ask(10, 100_000);
     await turns();
-    const frugal = new LazyPeer(server);
-    frugal.ask(1, 100_000);
-    await turns();
-    const others = [new LazyPeer(server), new LazyPeer(server)];
-    for (const other of others) other.ask(10, 100_000);
-    await until(() => server.stats.connectionsGivenUp > 0, "a client is ended");
-    await turns();
-    assert.is(server.stats.connectionsGivenUp, 1);
-    assert.is(server.stats.connections, 3);
-    for (const peer of [greedy, frugal, ...others]) peer.read();
-    await until(() => others.every(({ messages }) => messages.length === 10), "the others have all");
-    await until(() => greedy.isClosed, "the first one sees its end");
-    assert.is(frugal.messages.length, 1);
-    assert.is(server.stats.connectionsGivenUp, 1);
+    const { usedBytes } = server.buffers.unread;
+    assert.ok(usedBytes >= 1_000_000 && usedBytes < 1_500_000, `${usedBytes} bytes`);
+    for (const peer of peers) peer.read();
+    await until(() => peers.every(({ messages }) => messages.length === 10), "all have their replies");
+    assert.is(server.stats.connectionsGivenUp, 0);
   }));
 
-test("allUnsentLimitBytes: one reply above the limit is delivered; a second one is evicted and reported", async () => {
+test("allUnsentLimitBytes: replies above the limit are delivered one after another", () =>
+  withServer(
+    async (server) => {
+      const peers = Array.from({ length: 4 }, () => new LazyPeer(server));
+      for (const peer of peers) peer.ask(1, 1_000_000);
+      await turns();
+      for (const peer of peers) peer.read();
+      await until(() => peers.every(({ messages }) => messages.length === 1), "all have their reply");
+      assert.is(server.stats.connectionsGivenUp, 0);
+    },
+    bytesAskedFor,
+    { ...LIMITS, allUnsentLimitBytes: 500_000 },
+  ));
+
+test("allUnsentLimitBytes: if running handlers return more than the reserve holds, clients are ended and reported", async () => {
   const reports: string[] = [];
+  const waiting: (() => void)[] = [];
   const server = new RpcServer({
-    services: [echoService(bytesAskedFor)],
-    limits: { ...LIMITS, allUnsentLimitBytes: 500_000 },
+    services: [
+      echoService((data) => new Promise((resolve) => waiting.push(() => resolve(bytesAskedFor(data))))),
+    ],
+    limits: LIMITS,
     onDroppedCall: ({ message }) => reports.push(message),
   });
-  const alone = new LazyPeer(server);
-  alone.ask(1, 1_000_000);
-  await turns();
-  assert.is(server.stats.connectionsGivenUp, 0);
-  alone.read();
-  await until(() => alone.messages.length === 1, "the reply has arrived");
-  for (const peer of [new LazyPeer(server), new LazyPeer(server)]) peer.ask(1, 1_000_000);
+  for (let peer = 0; peer < 20; peer++) new LazyPeer(server).ask(1, 300_000);
+  await until(() => waiting.length === 20, "all handlers run");
+  for (const answer of waiting) answer();
   await until(() => reports.length > 0, "an eviction is reported");
   assert.match(reports[0]!, "raise limits.allUnsentLimitBytes");
-  assert.is(server.stats.connectionsGivenUp, 1);
+  assert.ok(server.buffers.unread.usedBytes <= 2_000_000);
   await server.close();
 });
-
-test("allUnsentLimitBytes: what was given up makes room again, however often", () =>
-  withServer(async (server) => {
-    for (let i = 1; i <= 50; i++) {
-      new LazyPeer(server).ask(10, 100_000);
-      await turns(2);
-    }
-    await turns();
-    // Each holds 300,000 to 400,000 bytes.
-    assert.ok(server.stats.connections >= 2 && server.stats.connections <= 3, `${server.stats.connections}`);
-    assert.is(server.stats.connectionsGivenUp, 50 - server.stats.connections);
-  }));
 
 test("allUnsentLimitBytes: replies that are ready in the same moment leave before they are too many", async () => {
   const waiting: (() => void)[] = [];

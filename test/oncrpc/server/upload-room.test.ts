@@ -1,4 +1,4 @@
-/** With oneCallAtATime, large calls wait for memory, and their connections stay open. */
+/** Large calls wait for memory, and their connections stay open. */
 import { Duplex } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -74,7 +74,7 @@ test("uploads do not pile up behind a slow call", async () => {
   await server.close();
 });
 
-test("long batches take turns in a slot", async () => {
+test("long batches take turns", async () => {
   const { server, served } = serverWithSlots(1);
   for (const id of [1, 2]) upload(server, Buffer.concat([call(id), call(id), call(id)]));
   await until(() => served.length === 6, "all calls have run");
@@ -82,7 +82,7 @@ test("long batches take turns in a slot", async () => {
   await server.close();
 });
 
-test("a stalled upload delays no small call, and its slot passes on when it disconnects", async () => {
+test("a stalled upload delays no small call, and its room passes on when it disconnects", async () => {
   const { server, served } = serverWithSlots(1);
   const stalled = upload(server, call(1).subarray(0, CALL_BYTES / 2));
   await until(stalled.isSent, "half of the call is sent");
@@ -97,22 +97,20 @@ test("a stalled upload delays no small call, and its slot passes on when it disc
   await server.close();
 });
 
-test("a stalled upload in the only slot does not delay calls that fit a loan", async () => {
+test("a stalled upload does not delay other large calls", async () => {
   let served = 0;
   const service = echoService(() => {
     served += 1;
     return new Uint8Array(0);
   });
-  // These limits give one slot, and loans of 256 KiB.
   const limits = { recordLimitBytes: 6 << 20, unfinishedLimitBytes: 16 << 20 };
   const server = new RpcServer({ services: [service], oneCallAtATime: true, limits });
   const stalled = upload(server, call(1).subarray(0, CALL_BYTES / 2));
   await until(stalled.isSent, "half of the call is sent");
   upload(server, call(2));
   for (let id = 3; id < 27; id++) upload(server, call(id, 120_000));
-  await until(() => served === 24, "the calls that fit a loan have run");
+  await until(() => served === 25, "the other calls have run");
   stalled.stream.destroy();
-  await until(() => served === 25, "the larger call has run");
   await server.close();
 });
 

@@ -24,6 +24,8 @@ export class SimulatedWitness {
   readonly violations: string[] = [];
   /** What came of each entry, from whoever applied it first. */
   private readonly outcomes = new Map<number, string>();
+  /** The results of each transaction's operations. A server that would have to wait for its disk leaves them out. */
+  private readonly operationResults = new Map<number, string>();
   private readonly carriedOut = new Set<string>();
   /** What the state machine came to with each entry, but for single sessions … */
   private readonly states = new Map<number, string>();
@@ -61,6 +63,8 @@ export class SimulatedWitness {
         this.violations.push(`server ${server} applied entry ${entry.index} after ${appliedIndex}`);
       if (!this.outcomes.has(entry.index) && machine.revision > revision) this.whole.follow(machine.store);
       this.compare(server, machine, entry, outcome, command);
+      if (outcome !== null && hasOperations(outcome))
+        this.compareOperations(server, entry, resultText(command!, outcome));
       this.checkRevision(server, entry, revision, machine.revision, outcome);
       return outcome;
     };
@@ -82,7 +86,7 @@ export class SimulatedWitness {
     const session = args !== null && "session" in args ? args.session : null;
     const id = session === null ? "" : Buffer.from(session).toString("latin1");
     const after = stateOf(machine);
-    const result = outcome === null ? "no write" : resultText(command!, outcome);
+    const result = outcome === null ? "no write" : resultText(command!, withoutOperations(outcome));
     const sessionAfter = sessionText(machine.sessions.save(id));
     const state = `term ${entry.term}, kind ${entry.kind}, data ${crc32(entry.data)}: ${result}; ${after}; ${sessionAfter}`;
     const known = this.outcomes.get(entry.index);
@@ -95,6 +99,13 @@ export class SimulatedWitness {
     } else if (known !== state) {
       this.violations.push(`entry ${entry.index} on server ${server}: ${state}, elsewhere ${known}`);
     }
+  }
+
+  private compareOperations(server: number, { index }: Entry, results: string): void {
+    const known = this.operationResults.get(index) ?? results;
+    this.operationResults.set(index, known);
+    if (known !== results)
+      this.violations.push(`transaction ${index} on server ${server}: ${results}, elsewhere ${known}`);
   }
 
   private noteSession(index: number, id: string, session: string): void {
@@ -152,6 +163,14 @@ export class SimulatedWitness {
     if (!isRight)
       this.violations.push(`server ${server} went from revision ${before} to ${after} at entry ${index}`);
   }
+}
+
+function hasOperations(result: WriteResult): boolean {
+  return "ok" in result && "results" in result.ok && result.ok.results.length > 0;
+}
+
+function withoutOperations(result: WriteResult): WriteResult {
+  return "ok" in result && "results" in result.ok ? { ...result, ok: { ...result.ok, results: [] } } : result;
 }
 
 /** Results may have megabytes. */

@@ -1,5 +1,5 @@
 /** When a clone is built, and what an unbuilt clone prints. Two short scripts stand in for the compiler and the bundler. */
-import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -10,13 +10,14 @@ import { scratchDirectory } from "../../support/scratch-directory.ts";
 const ADVICE = /^[^\n]*; run "npm ci --include=dev" in the clone\n$/;
 const PREPARE = [process.execPath, "tools/prepare.mjs"];
 const BUILD = [process.execPath, "tools/build/main.mjs"];
+const START = [process.execPath, "bin/npm-start.mjs"];
 const IF_NEEDED = [...BUILD, "--if-needed"];
 
 class Clone {
   readonly root: string = scratchDirectory();
 
   constructor() {
-    for (const path of ["package.json", "bin", "tools/build", "tools/prepare.mjs"])
+    for (const path of ["package.json", "bin", "kv_client", "tools/build", "tools/prepare.mjs"])
       cpSync(join(ROOT, path), join(this.root, path), { recursive: true });
     this.write("src/a.ts", "");
   }
@@ -106,6 +107,48 @@ test("the advice hides no error of a built clone or an installed package", async
     clone.write("dist/cli/kv-client/program.js", 'throw new Error("a real fault");');
     assert.match((await clone.run([process.execPath, "bin/kv_client"])).stderr, "Error: a real fault");
   }
+});
+
+/** A built clone whose programs print the content that `src/a.ts` had when it was built. */
+async function cloneWithPrograms(): Promise<Clone> {
+  const clone = await Clone.built();
+  clone.write("src/a.ts", "first");
+  clone.setBundler(`mkdir -p dist/cli/kv-client
+    echo "console.log('$(cat src/a.ts)')" >dist/cli/npm-start.js
+    echo "export const runClient = () => 0" >dist/cli/kv-client/program.js`);
+  return clone;
+}
+
+test("npm start builds a changed clone, and leaves a current build alone", async () => {
+  const clone = await cloneWithPrograms();
+  assert.match((await clone.run(START)).stdout, /^building .*\nfirst\n$/);
+  assert.is((await clone.run(START)).stdout, "first\n");
+  clone.write("src/a.ts", "second");
+  assert.match((await clone.run(START)).stdout, /^building .*\nsecond\n$/);
+});
+
+test("without the build tools, npm start runs a current build silently, and an old one with a warning", async () => {
+  const clone = await cloneWithPrograms();
+  await clone.run(START);
+  clone.remove("node_modules/typescript");
+  assert.is((await clone.run(START)).stderr, "");
+  clone.write("src/a.ts", "second");
+  const { stdout, stderr } = await clone.run(START);
+  assert.is(stdout, "first\n");
+  assert.match(stderr, 'out of date; run "npm ci --include=dev"');
+});
+
+test("a link to the root's launcher works, and the launcher notices a new release", async () => {
+  const clone = await cloneWithPrograms();
+  const link = join(scratchDirectory(), "link");
+  symlinkSync(join(clone.root, "kv_client"), link);
+  const complaint = async () => (await run([link, "--version"])).stderr;
+  clone.remove("dist");
+  assert.match(await complaint(), 'not built; run "npm run build"');
+  await clone.run(START);
+  assert.is(await complaint(), "");
+  appendFileSync(join(clone.root, "package.json"), "\n");
+  assert.match(await complaint(), 'out of date; run "npm run build"');
 });
 
 test.run();

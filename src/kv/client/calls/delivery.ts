@@ -80,8 +80,8 @@ export class Delivery implements TimeoutExtender {
   /** How long the current attempt may last, if progress has extended it. */
   private extendedMs: number | undefined;
   private tries = 0;
-  /** The longest time that a server took to report that it has no quorum. */
-  private noMajorityMs = 0;
+  /** The longest time that a server took to give up, for example because it has no quorum. */
+  private giveUpMs = 0;
   /** The time that failed attempts spent in long polls. It does not count towards the timeout. */
   private waitedMs = 0;
   /** The largest download of any attempt, and the time spent waiting for DNS. A `DeadlineExtension` allows for both. */
@@ -317,7 +317,7 @@ export class Delivery implements TimeoutExtender {
     if (isDenial(error) && this.servers.policy.isPlain !== true)
       this.failures.missing = missingRight(procedure, args);
     if (!(error instanceof RpcTimeoutError)) return failure;
-    return failureOfTimeout(failure, this.extendedMs ?? error.timeoutMs, this.noMajorityMs);
+    return failureOfTimeout(failure, this.extendedMs ?? error.timeoutMs, this.giveUpMs);
   }
 
   /**
@@ -412,8 +412,8 @@ export class Delivery implements TimeoutExtender {
     this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.attemptStartedMs);
     this.tries += 1;
     this.extendedMs = undefined;
-    if (failure.status === KvStatus.KV_UNAVAILABLE) {
-      this.noMajorityMs = Math.max(this.noMajorityMs, this.servers.world.nowMs() - this.attemptStartedMs);
+    if (failure.status === KvStatus.KV_UNAVAILABLE || failure.status === KvStatus.KV_UNCERTAIN) {
+      this.giveUpMs = Math.max(this.giveUpMs, this.servers.world.nowMs() - this.attemptStartedMs);
     }
     if (this.limits.isWrite && failure.mayBeApplied) this.wasMayBeApplied = true;
     if (this.mayBeApplied) this.servers.bindTo(this.attemptCluster);
@@ -460,7 +460,7 @@ export class Delivery implements TimeoutExtender {
   private wouldEndUncertain(remainingMs: number): boolean {
     // Allow a second attempt if the host name has several servers, because another of them may have a quorum.
     if (this.tries === 1 && this.endpoint.hasSeveralServers) return false;
-    return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.noMajorityMs;
+    return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.giveUpMs;
   }
 
   /**

@@ -106,10 +106,10 @@ export function failureOfError(error: unknown): TryFailure {
 
 /**
  * Completes the failure of a try that timed out after `tryMs`, including any extensions.
- * @param noMajorityMs  how long a server needs to say that there is no majority, if one has said so before
+ * @param giveUpMs  how long a server needs to give up and say why, if one has done so before
  */
-export function failureOfTimeout(failure: TryFailure, tryMs: number, noMajorityMs: number): TryFailure {
-  const isPremature = failure.isPremature || tryMs < Math.max(FAIR_TRY_MS, noMajorityMs);
+export function failureOfTimeout(failure: TryFailure, tryMs: number, giveUpMs: number): TryFailure {
+  const isPremature = failure.isPremature || tryMs < Math.max(FAIR_TRY_MS, giveUpMs);
   return { ...failure, reason: timeoutReason(tryMs), isPremature };
 }
 

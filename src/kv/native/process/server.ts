@@ -49,7 +49,7 @@ import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
-import { Member } from "./member.ts";
+import { Member, type MemberOptions } from "./member.ts";
 import { chargeStore, defaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
@@ -373,31 +373,37 @@ export class KvServer {
         }),
       watcherSlots: port.watcherSlots,
       portAlarms: () => port.alarms,
-      events: {
-        onRoleChange: (role, leader, term) => {
-          port.observation.meters.follows(leader);
-          this.news.changed(role, leader, term);
-        },
-        onHealthChange: (health, shortage) => this.reportHealth(health, shortage),
-        onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
-        onFailure: (error) => onEvent({ kind: "failed", error }),
-        onLag: (message) => onEvent({ kind: "finding", message }),
-        onFinding: (message) => onEvent({ kind: "finding", message }),
-        onFault: (error, procedure, index) =>
-          onEvent({ kind: "callFailed", procedure, peer: `entry ${index} of the log`, error }),
-        onRefused: (by, message) => onEvent({ kind: "refused", by, message }),
-        onReceiving: (from, percent) => onEvent({ kind: "receivingSnapshot", from, percent }),
-        onReceived: (from, revision) => onEvent({ kind: "receivedSnapshot", from, revision }),
-        onSnapshotRefused: (from, problem) => onEvent({ kind: "snapshotRefused", from, problem }),
-        onSending: (to, revision) => onEvent({ kind: "sendingSnapshot", to, revision }),
-        onMembersChange: (changed) => this.membersChanged(changed),
-      },
+      events: this.memberEvents(),
     });
     this.serve(this.member.kv);
     this.raft = raftService(this.member.raft);
     this.news.changed("follower", 0, 0);
     this.checkHold();
     this.member.start();
+  }
+
+  private memberEvents(): MemberOptions["events"] {
+    const { port } = this;
+    const { onEvent } = this.options;
+    return {
+      onRoleChange: (role, leader, term) => {
+        port.observation.meters.follows(leader);
+        this.news.changed(role, leader, term);
+      },
+      onHealthChange: (health, shortage) => this.reportHealth(health, shortage),
+      onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
+      onFailure: (error) => onEvent({ kind: "failed", error }),
+      onLag: (message) => onEvent({ kind: "finding", message }),
+      onFinding: (message) => onEvent({ kind: "finding", message }),
+      onFault: (error, procedure, index) =>
+        onEvent({ kind: "callFailed", procedure, peer: `entry ${index} of the log`, error }),
+      onRefused: (by, message) => onEvent({ kind: "refused", by, message }),
+      onReceiving: (from, percent) => onEvent({ kind: "receivingSnapshot", from, percent }),
+      onReceived: (from, revision) => onEvent({ kind: "receivedSnapshot", from, revision }),
+      onSnapshotRefused: (from, problem) => onEvent({ kind: "snapshotRefused", from, problem }),
+      onSending: (to, revision) => onEvent({ kind: "sendingSnapshot", to, revision }),
+      onMembersChange: (changed) => this.membersChanged(changed),
+    };
   }
 
   private checkHold(): void {

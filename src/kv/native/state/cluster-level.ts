@@ -1,4 +1,4 @@
-import { LEVEL_ITEM_ID } from "../../protocol/feature-level.ts";
+import { LEVEL_ITEM_ID } from "../../record-format/level-item.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
 
 /**

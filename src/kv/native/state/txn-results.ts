@@ -82,8 +82,13 @@ export class TxnResults {
     const { branch, results, past } = this;
     const { before, ok } = this.unread;
     if (branch === undefined) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
-    const nextOps = branch.ops.slice(results.length, results.length + COLD_BATCH_RECORDS);
-    past.expectValues(() => nextOps.filter(readsValue).map(({ key }) => key));
+    const nextOps = (): readonly KvOp[] =>
+      branch.ops.slice(results.length, results.length + COLD_BATCH_RECORDS);
+    past.expectValues(() =>
+      nextOps()
+        .filter(readsValue)
+        .map(({ key }) => key),
+    );
     while (results.length < branch.ops.length) {
       if (past.steps >= past.stepsMax) return undefined;
       past.steps += 1;

@@ -58,16 +58,14 @@ export function refusalOfPlace(
   return onlyIfFree && !hasRoom ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
 }
 
-const USE_SAME_LIMIT = "use the same limit";
-
 /** Whether a refusal says that the lock is in use with another limit. */
 export function isOtherLimitMessage(message: string): boolean {
-  return message.endsWith(`; ${USE_SAME_LIMIT}`);
+  return message.endsWith("; use the same limit");
 }
 
 function otherLimitMessage(current: number, requested: number): string {
   // Sessions store this message, so it must never be reworded (see `refusal.ts`).
-  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; ${USE_SAME_LIMIT}`;
+  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; use the same limit`;
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */

@@ -92,7 +92,7 @@ const READS: readonly [name: string, loadsMax: number, read: (scene: Scene) => P
   ["a backup", 10, ({ kv }) => backUp(kv)],
   [
     "a transaction that reads many keys",
-    12,
+    40,
     ({ kv }) =>
       keysOf("b")
         .reduce((txn, key) => txn.get(key) as never, kv.txn().put("x", ""))

@@ -116,7 +116,9 @@ for (const limits of [
   simulated(
     `a cluster's first requests can have the limits ${limits} at the same time`,
     async ({ cluster, kv }) => {
-      await Promise.all(limits.map((limit) => kv.withLock("pool", async () => {}, { limit })));
+      // The first keeps the lock for long enough that the second meets it.
+      const hold = () => new Promise<void>((resolve) => cluster.clock.after(500, resolve));
+      await Promise.all(limits.map((limit) => kv.withLock("pool", hold, { limit })));
       assert.is(cluster.leader!.machine.featureLevel, MIXED_LIMITS_LEVEL);
     },
   );

@@ -51,7 +51,11 @@ test("disk_reads: an earlier write waits for an old value, and the timeout says 
   await cluster.advance(UNTIL_CHECKPOINT_MS);
   leader.pageCache!.gate = NEVER;
   const [, error] = await run(Promise.all([failureOf(kv.add("key")), failureOf(kv.put("other", "1"))]));
-  assert.match(String(error), "writes wait for old values that earlier writes read from the disk");
+  assert.match(
+    String(error),
+    "writes wait for old values that earlier writes read from the disk",
+    String(error),
+  );
   assert.equal([...leader.waitedMs.keys()], ["disk_reads"]);
 });
 
