@@ -11,6 +11,7 @@ import type { SessionPool } from "./calls/session-pool.ts";
 import { type RevisionedRead, readPair } from "./keys/get-many.ts";
 import { KvClient } from "./kv-client.ts";
 import { type Held, isFresh, now } from "./locks/keep-alive.ts";
+import { newLeaseId } from "./locks/leases.ts";
 import {
   isTaken,
   joinQueue,
@@ -46,7 +47,7 @@ export class FrontEndClient extends KvClient {
   }
 
   randomLeaseId(): Buffer {
-    return Buffer.from(this.core.world.bytes(8));
+    return newLeaseId(this.core.world);
   }
 
   async openSession(session: Uint8Array): Promise<void> {

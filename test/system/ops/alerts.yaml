@@ -539,3 +539,16 @@ tests:
         eval_time: 4m
         exp_samples:
           - { labels: '{cluster="servers"}', value: 1 }
+  - name: writes that wait for a fifth of the time
+    interval: 1m
+    input_series:
+      - { series: 'sundial_write_wait_seconds_total{instance="a",cause="disk_reads"}', values: "0+12x20" }
+      - { series: 'sundial_write_wait_seconds_total{instance="a",cause="leader"}', values: "0+1x20" }
+    alert_rule_test:
+      - alertname: SundialWritesWait
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: a, cause: disk_reads }
+            exp_annotations:
+              summary: Writes at a wait for disk_reads 20% of the time
+              action: Run kv_client status for instructions.

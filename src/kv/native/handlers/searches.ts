@@ -8,6 +8,8 @@ export interface Search {
   readonly isDone: boolean;
   /** Whether the search can end early, with a result from which another call can continue. */
   readonly hasPartialResult?: boolean;
+  /** Whether the time that it waits for the disk is added to its timeout. */
+  readonly outlastsDiskWaits?: boolean;
   /**
    * Continues the search over at most `keys` more keys, and returns the number of keys visited. If `RecordsNeeded`
    * interrupts it, the next call must continue with the same read.
@@ -35,7 +37,7 @@ interface Waiting {
   readonly search: Search;
   readonly reader: Reader;
   readonly partialResultAtMs: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   readonly settle: (isDone: boolean) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -104,12 +106,15 @@ export class Searches {
   /** Runs one slice of a search, and then ends it or queues it again. Returns the number of keys visited. */
   private advance(waiting: Waiting, sliceKeys: number): number | Promise<number> {
     const { search, reader, partialResultAtMs, deadlineMs, settle } = waiting;
+    const startedMs = this.clock.nowMs();
     let keys: number | undefined;
     return this.cold.read(reader, () => {
+      if (search.outlastsDiskWaits) waiting.deadlineMs = deadlineMs + this.clock.nowMs() - startedMs;
       keys ??= search.advance(sliceKeys);
       const nowMs = this.clock.nowMs();
       if (search.isDone) settle(true);
-      else if (nowMs >= deadlineMs || (nowMs >= partialResultAtMs && search.hasPartialResult)) settle(false);
+      else if (nowMs >= waiting.deadlineMs || (nowMs >= partialResultAtMs && search.hasPartialResult))
+        settle(false);
       else this.waiting.push(waiting);
       return keys;
     });

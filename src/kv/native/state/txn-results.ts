@@ -21,6 +21,8 @@ import type { UnreadResult } from "./transactions.ts";
  * revision may have to skip any number of keys.
  */
 export class TxnResults {
+  /** A slow disk must not cost the caller its results, because it cannot run the transaction again. */
+  readonly outlastsDiskWaits: boolean = true;
   private readonly store: MvccStore;
   private readonly unread: UnreadResult;
   private readonly branch: KvTxnArgs["branches"][number] | undefined;

@@ -186,8 +186,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "compaction with a snapshot: records are removed while it is read",
     file: "src/kv/native/node/background/reclaim-schedule.ts",
-    find: " && !isBeingRead();",
-    replace: ";",
+    find: " && !isBeingRead() && ",
+    replace: " && ",
   },
   {
     name: "compaction with a snapshot: one taken meanwhile says that it is finished",

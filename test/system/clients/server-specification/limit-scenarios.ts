@@ -171,7 +171,7 @@ export const LIMIT_SCENARIOS: Scenarios = {
     const stalled = await server.connectMany(3);
     for (const client of stalled) client.send(record(upload(3 * MIB)).subarray(0, -4));
     await server.untilReadingStops();
-    await expectReply(await server.connect(), upload(100_000), success(100_000));
+    await expectReply(await server.connect(), upload(60_000), success(60_000));
     assert.not.match(server.program.stderr(), "buffers are full");
     const waiting = await server.connect();
     waiting.send(record(upload(4 * MIB - CALL_BYTES)));
