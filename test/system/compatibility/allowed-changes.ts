@@ -38,7 +38,7 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
   },
   "large-messages-wait": {
     wrongResult: "RPC servers were killed by large calls, or closed peers that were still reading.",
-    concerns: /oncrpc|memory|servers|unread|upload/,
+    concerns: /oncrpc|memory|server-specification|unread|upload/,
     row: [
       "runs an RPC server or a store with more large calls or replies than its memory holds",
       "has them [wait for room](rpc-servers.md#memory). A peer is closed only if it makes no progress for 15 seconds while others need its room.",

@@ -28,7 +28,41 @@ export interface TaskDifference {
   readonly today: string;
 }
 
-export const TEST_EDITS: readonly TestEdit[] = [];
+function editsOf(cites: string, file: string, ...edits: (readonly [string, string])[]): TestEdit[] {
+  return edits.map(([released, today]) => ({ cites, file, released, today }));
+}
+
+export const TEST_EDITS: readonly TestEdit[] = [
+  ...editsOf(
+    "npm-start",
+    "test/system/e2e/npm-start.test.ts",
+    ['localhost:9001 put mykey "Hello World"$/', 'localhost:9003 put mykey "Hello World"$/'],
+    ["9001\\s+down", "9001\\s+(leader|follower)"],
+    ["9003\\s+(leader|follower)", "9003\\s+down"],
+    ["server 1 has ended (SIGKILL)", "server 3 has ended (SIGKILL)"],
+    ["/server 1: following server/", "/server 3: following server/"],
+  ),
+  // Nobody waits for the room that these readers hold, so the server closes none of them.
+  ...editsOf("large-messages-wait", "test/system/clients/server-specification/limit-scenarios.ts", [
+    "await server.logs(/buffers are full|allUnsentLimitBytes/);",
+    "",
+  ]),
+  ...editsOf(
+    "large-messages-wait",
+    "test/oncrpc/server/unread-replies.test.ts",
+    ['await until(() => server.stats.connectionsGivenUp > 0, "a client is ended");', ""],
+    ["1);\n    assert.is(server.stats.connections, 3);", "0);\n    assert.is(server.stats.connections, 4);"],
+    [
+      'greedy.isClosed, "the first one sees its end"',
+      'greedy.messages.length === 10, "the first one has all"',
+    ],
+    ["connectionsGivenUp, 1);\n  }));", "connectionsGivenUp, 0);\n  }));"],
+    ['await until(() => reports.length > 0, "an eviction is reported");', "await turns();"],
+    ['assert.match(reports[0]!, "raise limits.allUnsentLimitBytes");', "assert.equal(reports, []);"],
+    ["connectionsGivenUp, 1);\n  await server.close();", "connectionsGivenUp, 0);\n  await server.close();"],
+    ["server.stats.connections >= 2 && server.stats.connections <= 3", "server.stats.connections === 50"],
+  ),
+];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
 

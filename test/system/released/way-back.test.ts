@@ -1,5 +1,5 @@
 // test-limit-ms: 400000
-// test-budget-s: 40
+// test-budget-s: 50
 /** Follows docs/operations/upgrading.md, while clients write and use a lock with different limits. */
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -11,6 +11,7 @@ import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { variants } from "../../support/variants.ts";
 import { CountingWriters } from "./counting-writers.ts";
 import { Release } from "./release.ts";
 
@@ -39,7 +40,7 @@ function contend(kv: KvClient) {
   };
 }
 
-for (const version of ["1.1.0", "1.2.0"])
+for (const version of variants(["1.1.0", "1.2.0"]))
   test(`a cluster of ${version} is upgraded with the hold, goes back, is upgraded again, and is released`, async () => {
     const release = new Release(version);
     const oldServer = await release.program("kv_server");

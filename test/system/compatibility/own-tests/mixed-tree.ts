@@ -4,7 +4,7 @@
  * Every import of a public name is redirected to the build's entry point. Internal names are no promise, so the fake servers
  * and other helpers that use them keep the release's source.
  */
-import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { ROOT } from "../../../support/child-programs.ts";
 import { extract } from "./git.ts";
@@ -48,10 +48,13 @@ export async function buildMixedTree(tree: string, commit: string, build: string
   for (const name of FROM_BUILD)
     cpSync(join(build, name), join(tree, name), { recursive: true, preserveTimestamps: true });
   for (const path of [...LAUNCHERS, ...SEED_MODULES]) cpSync(join(ROOT, path), join(tree, path));
-  // The release's runner can take the copied build for an outdated one, and must not replace it.
+  // The copied build looks outdated in this tree. No script may replace it, and no launcher may warn of it.
   const manifest = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
   manifest.scripts.build = "true";
-  writeFileSync(join(tree, "package.json"), JSON.stringify(manifest, null, 2));
+  manifest.scripts.start = "node dist/cli/npm-start.js";
+  const manifestText = JSON.stringify(manifest, null, 2);
+  writeFileSync(join(tree, "package.json"), manifestText);
+  appendFileSync(join(tree, "dist/.stamp"), manifestText);
   symlinkSync(join(ROOT, "node_modules"), join(tree, "node_modules"));
 
   // Nothing is written until all files are planned, because `PublicNames` loads the release's source on demand.
