@@ -37,10 +37,6 @@ export function describeEvent(
     case "diskHung":
     case "diskRecovered":
       return describeDisk(event);
-    case "returning":
-      return `asking ${event.addresses.join(" and ")} to be readmitted, which requires a quorum without this server; if the quorum is permanently lost, see --accept-loss in docs/operations/troubleshooting.md`;
-    case "notReadmitted":
-      return `not readmitted yet: ${event.message}`;
     case "snapshotCompleted":
     case "receivingSnapshot":
     case "receivedSnapshot":
@@ -96,7 +92,9 @@ export function describeEvent(
 
 type MembersEvent = Extract<
   ServerEvent,
-  { cluster: unknown } | { awaited: unknown } | { kind: "excluded" | "expectedAt" | "peersDiffer" }
+  | { cluster: unknown }
+  | { awaited: unknown }
+  | { kind: "excluded" | "expectedAt" | "peersDiffer" | "returning" | "notReadmitted" }
 >;
 
 function describeMembers(event: MembersEvent): string {
@@ -115,6 +113,10 @@ function describeMembers(event: MembersEvent): string {
       return `this server's address in the cluster has changed to ${event.address}; restart it at that address`;
     case "formed":
       return `cluster formed: ${members(event.cluster.members)}`;
+    case "returning":
+      return `asking ${event.addresses.join(" and ")} to be readmitted, which requires a quorum without this server; if the quorum is permanently lost, see --accept-loss in docs/operations/troubleshooting.md`;
+    case "notReadmitted":
+      return `not readmitted yet: ${event.message}`;
     case "rejoined":
       return `back in the cluster: ${members(event.cluster.members)}`;
     case "peersDiffer":

@@ -93,7 +93,7 @@ export class Reach {
   }
 
   /** All that a module reaches, itself included. */
-  private from(path: string): Set<string> {
+  from(path: string): Set<string> {
     const reached = new Set([path]);
     // What is added meanwhile has its turn, too.
     for (const one of reached) for (const next of this.next.get(one) ?? []) reached.add(next);

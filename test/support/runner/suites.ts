@@ -9,7 +9,7 @@ export const QUICK_SUITE_BYTES: number = 2 * 2 ** 30;
 
 /**
  * Whether a file belongs to the quick suite, which `npm test` runs. That suite needs only Node.js, skips nothing, and takes
- * about two minutes on two cores. It consists of the unit tests that are not costly, and of a few other files that are marked as quick.
+ * under two minutes on two cores. It consists of the unit tests that are not costly, and of a few other files that are marked as quick.
  */
 export function isQuick(file: TestFile, reach: Reach): boolean {
   if (isCostly(file)) return false;
