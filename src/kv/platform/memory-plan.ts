@@ -15,7 +15,9 @@ const REPLICATION_BYTES = 32 * MIB;
 /** The least page cache: the program's code, and data that is being written. */
 const PAGE_CACHE_BYTES = 32 * MIB;
 /** What the measured memory can still grow by when nothing new is admitted: the guarantees, and entries on their way. */
-const OVERSHOOT_BYTES = 40 * MIB;
+const OVERSHOOT_BYTES = 24 * MIB;
+/** The further growth that is no less in a small server: a last step of the state, and the copies of the largest writes. */
+const FIXED_OVERSHOOT_BYTES = 16 * MIB;
 const SESSION_RESERVE_BYTES = 32 * MIB;
 
 export type Engine = "native" | "gateway";
@@ -83,6 +85,8 @@ export interface MemoryPlan {
   readonly runtimeBytes: number;
   readonly replicationBytes: number;
   readonly pageCacheBytes: number;
+  /** What the measured memory can still grow by when it is short. */
+  readonly overshootBytes: number;
   /** From this measurement on, memory is short: nothing beyond the guarantees may make it rise further. */
   readonly shortBytes: number;
   /** Sessions may exceed the limit on the state by this much, so that new clients can delete from a full store. */
@@ -99,6 +103,7 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
   const runtimeBytes = NODE_BYTES + scaled(GARBAGE_BYTES);
   const replicationBytes = engine === "native" ? scaled(REPLICATION_BYTES) : 0;
   const pageCacheBytes = scaled(PAGE_CACHE_BYTES);
+  const overshootBytes = scaled(OVERSHOOT_BYTES) + FIXED_OVERSHOOT_BYTES;
   let commonBytes = totalBytes - runtimeBytes - replicationBytes - pageCacheBytes;
   const guaranteedBytes = {} as Record<ShareName, number>;
   for (const name of SHARE_NAMES) {
@@ -112,7 +117,8 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
     runtimeBytes,
     replicationBytes,
     pageCacheBytes,
-    shortBytes: totalBytes - pageCacheBytes - scaled(OVERSHOOT_BYTES),
+    overshootBytes,
+    shortBytes: totalBytes - pageCacheBytes - overshootBytes,
     sessionReserveBytes: scaled(SESSION_RESERVE_BYTES),
     guaranteedBytes,
     commonBytes: Math.max(0, commonBytes),

@@ -121,10 +121,19 @@ export class StateMemory {
     this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
     this.forKeysBytes = Math.max(0, limitBytes - sessionBytes - leaseBytes);
     this.forLeasesBytes = Math.max(0, limitBytes - sessionBytes - keyBytes);
-    const mayRefill = this.usedBytes < this.mostUsedBytes - STATE_STEP_BYTES && account.marginBytes > 0;
+    const mayRefill = this.mayRefill(account);
     this.isAtMeasuredLimit = account.hasOutgrown("state") && !mayRefill;
     if (!account.isShort) this.ampleMs = this.parts.clock.nowMs();
     this.updateSessions(account, Math.max(0, limitBytes - keyBytes - leaseBytes), mayRefill);
+  }
+
+  /**
+   * Whether the state may grow back into memory that it has freed. Writes also make garbage, which needs room: either the
+   * process has a margin, or the keys have returned enough to the allocator, whatever the measurement says.
+   */
+  private mayRefill({ plan, marginBytes }: MemoryAccount): boolean {
+    if (marginBytes > 0) return this.usedBytes < this.mostUsedBytes - STATE_STEP_BYTES;
+    return this.parts.machine.store.returnedIndexBytes > plan.overshootBytes;
   }
 
   /**

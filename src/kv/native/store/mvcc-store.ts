@@ -187,7 +187,12 @@ export class MvccStore {
     return this.index.bytes;
   }
 
-  /** The part of that memory for earlier versions and deleted keys. */
+  /** The memory that the index once had, and has returned to the allocator. */
+  get returnedIndexBytes(): number {
+    return this.index.entries.arena.returnedBytes;
+  }
+
+  /** The part of `indexBytes` for earlier versions and deleted keys. */
   get historyIndexBytes(): number {
     return this.index.chains.sizeBytes + this.index.deletedMemoryBytes;
   }

@@ -10,7 +10,7 @@ const PLAN = memoryPlan(512 * MIB, "native");
 function bench(leastMib = 0) {
   const sessions = { archivedBytes: 0, archiveUse: { used: 0 } };
   const machine = {
-    store: { indexBytes: 0, historyIndexBytes: 0 },
+    store: { indexBytes: 0, historyIndexBytes: 0, returnedIndexBytes: 0 },
     leases: { size: 0, keyCount: 0 },
     sessions,
   };
@@ -70,6 +70,11 @@ test("with short memory, the state may refill what deletes have freed, unless th
     [isFullAt(200, 440), isFullAt(210, 450), isFullAt(150, 450), isFullAt(150, 480)],
     [false, true, false, true],
   );
+  const areFull = [60, 30].map((returnedMib) => {
+    machine.store.returnedIndexBytes = returnedMib * MIB;
+    return isFullAt(210 - returnedMib, 480);
+  });
+  assert.equal(areFull, [false, true], "memory that the allocator has got back is room for the garbage");
 });
 
 test("when a flood of sessions has stopped puts at the measured limit, deletes and locks still have a reserve", () => {

@@ -11,7 +11,7 @@ const SMALL_HOLES_SHARE = 1 / 8;
 /**
  * Memory outside V8's heap, for millions of small items that the garbage collector would otherwise have to
  * scan. An item is addressed by its ref, a 32-bit number, and never crosses the end of a chunk. Freed space
- * is reused, but not returned to the system.
+ * is reused, and a chunk that becomes empty is returned to the allocator.
  */
 export class Arena {
   /** The arena's memory chunks, viewed as doubles. `words` and `bytes` are views of the same chunks. */
@@ -19,13 +19,17 @@ export class Arena {
   readonly words: Uint32Array[] = [];
   readonly bytes: Uint8Array[] = [];
   private readonly holes = new Holes(this.words);
+  /** How far each chunk was filled, in units. It is 0 for the chunk that is being filled. */
+  private readonly ends: number[] = [];
+  /** The numbers of the chunks that have been returned. */
+  private readonly vacant: number[] = [];
   private next = 0;
   /** The memory of a chunk that has been handed over. */
   private spare: ArrayBufferLike | undefined;
 
   /** The size in memory, without the freed space that new items can be expected to fill. */
   get takenBytes(): number {
-    const units = this.numbers.length * CHUNK_UNITS;
+    const units = (this.numbers.length - this.vacant.length) * CHUNK_UNITS;
     const { largeUnits, smallUnits } = this.holes;
     const inFull = Math.min(smallUnits, units * SMALL_HOLES_SHARE);
     const small = inFull + Math.floor((smallUnits - inFull) * SMALL_HOLES_SHARE);
@@ -33,19 +37,32 @@ export class Arena {
     return (units - room) * UNIT_BYTES;
   }
 
+  /** How much less memory the arena has than at its largest. */
+  get returnedBytes(): number {
+    return this.vacant.length * CHUNK_BYTES;
+  }
+
   /** Allocates `units` eight-byte units, at most `CHUNK_UNITS`, and returns their ref. The memory is not cleared. */
   allocate(units: number): number {
     const freed = this.holes.take(units);
     if (freed !== 0) return freed;
-    if (unitOf(this.next) + units > CHUNK_UNITS || unitOf(this.next) === 0) this.addChunk();
+    if (unitOf(this.next) + units > CHUNK_UNITS) {
+      this.ends[chunkOf(this.next)] = unitOf(this.next);
+      this.addChunk();
+    } else if (unitOf(this.next) === 0) this.addChunk();
     const ref = this.next;
     this.next += units;
+    if (unitOf(this.next) === 0) this.ends[chunkOf(ref)] = CHUNK_UNITS;
     return ref;
   }
 
   /** Frees an item, or its end. */
   release(ref: number, units: number): void {
-    this.holes.add(ref, units);
+    const chunk = chunkOf(ref);
+    if (this.holes.add(ref, units) !== this.ends[chunk]) return;
+    this.holes.removeChunk(chunk);
+    this.dropViews(chunk);
+    this.vacant.push(chunk);
   }
 
   /** Copies an item to `target`, and returns its ref there. The copy can be given more room. */
@@ -68,9 +85,7 @@ export class Arena {
     const isLast = chunk === chunkOf(this.next);
     const bytes = this.bytes[chunk]!.subarray(0, isLast ? unitOf(this.next) * UNIT_BYTES : CHUNK_BYTES);
     this.spare = bytes.buffer;
-    this.numbers[chunk] = new Float64Array(0);
-    this.words[chunk] = new Uint32Array(0);
-    this.bytes[chunk] = new Uint8Array(0);
+    this.dropViews(chunk);
     return bytes;
   }
 
@@ -79,7 +94,14 @@ export class Arena {
     const isWhole = chunk.length === CHUNK_BYTES && chunk.buffer.byteLength === CHUNK_BYTES;
     this.addChunk(isWhole ? chunk.buffer : undefined);
     if (!isWhole) this.bytes[this.bytes.length - 1]!.set(chunk);
+    this.ends[this.bytes.length - 1] = chunk.length / UNIT_BYTES;
     this.next = this.bytes.length * CHUNK_UNITS;
+  }
+
+  private dropViews(chunk: number): void {
+    this.numbers[chunk] = new Float64Array(0);
+    this.words[chunk] = new Uint32Array(0);
+    this.bytes[chunk] = new Uint8Array(0);
   }
 
   private takeBuffer(): ArrayBufferLike {
@@ -89,11 +111,12 @@ export class Arena {
   }
 
   private addChunk(buffer: ArrayBufferLike = this.takeBuffer()): void {
-    const chunk = this.numbers.length;
+    const chunk = this.vacant.pop() ?? this.numbers.length;
     if (chunk * CHUNK_UNITS >= REFS_MAX) throw new RangeError("the arena is full");
-    this.numbers.push(new Float64Array(buffer));
-    this.words.push(new Uint32Array(buffer));
-    this.bytes.push(new Uint8Array(buffer));
+    this.numbers[chunk] = new Float64Array(buffer);
+    this.words[chunk] = new Uint32Array(buffer);
+    this.bytes[chunk] = new Uint8Array(buffer);
+    this.ends[chunk] = 0;
     this.next = chunk * CHUNK_UNITS + (chunk === 0 ? REF_MIN : 0);
   }
 }

@@ -26,12 +26,20 @@ export class Holes {
     this.words = words;
   }
 
-  add(ref: number, units: number): void {
+  /** Returns the size of the resulting hole, which includes its neighbours. */
+  add(ref: number, units: number): number {
     let start = ref;
     let end = ref + units;
     if (unitOf(start) !== 0 && this.isEdge(start - 1)) start -= this.remove(start - this.word(start, -1));
     if (unitOf(end) !== 0 && this.isEdge(end)) end += this.remove(end);
     this.insert(start, end - start);
+    return end - start;
+  }
+
+  /** Forgets a chunk that consists of one hole. */
+  removeChunk(chunk: number): void {
+    this.remove(chunk * CHUNK_UNITS);
+    this.edges[chunk] = undefined;
   }
 
   /** Allocates `units` units from the smallest hole that fits. Returns their ref, or 0 if no hole fits. */

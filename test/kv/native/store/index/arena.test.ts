@@ -41,4 +41,20 @@ test("scattered holes count as little room; merged, they take larger items", () 
   assert.is(arena.bytes.length, 8);
 });
 
+test("chunks that become empty are returned, and their refs are used again", () => {
+  const arena = new Arena();
+  const fill = () => Array.from({ length: 2_000 }, () => arena.allocate(500));
+  const refs = fill();
+  const { length: chunks } = arena.bytes;
+  const kept = refs.splice(1_000, 1)[0]!;
+  arena.numbers[chunkOf(kept)]![unitOf(kept)] = 42;
+  for (const ref of refs) arena.release(ref, 500);
+  // The first chunk, the last one and that of the item remain.
+  assert.is(arena.bytes.filter(({ length }) => length > 0).length, 3);
+  assert.is(arena.returnedBytes, (chunks - 3) * CHUNK_BYTES);
+  for (const ref of fill()) arena.numbers[chunkOf(ref)]!.fill(1, unitOf(ref), unitOf(ref) + 500);
+  assert.equal([arena.returnedBytes, arena.bytes.length], [0, chunks]);
+  assert.is(arena.numbers[chunkOf(kept)]![unitOf(kept)], 42);
+});
+
 test.run();
