@@ -29,7 +29,7 @@ type tcpServer struct {
 
 func newTCPServer(s *server) *tcpServer {
 	processBytes := min(cgroupMemoryLimit(os.DirFS("/")), debug.SetMemoryLimit(-1))
-	// The oldest call and its copies need room beyond these limits.
+	// The largest call and its copies need room beyond these limits.
 	roomBytes := max(1, min(s.limits.BufferedBytes/2, processBytes/8))
 	uploads := &uploadRoom{limitBytes: roomBytes}
 	if s.isConcurrent {
@@ -39,7 +39,7 @@ func newTCPServer(s *server) *tcpServer {
 	return &tcpServer{
 		server:      s,
 		uploads:     uploads,
-		replies:     newReplyRoom(roomBytes),
+		replies:     newReplyRoom(max(1, min(s.limits.BufferedBytes/2, processBytes/4))),
 		garbage:     &garbage{limitBytes: roomBytes},
 		connections: map[*serverConn]struct{}{},
 	}

@@ -1,6 +1,7 @@
 package oncrpc
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 )
@@ -8,8 +9,8 @@ import (
 // uploadRoom decides when the server reads more of a large call (ADR 64). Until then, TCP holds back the call's data.
 //
 // A call in fragments does not announce its size, so calls reserve their room in steps, and can fill it before any of
-// them is complete. The oldest upload therefore needs no room. It waits only while complete calls fill the room, because
-// those end without it. The others may use more of the room the older they are, so that they can finish beside a slow one.
+// them is complete. The largest upload therefore needs no room. It waits only while complete calls fill the room, because
+// those end without it. The others may use more of the room the older they are, so that they can outgrow a slow one.
 type uploadRoom struct {
 	limitBytes int64
 	// concurrentCallsBytes is the size of the complete calls that take no room from uploads.
@@ -82,10 +83,11 @@ func (r *uploadRoom) grant() {
 	if len(r.uploads) == 0 {
 		return
 	}
-	oldest, others := r.uploads[0], r.uploads[1:]
+	largest := slices.MaxFunc(r.uploads, func(a, b *upload) int { return cmp.Compare(a.reservedBytes, b.reservedBytes) })
+	others := slices.DeleteFunc(slices.Clone(r.uploads), func(u *upload) bool { return u == largest })
 	usedBytes := max(0, r.completeBytes-r.concurrentCallsBytes)
-	if oldest.isWaiting() && usedBytes <= r.limitBytes {
-		oldest.grant()
+	if largest.isWaiting() && usedBytes <= r.limitBytes {
+		largest.grant()
 	}
 	for _, u := range others {
 		usedBytes += u.reservedBytes

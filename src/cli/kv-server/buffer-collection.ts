@@ -6,6 +6,7 @@
  * a server cannot avoid this by reusing its own.
  */
 import { constants, type NodeGCPerformanceDetail } from "node:perf_hooks";
+import { collectGarbage } from "../../base/garbage-collector.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
 import { backgroundClock } from "../../kv/platform/process-clock.ts";
 import { BUFFER_CHECK_MS, BUFFER_CHECKS_UNTIL_QUIET, YOUNG_BUFFER_BYTES } from "../policy.ts";
@@ -59,23 +60,13 @@ export class BufferCollector {
   }
 }
 
-type Collect = (options?: { readonly type: "minor" | "major"; readonly flavor?: "last-resort" }) => void;
-
 /** Returns the heap of this process. */
 export async function processHeap(): Promise<ProcessHeap> {
-  const { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } = await import("node:v8");
-  const { runInNewContext } = await import("node:vm");
-  let collect: Collect | undefined;
-  const exposeCollector = (): Collect => {
-    // V8 gives its collector only to the contexts that are created after this flag is set.
-    setFlagsFromString("--expose-gc");
-    return runInNewContext("gc");
-  };
+  const { getHeapSpaceStatistics, getHeapStatistics } = await import("node:v8");
   return {
     bufferBytes: () => getHeapStatistics().external_memory,
     collectYoung() {
-      collect ??= exposeCollector();
-      collect({ type: "minor" });
+      collectGarbage({ type: "minor" });
     },
     oldBytes: () =>
       getHeapSpaceStatistics().reduce(
@@ -83,15 +74,13 @@ export async function processHeap(): Promise<ProcessHeap> {
         getHeapStatistics().external_memory,
       ),
     collectAll() {
-      collect ??= exposeCollector();
-      collect();
+      collectGarbage();
     },
     pageBytes: () => getHeapStatistics().total_physical_size,
     releasePages() {
-      collect ??= exposeCollector();
       // Node.js 20 does not know this flavor, and returns its pages after an ordinary collection.
-      collect({ type: "major", flavor: "last-resort" });
-      collect();
+      collectGarbage({ type: "major", flavor: "last-resort" });
+      collectGarbage();
     },
   };
 }

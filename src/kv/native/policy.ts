@@ -114,6 +114,8 @@ export const FORWARDED_WAIT_SLACK_MS = 1_000;
 export const CONTROL_RENEWALS_MAX = 256;
 /** The default size limit for queued and forwarded commands. It bounds their memory: further writes get KV_BUSY. */
 export const DEFAULT_WAITING_BYTES: number = 64 << 20;
+/** How long a grant waits for the response of a leader that has been replaced. One that has handed over responds at once. */
+export const FORMER_LEADER_GRACE_MS = 200;
 /** How much longer than the request timeout a write may wait for a slow link or slow disks. */
 export const TRANSFER_WAIT_MS = 30_000;
 

@@ -1,4 +1,4 @@
-import { heapLimitBytes } from "../../base/memory-limit.ts";
+import { heapLimitBytes, memoryLimit } from "../../base/memory-limit.ts";
 import { warnOfOption } from "../ignored-options.ts";
 import {
   DEFAULT_CALL_TIMEOUT_MS,
@@ -64,7 +64,7 @@ export interface ServerLimits {
   /**
    * The total memory for unsent replies, and the calls queued behind them, on all connections. At the limit,
    * calls wait if their procedure has returned more than 64 KiB before. Default: one eighth of V8's heap limit, and at
-   * least 64 MiB.
+   * least a quarter of the process's memory, between 64 and 128 MiB.
    */
   readonly allUnsentLimitBytes: number;
   /**
@@ -161,5 +161,6 @@ export function isOverdue(sinceMs: number | undefined, limitMs: number, nowMs: n
 
 /** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
 function defaultAllUnsentLimitBytes(): number {
-  return Math.max(64 << 20, Math.floor(heapLimitBytes() / 8));
+  const leastBytes = Math.max(64 << 20, Math.min(128 << 20, memoryLimit.latest.bytes / 4));
+  return Math.floor(Math.max(leastBytes, heapLimitBytes() / 8));
 }

@@ -40,6 +40,7 @@ import { noUdpStats, type UdpPort, type UdpServerStats } from "../udp/udp-listen
 import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
 import { InFlightMemory } from "./in-flight-memory.ts";
+import { LargeGarbage } from "./large-garbage.ts";
 import { OutputBuffers } from "./output-buffers.ts";
 import type {
   BudgetFactory,
@@ -445,16 +446,16 @@ export class RpcServer {
   private newMemory({ queue }: Dispatcher): SharedMemory {
     const { limits, options } = this;
     const inFlight = new InFlightMemory(limits, () => this.updateReading());
+    // A server with its own budgets also manages its own memory.
+    const garbage = options.budgetFor === undefined ? new LargeGarbage() : undefined;
     const uploads =
-      options.budgetFor === undefined
-        ? new UploadRoom(limits, queue === undefined, () => inFlight.usedBytes)
-        : undefined;
+      garbage && new UploadRoom(limits, queue === undefined, () => inFlight.usedBytes, garbage.add);
     if (queue !== undefined && uploads !== undefined) queue.isInputArriving = () => uploads.takeProgress();
     return {
       inFlight,
       uploads,
       unfinished: new UnfinishedRecords(limits.unfinishedLimitBytes),
-      unread: new UnreadReplies(limits, options.limits?.allUnsentLimitBytes === undefined),
+      unread: new UnreadReplies(limits, options.limits?.allUnsentLimitBytes === undefined, garbage?.add),
       outputBuffers: new OutputBuffers(),
     };
   }

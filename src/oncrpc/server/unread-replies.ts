@@ -29,14 +29,23 @@ export class UnreadReplies {
   private reserveBytes: number;
   /** The memory at which the reserve begins. It follows a lowered limit only as fast as the replies leave. */
   private reserveFromBytes: number;
+  private readonly onFreed: ((bytes: number) => void) | undefined;
   private readonly outputs = new Set<UnreadOutput>();
   private readonly waiters = new Set<() => void>();
   private bytes = 0;
   private isRelieving = false;
   private isOpenScheduled = false;
 
-  /** @param isDefault  whether `allUnsentLimitBytes` has its default, which says nothing about the memory to spare */
-  constructor({ allUnsentLimitBytes, unsentLimitBytes }: ServerLimits, isDefault: boolean) {
+  /**
+   * @param isDefault  whether `allUnsentLimitBytes` has its default, which says nothing about the memory to spare
+   * @param onFreed  called with the size of replies that have been sent or dropped
+   */
+  constructor(
+    { allUnsentLimitBytes, unsentLimitBytes }: ServerLimits,
+    isDefault: boolean,
+    onFreed?: (bytes: number) => void,
+  ) {
+    this.onFreed = onFreed;
     this.limitBytes = allUnsentLimitBytes;
     this.reserveFromBytes = allUnsentLimitBytes;
     const spareBytes = isDefault ? memoryLimit.latest.bytes / 2 - allUnsentLimitBytes : 0;
@@ -90,6 +99,7 @@ export class UnreadReplies {
   /** Adds `bytes`, which may be negative, to the total. */
   changed(bytes: number): void {
     this.bytes += bytes;
+    if (bytes < 0) this.onFreed?.(-bytes);
     this.reserveFromBytes = Math.max(this.limitBytes, Math.min(this.reserveFromBytes, this.bytes));
     const isExceeded = this.isFull ? this.bytes > this.ceilingBytes : this.bytes >= this.limitBytes;
     if (isExceeded && !this.isRelieving) this.relieve();

@@ -114,6 +114,23 @@ test("a stalled upload does not delay other large calls", async () => {
   await server.close();
 });
 
+test("a burst that fills the room finishes beside an older upload that is slow", async () => {
+  let served = 0;
+  const service = echoService(() => {
+    served += 1;
+    return new Uint8Array(0);
+  });
+  const limits = { recordLimitBytes: 6 << 20, unfinishedLimitBytes: 14 << 20 };
+  const server = new RpcServer({ services: [service], oneCallAtATime: true, limits });
+  const slow = upload(server, call(1).subarray(0, CALL_BYTES / 2));
+  await until(slow.isSent, "half of the call is sent");
+  for (const id of [2, 3, 4]) upload(server, call(id, 5 * CALL_BYTES));
+  await until(() => served === 3, "the other calls have run");
+  assert.is(server.stats.connectionsGivenUp, 0);
+  slow.stream.destroy();
+  await server.close();
+});
+
 test("a waiting handler learns of a disconnect behind large calls", async () => {
   let isGone = false;
   const service = echoService(async (_data, context) => {

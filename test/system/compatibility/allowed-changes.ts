@@ -40,9 +40,9 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     wrongResult: "RPC servers were killed by large calls, or closed peers that were still reading.",
     concerns: /oncrpc|memory|server-specification|unread|upload/,
     row: [
-      "runs an RPC server or a store with more large calls or replies than its memory holds",
+      "runs an RPC server or a store with more large calls or replies than fit an eighth or a quarter of its memory",
       "has them [wait for room](rpc-servers.md#memory). A peer is closed only if it makes no progress for 15 seconds while others need its room.",
-      "None.",
+      "If many clients read large replies slowly, give the server more memory.",
     ],
   },
   "renumbered-names": {
@@ -70,7 +70,7 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     row: [
       "grants a lease while a server hangs",
       "gets a lease with a new id from the retry, so that the late request cannot revive it. An unused lease may exist until its TTL ends.",
-      "None.",
+      "With generated stubs, retry a grant that returns KV_UNCERTAIN with a new id.",
     ],
   },
   "misread-input": {

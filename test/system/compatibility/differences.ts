@@ -32,6 +32,8 @@ function editsOf(cites: string, file: string, ...edits: (readonly [string, strin
   return edits.map(([released, today]) => ({ cites, file, released, today }));
 }
 
+const LAST_LINE = 'stderr.trimEnd().split("\\n").at(-1),\n        ';
+
 export const TEST_EDITS: readonly TestEdit[] = [
   ...editsOf(
     "npm-start",
@@ -42,6 +44,10 @@ export const TEST_EDITS: readonly TestEdit[] = [
     ["server 1 has ended (SIGKILL)", "server 3 has ended (SIGKILL)"],
     ["/server 1: following server/", "/server 3: following server/"],
   ),
+  ...editsOf("wording of a message", "test/system/e2e/failing-disk.test.ts", [
+    `${LAST_LINE}\`server \${victim.id}: \${victim.dataDir}: the disk reports an error; replace it, and restore this server's data (EIO)\``,
+    `${LAST_LINE}\`server \${victim.id}: \${victim.dataDir}: the disk reports an error; replace this server, or restore a backup if it is the only one (EIO)\``,
+  ]),
   // Nobody waits for the room that these readers hold, so the server closes none of them.
   ...editsOf("large-messages-wait", "test/system/clients/server-specification/limit-scenarios.ts", [
     "await server.logs(/buffers are full|allUnsentLimitBytes/);",

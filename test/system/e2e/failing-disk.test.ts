@@ -58,7 +58,7 @@ for (const role of variants(["leader", "follower"])) {
       assert.is(code, EXIT_DISK_FAILED, stderr);
       assert.is(
         stderr.trimEnd().split("\n").at(-1),
-        `server ${victim.id}: ${victim.dataDir}: the disk reports an error; replace it, and restore this server's data (EIO)`,
+        `server ${victim.id}: ${victim.dataDir}: the disk reports an error; replace this server, or restore a backup if it is the only one (EIO)`,
       );
       await put("without it");
 

@@ -53,10 +53,11 @@ class TcpListener:
         self.warnings = warnings
         self.connections: set[_Connection] = set()
         self.is_stopping = False
-        # The oldest call and its copy need room beyond these limits.
-        room_bytes = min(max(limits.buffered_bytes // 2, limits.record_bytes), memory_limit() // 8)
-        self.uploads = UploadRoom(room_bytes)
-        self.replies = ReplyRoom(room_bytes)
+        # The largest call and its copy need room beyond these limits.
+        room_bytes = max(limits.buffered_bytes // 2, limits.record_bytes)
+        process_bytes = memory_limit()
+        self.uploads = UploadRoom(min(room_bytes, process_bytes // 8))
+        self.replies = ReplyRoom(min(room_bytes, process_bytes // 4))
         #: The calls that wait for room for their replies, oldest first.
         self.queued: dict[_Connection, bytes] = {}
         selector.register(sock, selectors.EVENT_READ, self._accept)

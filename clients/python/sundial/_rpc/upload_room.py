@@ -19,9 +19,9 @@ class UploadRoom:
     """The memory for large calls.
 
     A call in fragments does not announce its size, so calls reserve their room in steps, and can fill it before any of
-    them is complete. The oldest upload therefore needs no room. It waits only while complete calls fill the room,
-    because those end without it. The others may use more of the room the older they are, so that they can finish beside
-    a slow one.
+    them is complete. The largest upload therefore needs no room. It waits only while complete calls fill the room,
+    because those end without it. The others may use more of the room the older they are, so that they can outgrow a
+    slow one.
     """
 
     def __init__(self, limit: int) -> None:
@@ -58,9 +58,10 @@ class UploadRoom:
         """Gives the free room to the uploads that want more."""
         if not self._wanted:
             return
-        oldest, *others = self._wanted
+        largest = max(self._wanted, key=lambda one: one.reserved_bytes)
+        others = [one for one in self._wanted if one is not largest]
         if self._complete_bytes <= self._limit:
-            self._give(oldest)
+            self._give(largest)
         used = self._complete_bytes + sum(one.reserved_bytes for one in others)
         for rank, uploader in enumerate(others, start=1):
             growth = self._wanted[uploader] - uploader.reserved_bytes

@@ -25,8 +25,8 @@ export class Meters {
   leaderChanges = 0;
   droppedAuditLines = 0;
   private leader = 0;
-  /** The number of log syncs and reads that wait for the disk. */
-  private diskWaits = 0;
+  /** The number of log syncs, and of reads that wait for the disk. */
+  private readonly diskWaits = { disk: 0, diskReads: 0 };
   readonly startedMs: number;
   private readonly peerMeters = new Map<string, PeerMeter>();
   private readonly clock: Clock;
@@ -49,20 +49,16 @@ export class Meters {
   /** Marks the start of a log sync. Call the returned function when the sync ends. */
   readonly onLogSync = (): (() => void) => {
     const beganMs = this.clock.nowMs();
-    this.onDiskWait(1, beganMs);
+    this.countDiskWait("disk", 1, beganMs);
     return () => {
       const nowMs = this.clock.nowMs();
       this.logSyncs.observe(nowMs - beganMs);
-      this.onDiskWait(-1, nowMs);
+      this.countDiskWait("disk", -1, nowMs);
     };
   };
 
-  /** Marks the start (1) or the end (-1) of a wait for the disk. */
-  readonly onDiskWait = (change: number, nowMs: number = this.clock.nowMs()): void => {
-    this.diskWaits += change;
-    if (change > 0) this.timeSpent.begins("disk", nowMs);
-    else if (this.diskWaits === 0) this.timeSpent.ends("disk", nowMs);
-  };
+  /** Marks the start (1) or the end (-1) of a read's wait for the disk. */
+  readonly onDiskWait = (change: number): void => this.countDiskWait("diskReads", change, this.clock.nowMs());
 
   /** Records the current leader's id, which is 0 if no leader is known. */
   follows(leader: number): void {
@@ -78,6 +74,12 @@ export class Meters {
 
   network(network: Network): Network {
     return measuredNetwork(network, this.clock, (address) => this.peer(address));
+  }
+
+  private countDiskWait(reason: "disk" | "diskReads", change: number, nowMs: number): void {
+    this.diskWaits[reason] += change;
+    if (change > 0) this.timeSpent.begins(reason, nowMs);
+    else if (this.diskWaits[reason] === 0) this.timeSpent.ends(reason, nowMs);
   }
 
   private peer(address: string): PeerMeter {

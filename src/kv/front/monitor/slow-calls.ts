@@ -5,7 +5,7 @@ import type { Touched } from "../../protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { WAIT_CAUSES, type WaitCause } from "../../protocol/write-waits.ts";
 import type { Outcome } from "./call-counter.ts";
-import type { Reason, TimeSpent } from "./time-spent.ts";
+import type { AnyReason, Reason, TimeSpent } from "./time-spent.ts";
 
 /** A call that took long, and what it waited for. */
 export interface SlowCall {
@@ -55,10 +55,12 @@ export class SlowCalls {
     const { others, timeSpent } = this;
     this.reportedMs = nowMs;
     this.others = 0;
-    const of = (reason: Reason | WaitCause): number => timeSpent.between(reason, nowMs - ms, nowMs);
-    const spent = { disk: of("disk"), busy: of("busy"), leaderless: of("leaderless") };
-    const held =
-      PROCEDURES[name].route === "log" ? WAIT_CAUSES.map((cause) => [cause, of(cause)] as const) : [];
+    const of = (reason: AnyReason): number => timeSpent.between(reason, nowMs - ms, nowMs);
+    const isWrite = PROCEDURES[name].route === "log";
+    // A write does not wait for the reads of other calls.
+    const disk = isWrite ? of("disk") : Math.max(of("disk"), of("diskReads"));
+    const spent = { disk, busy: of("busy"), leaderless: of("leaderless") };
+    const held = isWrite ? WAIT_CAUSES.map((cause) => [cause, of(cause)] as const) : [];
     this.report({
       name,
       touched: touchedBy(name, context),

@@ -3,8 +3,8 @@ import { NOTED_WAIT_MS } from "../policy.ts";
 
 /** What can keep a call waiting at the server that was called. */
 export type Reason = "disk" | "busy" | "leaderless";
-/** The same, and what can keep only writes waiting. */
-type AnyReason = Reason | WaitCause;
+/** The same, and what can keep only reads or only writes waiting. */
+export type AnyReason = Reason | "diskReads" | WaitCause;
 
 interface Interval {
   readonly fromMs: number;
@@ -24,11 +24,11 @@ export class TimeSpent {
   private readonly since: { [Key in AnyReason]?: number | undefined } = {};
 
   /** Starts a wait that lasts until `ends`. It also counts for calls that time out before then. */
-  begins(reason: Reason, nowMs: number): void {
+  begins(reason: AnyReason, nowMs: number): void {
     this.since[reason] ??= nowMs;
   }
 
-  ends(reason: Reason, nowMs: number): void {
+  ends(reason: AnyReason, nowMs: number): void {
     const fromMs = this.since[reason];
     this.since[reason] = undefined;
     if (fromMs !== undefined) this.note(reason, fromMs, nowMs);

@@ -14,6 +14,7 @@ import {
   type WriteName,
 } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import { withCause } from "../../protocol/write-waits.ts";
 import type { GrowthGate, GrowthRefusal } from "../node/growth-gate.ts";
 import type { ServerHealth } from "../node/health/server-health.ts";
 import type { LeaseCapacity, LeaseRefusal } from "../node/lease-capacity.ts";
@@ -38,7 +39,7 @@ export type KvAnswers = Omit<KvHandlers, WriteName>;
 export interface RouteParts extends AnswerHeaderParts, MixedLimitsParts {
   readonly raft: Pick<Raft, "term" | "role">;
   readonly machine: StateMachine;
-  readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
+  readonly writes: Pick<WriteQueue, "submit" | "submitFor" | "cause">;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
@@ -240,7 +241,11 @@ function collisionWithQueue(machine: StateMachine, args: ArgsOf<WriteName>): Pro
  * Returns a message that explains why this server cannot catch up for a linearizable read. Returns undefined if there
  * is no local cause, which means that no leader has confirmed the read.
  */
-export function whyBehind({ health }: Pick<RouteParts, "health">): string | undefined {
+export function whyBehind({
+  health,
+  writes,
+}: Pick<RouteParts, "health"> & Partial<Pick<RouteParts, "writes">>): string | undefined {
+  if (writes?.cause === "disk_reads") return withCause("timed out behind earlier writes", writes.cause);
   switch (health.current.cause) {
     case "disk_full":
       return "this server cannot catch up because its disk is full; try another server";

@@ -1,5 +1,6 @@
 import type { ServerId } from "../../../raft/index.ts";
 import { statusOfReply } from "../../protocol/refusal.ts";
+import { FORMER_LEADER_GRACE_MS } from "../policy.ts";
 import { commandArgs } from "../state/command.ts";
 import { IndexQueue } from "./index-queue.ts";
 import type { Peers } from "./peers/peers.ts";
@@ -10,6 +11,8 @@ interface Forward {
   readonly number: number;
   readonly write: PendingWrite;
   readonly leader: ServerId;
+  /** For a write that must not be sent twice, the end of the wait for a former leader's response. */
+  graceEndsMs?: number;
 }
 
 export interface ForwardedWritesParts {
@@ -64,7 +67,8 @@ export class ForwardedWrites {
     if (leader === this.leader) return;
     this.leader = leader;
     for (const [, forward] of this.forwards) {
-      if (forward.leader === leader || !forward.write.exactlyOnce) continue;
+      const { exactlyOnce, procedure } = forward.write;
+      if (forward.leader === leader || !exactlyOnce || procedure.recreates === true) continue;
       this.end(forward);
       this.parts.tryAgainUncertain(forward.write);
     }
@@ -77,7 +81,10 @@ export class ForwardedWrites {
   expire(nowMs: number, leader: ServerId): void {
     for (const [, forward] of this.forwards) {
       if (forward.leader === leader) continue;
-      if (forward.write.deadlineMs <= nowMs && this.end(forward)) giveUpUncertain(forward.write);
+      const { write } = forward;
+      if (write.procedure.recreates === true) forward.graceEndsMs ??= nowMs + FORMER_LEADER_GRACE_MS;
+      const endMs = Math.min(write.deadlineMs, forward.graceEndsMs ?? write.deadlineMs);
+      if (endMs <= nowMs && this.end(forward)) giveUpUncertain(write);
     }
   }
 

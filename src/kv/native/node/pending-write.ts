@@ -59,13 +59,14 @@ export function giveUpBusy(write: PendingWrite, cause?: WaitCause): void {
   answer(write, refusalAfterWait(uncertainOr(write, KvStatus.KV_BUSY), cause));
 }
 
-/** The usual message of KV_UNAVAILABLE already says that there is no leader. */
+/** The usual message of KV_UNAVAILABLE says that there is no majority, which is true only if there is no leader. */
 export function refusalAfterWait<Status extends KvStatus>(
   status: Status,
   cause: WaitCause | undefined,
 ): ReturnType<typeof refusal<Status>> {
-  const isImplied = status === KvStatus.KV_UNAVAILABLE && cause === "leader";
-  return refusal(status, withCause(statusText(status), isImplied ? undefined : cause));
+  if (status !== KvStatus.KV_UNAVAILABLE) return refusal(status, withCause(statusText(status), cause));
+  if (cause === undefined || cause === "leader") return refusal(status);
+  return refusal(status, withCause("timed out: nothing was written", cause));
 }
 
 /** Returns the failure `status`, or KV_UNCERTAIN if an earlier attempt at the write may have been applied. */

@@ -12,7 +12,7 @@ const DISK_ADVICE: Readonly<Record<string, string>> = {
   EDQUOT: "the disk quota is exceeded; free some space",
   EEXIST: "the path exists, but has an unexpected file type",
   EISDIR: "expected a file, but found a directory",
-  EIO: "the disk reports an error; replace it, and restore this server's data",
+  EIO: "the disk reports an error; replace this server, or restore a backup if it is the only one",
   ENOENT: "not found; check whether the data directory was moved or removed while the server was running",
   ENOSPC: "the disk is full; free some space",
   EPERM: "permission denied; give this process's user read and write access",

@@ -56,6 +56,7 @@ test("disk_reads: an earlier write waits for an old value, and the timeout says 
     "writes wait for old values that earlier writes read from the disk",
     String(error),
   );
+  assert.not.match(String(error), "no majority");
   assert.equal([...leader.waitedMs.keys()], ["disk_reads"]);
 });
 

@@ -110,6 +110,7 @@ export class KvServiceBench {
       machine: this.machine,
       membership: new Membership({ ...MEMBERS[0]!, cluster: CLUSTER }, CLUSTER, () => Promise.resolve()),
       writes: {
+        cause: undefined,
         submit: () => Promise.reject(new Error("no test waits for a lock")),
         submitFor: (reply, { proc }, argBytes, exactlyOnce) => {
           this.submitted.push({ proc, exactlyOnce, argBytes });
