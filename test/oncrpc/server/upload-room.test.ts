@@ -3,8 +3,9 @@ import { Duplex } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { duplexStream, RpcServer } from "../../../src/oncrpc/index.ts";
+import { varOpaqueCodec } from "../../../src/xdr/index.ts";
 import { echoCall } from "../../support/echo-messages.ts";
-import { echoService } from "../../support/echo-service.ts";
+import { ECHO, echoService } from "../../support/echo-service.ts";
 import { record } from "../../support/raw-peer.ts";
 import { turns, until } from "../../support/until.ts";
 
@@ -116,10 +117,12 @@ test("a stalled upload does not delay other large calls", async () => {
 
 test("a burst that fills the room finishes beside an older upload that is slow", async () => {
   let served = 0;
-  const service = echoService(() => {
+  const handler = () => {
     served += 1;
     return new Uint8Array(0);
-  });
+  };
+  const procedure = { ...ECHO, args: varOpaqueCodec() };
+  const service = { ...echoService(), procedures: new Map([[ECHO.proc, { procedure, handler }]]) };
   const limits = { recordLimitBytes: 6 << 20, unfinishedLimitBytes: 14 << 20 };
   const server = new RpcServer({ services: [service], oneCallAtATime: true, limits });
   const slow = upload(server, call(1).subarray(0, CALL_BYTES / 2));

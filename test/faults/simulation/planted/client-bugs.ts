@@ -53,8 +53,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 27: a write whose time is over is told to have failed, though it is in the log",
     file: "src/kv/native/node/pending-write.ts",
-    find: "  write.uncertain = true;\n  giveUp(write);",
-    replace: "  giveUp(write);",
+    find: "  write.uncertain = true;\n  giveUp(write, cause);",
+    replace: "  giveUp(write, cause);",
   },
   {
     name: "a write is told what became of the entry that took its place",
