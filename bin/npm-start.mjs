@@ -2,9 +2,9 @@
 import { hasBuild, isClone, warnOfOldBuild } from "./require-build.mjs";
 
 if (isClone) {
-  const { buildIfNeeded, hasTools } = await import("../tools/build/build.mjs");
+  const { buildIfNeeded, canRebuild } = await import("../tools/build/build.mjs");
   const { isBuildCurrent } = await import("../tools/build/stamp.mjs");
-  if (hasTools() || !hasBuild()) buildIfNeeded();
+  if (canRebuild() || !hasBuild()) buildIfNeeded();
   else if (!isBuildCurrent()) warnOfOldBuild();
 }
 await import("../dist/cli/npm-start.js");

@@ -1,5 +1,6 @@
 /** The files in this folder are plain JavaScript, because they also run when the development dependencies are missing. */
 import { spawnSync } from "node:child_process";
+import { accessSync, constants } from "node:fs";
 import { isBuildCurrent, withStamp } from "./stamp.mjs";
 
 const STEPS = "tsc -p tsconfig.build.json && tsx tools/bundle.ts";
@@ -12,6 +13,19 @@ export function hasTools() {
   try {
     for (const name of ["tsx", "typescript"]) import.meta.resolve(`${name}/package.json`);
     return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Whether this user can replace the existing build. A service's user often cannot.
+ * @returns {boolean}
+ */
+export function canRebuild() {
+  try {
+    accessSync("dist", constants.W_OK);
+    return hasTools();
   } catch {
     return false;
   }

@@ -1,10 +1,22 @@
 /** When a clone is built, and what an unbuilt clone prints. Two short scripts stand in for the compiler and the bundler. */
-import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MANIFEST } from "../../../tools/manifest.ts";
 import { type Outcome, ROOT, run } from "../../support/child-programs.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { asUser, lackOfOtherUser, SOMEBODY_ELSE } from "../../support/other-user.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 const ADVICE = /^[^\n]*; run "npm ci --include=dev" in the clone\n$/;
@@ -137,6 +149,27 @@ test("without the build tools, npm start runs a current build silently, and an o
   assert.is(stdout, "first\n");
   assert.match(stderr, 'out of date; run "npm ci --include=dev"');
 });
+
+testThatNeeds(
+  lackOfOtherUser(),
+  "a user who cannot write the clone gets the old build with a warning",
+  async () => {
+    const clone = await cloneWithPrograms();
+    await clone.run(START);
+    clone.write("src/a.ts", "second");
+    // The other user cannot enter the scratch directory.
+    const copy = mkdtempSync("/tmp/sundial-clone-");
+    try {
+      cpSync(clone.root, copy, { recursive: true });
+      chmodSync(copy, 0o755);
+      const { stdout, stderr } = await run(asUser(SOMEBODY_ELSE, START), { cwd: copy });
+      assert.is(stdout, "first\n", stderr);
+      assert.match(stderr, "out of date");
+    } finally {
+      rmSync(copy, { recursive: true });
+    }
+  },
+);
 
 test("a link to the root's launcher works, and the launcher notices a new release", async () => {
   const clone = await cloneWithPrograms();
