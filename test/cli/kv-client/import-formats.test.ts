@@ -67,6 +67,22 @@ for (const [what, text, options, stale] of [
       assert.match(String(await contents(server.kv)), /^app\/name=[^,]*$/);
     }));
 
+const REGISTRIES = "name: shop\nregistries:\n  //npm.example:\n    auth: true\n";
+
+for (const [what, text, option, keys, exitCode] of [
+  ["a name that the section shared with the file", SECTIONS, "--prefix=app/", ["app/name"], 0],
+  ["a file that was imported both ways", SECTIONS, "--prefix=app/", ["app/name", "app/app/name"], 2],
+  ["a key beside a map with a name like a comment", REGISTRIES, "--add-prefix=app/", [], 0],
+  ["a key inside that map", REGISTRIES, "--add-prefix=app/", ["app/registries/old"], 2],
+] as const)
+  test(`--delete-others exits with ${exitCode} for ${what}`, () =>
+    withLocalServer(async (server) => {
+      for (const key of ["app/db/url", ...keys]) await server.kv.put(key, "old");
+      const args = ["import", "--format=yaml", fileWith(text), option, "--delete-others"];
+      assert.is((await runKvClient(server, args)).exitCode, exitCode);
+      assert.is((await contents(server.kv)).includes("app/db/url=old"), exitCode !== 0);
+    }));
+
 test("a doubtful configuration file writes and deletes nothing", () =>
   withLocalServer(async (server) => {
     await server.kv.put("app/kept", "old");

@@ -33,7 +33,12 @@ import { parseData, quoteData } from "../data-text.ts";
 import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { ImportInput, type Selection } from "../import-export/import-input.ts";
 import { type ImportSource, openSource } from "../import-export/import-source.ts";
-import { misreadingOf, type ReadInput, rejectMisreading } from "../import-export/misreading.ts";
+import {
+  MisreadingCheck,
+  type ReadInput,
+  rejectMisreading,
+  type StoreScan,
+} from "../import-export/misreading.ts";
 import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
@@ -358,10 +363,12 @@ async function* planDeletions(
   read: ReadInput,
   ranges: readonly KeySpan[],
 ): AsyncGenerator<number> {
-  for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
+  const scan: StoreScan = () => pagesOfRanges(reader, ranges, {});
+  const misreading = new MisreadingCheck(read, scan);
+  for await (const { entries } of scan()) {
     for (const entry of entries) {
       if (read.input.provesAbsent(entry, plan.skipped))
-        plan.delete(entry, WRITTEN_SINCE_START, misreadingOf(read, entry.key));
+        plan.delete(entry, WRITTEN_SINCE_START, await misreading.reasonFor(entry.key));
     }
     yield entries.length;
   }

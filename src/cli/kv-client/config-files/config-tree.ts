@@ -30,6 +30,8 @@ export interface ConfigEntry {
   readonly name: string;
   readonly line: number;
   readonly value: ConfigNode;
+  /** Whether text that was probably meant as a comment has become part of the name. */
+  readonly hasCommentInName?: boolean;
 }
 
 export function emptyMap(line: number): ConfigMap {

@@ -14,9 +14,25 @@ interface Places {
  * `--strict` accepts it. A warning contains no value, because the file often holds passwords.
  */
 export class ConfigWarnings {
-  /** Whether text that was probably meant as a comment has become part of a key's name. */
-  hasCommentInName = false;
+  /** The key prefixes of the maps in which a comment has become part of a name. */
+  private readonly commentedMaps = new Set<string>();
   private readonly problems = new Map<string, Places>();
+
+  /** @param prefix  the start of the map's keys, which is empty or ends with a slash */
+  addCommentedMap(prefix: string): void {
+    this.commentedMaps.add(prefix);
+  }
+
+  /** Whether a comment may have changed the name of this key, or of a map that contains it. */
+  mayCommentHide(key: Buffer): boolean {
+    if (this.commentedMaps.size === 0) return false;
+    let prefix = "";
+    for (const name of key.toString().split("/")) {
+      if (this.commentedMaps.has(prefix)) return true;
+      prefix += `${name}/`;
+    }
+    return false;
+  }
 
   add(problem: string, line: number, key?: string): void {
     const places = this.problems.get(problem) ?? { firstLine: line, listed: [], hasMore: false };

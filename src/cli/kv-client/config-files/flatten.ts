@@ -32,8 +32,9 @@ class Flattener {
   }
 
   *pairsIn(map: ConfigMap, prefix: string, depth: number): Generator<ConfigPair, void> {
-    for (const { name, line, value } of map.entries.values()) {
+    for (const { name, line, value, hasCommentInName } of map.entries.values()) {
       this.countValue(depth, line);
+      if (hasCommentInName) this.warnings.addCommentedMap(prefix);
       const key = prefix + name;
       if (value.kind === "map" && value.entries.size > 0) {
         yield* this.pairsIn(value, `${key}/`, depth + 1);

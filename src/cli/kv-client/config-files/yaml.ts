@@ -149,8 +149,6 @@ class Converter {
   private readonly comment: RegExp;
   private readonly budget = new SizeBudget();
   private readonly anchors = new Map<string, ConfigNode>();
-  /** The number of lists around the current node. A list is one value, so the names in it are no keys. */
-  private listDepth = 0;
 
   constructor(lines: LineCounter, warnings: ConfigWarnings, comment: RegExp) {
     this.lines = lines;
@@ -182,10 +180,7 @@ class Converter {
   }
 
   private listOf(node: YAMLSeq.Parsed, line: number): ConfigNode {
-    this.listDepth += 1;
-    const items = node.items.map((item) => this.convert(item, line));
-    this.listDepth -= 1;
-    return { kind: "list", line, items };
+    return { kind: "list", line, items: node.items.map((item) => this.convert(item, line)) };
   }
 
   private anchored(name: string, line: number): ConfigNode {
@@ -203,7 +198,9 @@ class Converter {
     for (const { key, value } of items) {
       const { line } = this.lines.linePos(key.range[0]);
       const name = this.nameOf(key, line);
-      const entry = { name, line, value: this.convert(value, line) };
+      const hasCommentInName = this.hasComment(key);
+      if (hasCommentInName) this.warnings.add(NOT_A_COMMENT, line);
+      const entry = { name, line, value: this.convert(value, line), hasCommentInName };
       addEntry(map, entry);
       if (name === MERGE_KEY && isScalar(key) && key.type === "PLAIN") merge = entry;
     }
@@ -211,18 +208,15 @@ class Converter {
     return map;
   }
 
+  private hasComment(key: ParsedNode): boolean {
+    if (!isScalar(key) || key.type !== "PLAIN") return false;
+    return key.source.startsWith("//") || this.comment.test(key.source);
+  }
+
   private nameOf(key: ParsedNode, line: number): string {
     const converted = this.convert(key, line);
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
-    if (
-      isScalar(key) &&
-      key.type === "PLAIN" &&
-      (key.source.startsWith("//") || this.comment.test(key.source))
-    ) {
-      this.warnings.add(NOT_A_COMMENT, line);
-      this.warnings.hasCommentInName ||= this.listDepth === 0;
-    }
     if (isScalar(key)) return key.source;
     if ("text" in converted && converted.kind !== "null") return converted.text;
     throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");

@@ -195,11 +195,20 @@ export class ImportInput {
     }
   }
 
-  /** Whether a key of the store is `--prefix` followed by a key that `--prefix` has skipped, as `--add-prefix` would write it. */
-  hasSkippedKeyBehindPrefix(key: Buffer): boolean {
+  /** Whether the input has this key of the store. */
+  has(key: Buffer): boolean {
+    return this.keys.has(this.inputKeyOf(key));
+  }
+
+  /**
+   * If a key of the store is `--prefix` followed by a key of the input, as `--add-prefix` would write it, returns whether
+   * `--prefix` selects or skips that key of the input.
+   */
+  keyBehindPrefix(key: Buffer): "selected" | "skipped" | undefined {
     const { prefix, rename } = this.selection;
     const rest = key.subarray(prefix.length);
-    return rename.to.length === 0 && !startsWith(rest, prefix) && this.keys.has(this.inputKeyOf(rest));
+    if (rename.to.length > 0 || !this.has(rest)) return undefined;
+    return startsWith(rest, prefix) ? "selected" : "skipped";
   }
 
   isBelowEmptyDirectory(key: Buffer): boolean {
@@ -226,7 +235,7 @@ export class ImportInput {
   }
 
   /** Returns the name that a key of the store has in the input. */
-  private inputKeyOf(key: Buffer): Buffer {
+  inputKeyOf(key: Buffer): Buffer {
     const { rename } = this.selection;
     return withPrefixChanged(key, { from: rename.to, to: rename.from });
   }

@@ -1,4 +1,5 @@
 /** The check before `import --delete-others` deletes a key: its absence must not come from a misread input. */
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { rejection } from "../bulk/doubts.ts";
 import type { SkippedKeys, SkipReason } from "../bulk/skipped-keys.ts";
 import type { ConfigWarnings } from "../config-files/config-warnings.ts";
@@ -34,14 +35,44 @@ export interface ReadInput {
   readonly assumeComplete: boolean;
 }
 
-/** Returns the reason why a key may only seem to be absent from the input, or undefined if there is none. */
-export function misreadingOf(
-  { input, configWarnings, assumeComplete }: ReadInput,
-  key: Buffer,
-): SkipReason | undefined {
-  if (configWarnings.hasCommentInName) return COMMENT_IN_NAME;
-  if (input.hasSkippedKeyBehindPrefix(key)) return PREFIX_AS_FILTER;
-  return !assumeComplete && input.isBelowEmptyDirectory(key) ? BELOW_EMPTY_DIRECTORY : undefined;
+/** Reads the keys of the store that the import may delete, from the start. */
+export type StoreScan = () => AsyncIterable<{ readonly entries: readonly KvEntry[] }>;
+
+export class MisreadingCheck {
+  private readonly read: ReadInput;
+  private readonly scan: StoreScan;
+  private hasOnlySection: boolean | undefined;
+
+  constructor(read: ReadInput, scan: StoreScan) {
+    this.read = read;
+    this.scan = scan;
+  }
+
+  /** Returns the reason why a key may only seem to be absent from the input, or undefined if there is none. */
+  async reasonFor(key: Buffer): Promise<SkipReason | undefined> {
+    const { input, configWarnings, assumeComplete } = this.read;
+    if (configWarnings.mayCommentHide(input.inputKeyOf(key))) return COMMENT_IN_NAME;
+    if (input.keyBehindPrefix(key) === "skipped") {
+      this.hasOnlySection ??= await this.storeHasOnlySection();
+      if (!this.hasOnlySection) return PREFIX_AS_FILTER;
+    }
+    return !assumeComplete && input.isBelowEmptyDirectory(key) ? BELOW_EMPTY_DIRECTORY : undefined;
+  }
+
+  /**
+   * Whether earlier imports have selected the same section. The store then has keys of the section under their own names,
+   * and none behind a second prefix. A name that also occurs outside the section is then a coincidence.
+   */
+  private async storeHasOnlySection(): Promise<boolean> {
+    const { input } = this.read;
+    let hasSection = false;
+    for await (const { entries } of this.scan())
+      for (const { key } of entries) {
+        if (input.has(key)) hasSection = true;
+        else if (input.keyBehindPrefix(key) === "selected") return false;
+      }
+    return hasSection;
+  }
 }
 
 /** @throws CommandFailure USAGE if a plan's warnings include a misreading */
