@@ -1,4 +1,5 @@
 import type { MemoryLimit } from "../../../base/memory-limit.ts";
+import type { ProcessAccount } from "../../front/process-account.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { MemoryPlan } from "../../platform/memory-plan.ts";
 import { BACKLOG_COPIES } from "../policy.ts";
@@ -33,6 +34,15 @@ export function memoryLimits(totalBytes: number): MemoryLimits {
 export function defaultKeyBytes({ ownBytes }: Pick<MemoryLimit, "ownBytes">, plan: MemoryPlan): number {
   const usableBytes = Math.max(plan.totalBytes / 2, plan.commonBytes);
   return Math.min(ownBytes / 2, usableBytes, ARENA_LIMIT_BYTES);
+}
+
+/** Returns a function that returns `defaultKeyBytes` as of the account's last check. Every put asks for it. */
+export function followDefaultKeyBytes(account: ProcessAccount): () => number {
+  let bytes = defaultKeyBytes(account.limit, account.plan);
+  account.onCheck(() => {
+    bytes = defaultKeyBytes(account.limit, account.plan);
+  });
+  return () => bytes;
 }
 
 /**

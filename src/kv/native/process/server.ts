@@ -50,7 +50,7 @@ import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
 import { Member, type MemberOptions } from "./member.ts";
-import { chargeStore, defaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
+import { chargeStore, followDefaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -73,6 +73,7 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
 /** A server: its data directory, its port, and its part in a cluster once there is one. */
 export class KvServer {
   readonly port: ClientPort;
+  private readonly defaultKeyBytes: () => number;
   private readonly options: KvServerOptions;
   private readonly news: LeaderNews;
   private readonly watchdog: DiskWatchdog;
@@ -129,6 +130,7 @@ export class KvServer {
         ],
       },
     );
+    this.defaultKeyBytes = followDefaultKeyBytes(this.port.memory);
   }
 
   /** Hands leadership over, answers the calls in flight, brings everything to disk and ends. */
@@ -164,10 +166,7 @@ export class KvServer {
     await this.open({ ...this.options, id, isAdded: true, acceptLoss: false }, async () => {});
   }
 
-  private readonly keyMemoryBytes = (): number => {
-    const { limit, plan } = this.port.memory;
-    return this.options.keyMemoryBytes ?? defaultKeyBytes(limit, plan);
-  };
+  private readonly keyMemoryBytes = (): number => this.options.keyMemoryBytes ?? this.defaultKeyBytes();
 
   private serve(kv: KvHandlers): void {
     const holdings = dataHoldings(

@@ -42,9 +42,12 @@ export class ChangeChains {
   /** Appends a revision, and returns the new chain. */
   push(chain: number, revision: number): number {
     const block = this.withRoom(chain);
-    const count = this.countOf(block);
-    this.arena.numbers[chunkOf(block)]![unitOf(block) + 1 + count] = revision;
-    this.setSize(block, this.capacityOf(block), count + 1);
+    const chunk = chunkOf(block);
+    const unit = unitOf(block);
+    const words = this.arena.words[chunk]!;
+    const size = words[unit * 2 + 1]!;
+    this.arena.numbers[chunk]![unit + 1 + (size & 0xffff)] = revision;
+    words[unit * 2 + 1] = size + 1;
     return block;
   }
 
@@ -135,8 +138,9 @@ export class ChangeChains {
   /** Returns the chain with room for another revision in its newest block. */
   private withRoom(chain: number): number {
     if (chain === 0) return this.newBlock(0, 1);
-    const count = this.countOf(chain);
-    if (count < this.capacityOf(chain)) return chain;
+    const size = this.arena.words[chunkOf(chain)]![unitOf(chain) * 2 + 1]!;
+    const count = size & 0xffff;
+    if (count < size >>> 16) return chain;
     if (count >= CAPACITY_MAX) return this.newBlock(chain, CAPACITY_MAX);
     const capacity = capacityFor(count + 1);
     const block = this.arena.copyTo(this.arena, chain, 1 + count, 1 + capacity);
