@@ -101,6 +101,8 @@ export class KvLeases {
     delivery: Delivery = this.core.delivery(KV_LEASE_GRANT, {}),
   ): Promise<string> {
     const { core } = this;
+    // A caller's own bytes need the same top bit as those of `newLeaseId`.
+    lease[0]! &= 0x7f;
     const abandoned: Uint8Array[] = [];
     delivery.onUncertainRetry = () => {
       abandoned.push(Buffer.from(lease));
