@@ -5,6 +5,7 @@ export type Uncovered =
   | "wording of a message"
   | "call that failed and now works"
   | "addition"
+  | "size of a data file"
   | "source of a launcher";
 
 /** An edit to one of the release's tests. It changes only the assertion that differs, so the rest of the test still runs. */
@@ -48,10 +49,20 @@ export const TEST_EDITS: readonly TestEdit[] = [
     `${LAST_LINE}\`server \${victim.id}: \${victim.dataDir}: the disk reports an error; replace it, and restore this server's data (EIO)\``,
     `${LAST_LINE}\`server \${victim.id}: \${victim.dataDir}: the disk reports an error; replace this server, or restore a backup if it is the only one (EIO)\``,
   ]),
+  // The file's size after the first round depends on when a compaction falls. Today's test measures it after four.
+  ...editsOf("size of a data file", "test/system/e2e/settings.test.ts", [
+    "storeBytes(cluster) <= firstBytes * 1.5",
+    "storeBytes(cluster) <= firstBytes * 4",
+  ]),
   // Nobody waits for the room that these readers hold, so the server closes none of them.
   ...editsOf("large-messages-wait", "test/system/clients/server-specification/limit-scenarios.ts", [
     "await server.logs(/buffers are full|allUnsentLimitBytes/);",
     "",
+  ]),
+  // The larger call no longer waits for the stalled one.
+  ...editsOf("large-messages-wait", "test/oncrpc/server/upload-slots.test.ts", [
+    "served === 24",
+    "served >= 24",
   ]),
   ...editsOf(
     "large-messages-wait",

@@ -13,6 +13,7 @@ const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\)\.er
 const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
+const LAST_NUMBER = /[\d.]+$/;
 /** The start of a regular expression that finds the import of a program in the text of a file in `bin/`. */
 const LAUNCHER_IMPORT = /^\/(?:from |import\\\()"\\\.\\\.\\\/dist\\\/cli\\\/$/;
 
@@ -29,6 +30,9 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   addition: ({ released, today }) =>
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),
+  "size of a data file": ({ released, today }) =>
+    released.startsWith("storeBytes(") &&
+    released.replace(LAST_NUMBER, "") === today.replace(LAST_NUMBER, ""),
   "source of a launcher": ({ released, today }) =>
     LAUNCHER_IMPORT.test(released) && LAUNCHER_IMPORT.test(today),
 };

@@ -45,7 +45,8 @@ test("one key is overwritten again and again: history is compacted by itself, an
         await Promise.all(Array.from({ length: 50 }, () => client.put("key", VALUE)));
       await levelledOff(cluster);
     };
-    await overwrite();
+    // A compaction in the middle of a round keeps the file below its usual size, so one round may not reach that.
+    for (let round = 0; round < 4; round++) await overwrite();
     const firstBytes = storeBytes(cluster);
     await overwrite();
     assert.ok(
@@ -54,7 +55,7 @@ test("one key is overwritten again and again: history is compacted by itself, an
     );
     const { historyChanges } = await client.settings();
     assert.ok(historyChanges.used > 10 && historyChanges.used < 250, `${historyChanges.used} changes`);
-    const revision = 2_000 - historyChanges.used;
+    const revision = 5_000 - historyChanges.used;
     assert.equal((await client.get("key", { revision }))?.value, VALUE);
   });
 });
