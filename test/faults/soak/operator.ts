@@ -1,6 +1,7 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { KvStanding } from "../../../src/kv/gen/kv.ts";
 import type { KvClient } from "../../../src/kv/index.ts";
 import { KV_SERVER } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -88,12 +89,8 @@ export class Operator {
   }
 
   /** Waits until `kv_client status --check` finds no problem. */
-  async checkStatus(patienceMs?: number): Promise<void> {
-    await eventually(
-      "kv_client status --check succeeds",
-      () => this.kvClient("status", "--check"),
-      patienceMs,
-    );
+  async checkStatus(): Promise<void> {
+    await eventually("kv_client status --check succeeds", () => this.kvClient("status", "--check"));
   }
 
   private async takeStepsUntil(endMs: number, stepMs: number): Promise<void> {
@@ -144,7 +141,7 @@ export class Operator {
 
   /** Follows "Replacing a failed server" in docs/operations/cluster.md, for a server that has lost its disk. */
   private async replaceMember(): Promise<void> {
-    const { cluster, seats, steady, certificates, waits } = this.parts;
+    const { cluster, seats, steady, kv, certificates, waits } = this.parts;
     const lost = cluster.servers.at(-1)!;
     await waits.planned(async () => {
       await this.makeLeader(steady);
@@ -157,7 +154,12 @@ export class Operator {
     cluster.outsiders.push(successor);
     cluster.succeed(lost, successor);
     successor.start();
-    await this.checkStatus(CATCH_UP_MS);
+    const isVoter = async (): Promise<boolean> => {
+      const { members } = await kv.cluster.members();
+      return members.find(({ server }) => server === successor.id)?.standing === KvStanding.KV_VOTER;
+    };
+    await eventually(`server ${successor.id} is a voter`, isVoter, CATCH_UP_MS);
+    await this.checkStatus();
     this.count("replacement of a member");
   }
 
