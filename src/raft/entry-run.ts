@@ -25,6 +25,8 @@ export class EntryRun implements Iterable<Entry> {
   readonly length: number;
   /** The buffer that contains the encoded entries. It may have other data before and after them. */
   readonly bytes: Uint8Array;
+  /** A view of `bytes`, which slices share. Each server reads an entry's header several times. */
+  private readonly numbers: DataView;
   private readonly starts: readonly number[];
   /** The log index of the entry at offset `starts[0]`. Slices share the `starts` array. */
   private readonly base: LogIndex;
@@ -34,12 +36,14 @@ export class EntryRun implements Iterable<Entry> {
     base: LogIndex,
     bytes: Uint8Array,
     starts: readonly number[],
+    numbers: DataView = numbersOf(bytes),
     firstIndex: LogIndex = base,
     lastIndex: LogIndex = base + starts.length - 2,
   ) {
     this.firstIndex = firstIndex;
     this.length = lastIndex - firstIndex + 1;
     this.bytes = bytes;
+    this.numbers = numbers;
     this.starts = starts;
     this.base = base;
   }
@@ -48,11 +52,12 @@ export class EntryRun implements Iterable<Entry> {
   static of(entries: readonly Entry[]): EntryRun {
     const firstIndex = entries[0]?.index ?? 1;
     const bytes = new Uint8Array(entries.reduce((sum, { data }) => sum + encodedSize(data), 0));
+    const numbers = numbersOf(bytes);
     const starts = [0];
     for (const [at, { index, term, kind, data }] of entries.entries()) {
       if (index !== firstIndex + at)
         throw new RangeError(`entry ${index} found where ${firstIndex + at} was expected`);
-      starts.push(writeEntry(bytes, starts[at]!, term, kind, data));
+      starts.push(writeEntry(bytes, numbers, starts[at]!, term, kind, data));
     }
     return new EntryRun(firstIndex, bytes, starts);
   }
@@ -73,7 +78,7 @@ export class EntryRun implements Iterable<Entry> {
       for (let index = run.firstIndex; index <= run.lastIndex; index++)
         starts.push(run.startOf(index + 1) + shift);
     }
-    return new EntryRun(first.firstIndex, bytes, starts);
+    return new EntryRun(first.firstIndex, bytes, starts, isInPlace ? first.numbers : numbersOf(bytes));
   }
 
   get lastIndex(): LogIndex {
@@ -99,18 +104,18 @@ export class EntryRun implements Iterable<Entry> {
 
   termAt(index: LogIndex): Term {
     const at = this.startOf(index);
-    const high = wordAt(this.bytes, at);
-    const low = wordAt(this.bytes, at + 4) >>> 0;
+    const high = this.numbers.getInt32(at);
+    const low = this.numbers.getUint32(at + 4);
     return high === 0 ? low : high * TWO_32 + low;
   }
 
   kindAt(index: LogIndex): EntryKind {
-    return wordAt(this.bytes, this.startOf(index) + KIND_AT) as EntryKind;
+    return this.numbers.getInt32(this.startOf(index) + KIND_AT) as EntryKind;
   }
 
   /** Bytes of data in an entry. They begin `ENTRY_FIXED_BYTES` after its start. */
   sizeAt(index: LogIndex): number {
-    return wordAt(this.bytes, this.startOf(index) + SIZE_AT);
+    return this.numbers.getInt32(this.startOf(index) + SIZE_AT);
   }
 
   /** Returns an entry's data, without copying it. */
@@ -128,7 +133,8 @@ export class EntryRun implements Iterable<Entry> {
     if (from <= this.firstIndex && to >= this.lastIndex) return this;
     const first = Math.max(from, this.firstIndex);
     const last = Math.min(to, this.lastIndex);
-    return last < first ? EntryRun.NONE : new EntryRun(this.base, this.bytes, this.starts, first, last);
+    if (last < first) return EntryRun.NONE;
+    return new EntryRun(this.base, this.bytes, this.starts, this.numbers, first, last);
   }
 
   *[Symbol.iterator](): Iterator<Entry> {
@@ -153,6 +159,7 @@ const SLAB_BYTES_MAX = 1 << 18;
 /** Encodes new entries. Consecutive batches are adjacent in one buffer, so that `EntryRun.join` seldom has to copy. */
 export class EntryEncoder {
   private slab = new Uint8Array(0);
+  private numbers = numbersOf(this.slab);
   private used = 0;
 
   encode(firstIndex: LogIndex, term: Term, kind: EntryKind, payloads: readonly Uint8Array[]): EntryRun {
@@ -160,14 +167,15 @@ export class EntryEncoder {
     for (const data of payloads) needed += encodedSize(data);
     if (this.used + needed > this.slab.length) {
       this.slab = new Uint8Array(Math.max(needed, Math.min(SLAB_BYTES_MAX, 2 * this.slab.length)));
+      this.numbers = numbersOf(this.slab);
       this.used = 0;
     }
     const starts = [this.used];
     for (const data of payloads) {
-      this.used = writeEntry(this.slab, this.used, term, kind, data);
+      this.used = writeEntry(this.slab, this.numbers, this.used, term, kind, data);
       starts.push(this.used);
     }
-    return new EntryRun(firstIndex, this.slab, starts);
+    return new EntryRun(firstIndex, this.slab, starts, this.numbers);
   }
 }
 
@@ -177,22 +185,22 @@ export function encodedSize(data: Uint8Array): number {
 }
 
 /** Encodes an entry at offset `at`, and returns its end. The buffer must be zeroed, because padding is not written. */
-function writeEntry(bytes: Uint8Array, at: number, term: Term, kind: EntryKind, data: Uint8Array): number {
-  setWord(bytes, at, Math.floor(term / TWO_32));
-  setWord(bytes, at + 4, term);
-  setWord(bytes, at + KIND_AT, kind);
-  setWord(bytes, at + SIZE_AT, data.length);
+function writeEntry(
+  bytes: Uint8Array,
+  numbers: DataView,
+  at: number,
+  term: Term,
+  kind: EntryKind,
+  data: Uint8Array,
+): number {
+  numbers.setUint32(at, Math.floor(term / TWO_32));
+  numbers.setUint32(at + 4, term);
+  numbers.setUint32(at + KIND_AT, kind);
+  numbers.setUint32(at + SIZE_AT, data.length);
   bytes.set(data, at + ENTRY_FIXED_BYTES);
   return at + encodedSize(data);
 }
 
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
-}
-
-function setWord(bytes: Uint8Array, at: number, word: number): void {
-  bytes[at] = word >>> 24;
-  bytes[at + 1] = word >>> 16;
-  bytes[at + 2] = word >>> 8;
-  bytes[at + 3] = word;
+function numbersOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
