@@ -11,7 +11,7 @@ import type { Pair } from "../../protocol/model/pairs.ts";
 import { copyOf } from "../../record-format/byte-views.ts";
 import { type Change, changeCodec } from "../../record-format/change-codec.ts";
 import { LEAP_MIN, mayBeLeap } from "../../record-format/leap.ts";
-import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "../../record-format/record-codec.ts";
+import { CHECKSUM_BYTES, decodeBody } from "../../record-format/record-codec.ts";
 import { COLD_BATCH_RECORDS } from "../policy.ts";
 import { lastRevisionUpTo, pairOf } from "./change.ts";
 import type { ColdReads, ExpectedRecords } from "./cold/cold-reads.ts";
@@ -19,7 +19,7 @@ import { StoreDamagedError } from "./format/errors.ts";
 import { copyPair, writePair } from "./format/wire-pair.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecordCache } from "./record-cache.ts";
-import { recordOrDamaged } from "./recover-store.ts";
+import { recordOrDamaged, requireRecord } from "./recover-store.ts";
 
 /** Metadata reads verify the checksum of records up to this size, which fit in the page that is read anyway. */
 const CHECKED_BYTES_MAX = 4096;
@@ -190,8 +190,7 @@ export class ChangeReader {
   /** Verifies a record and offers it to the cache, unless it has never left memory. */
   private verified(item: Uint8Array, revision: number): Uint8Array {
     if (revision >= this.firstInMemory) return item;
-    // If the checksum or revision is wrong, decode the record, which throws an error that describes the damage.
-    if (!(isWhole(item) && revisionOf(item) === revision)) recordOrDamaged(item, this.path, revision);
+    requireRecord(item, this.path, revision);
     this.cache.offer(revision, item);
     return item;
   }

@@ -3,7 +3,7 @@ import type { Codec } from "../../../xdr/index.ts";
 import { type StoreHistory, type StoreOrigin, storeStateItemCodec } from "../../gen/store.ts";
 import { type Change, changeCodec } from "../../record-format/change-codec.ts";
 import { RecordChain, WHOLE_HISTORY } from "../../record-format/record-chain.ts";
-import { checksumOf, SealError, unseal } from "../../record-format/record-codec.ts";
+import { checksumOf, isWhole, revisionOf, SealError, unseal } from "../../record-format/record-codec.ts";
 import { StoreHash } from "../../record-format/store-hash.ts";
 import { stateAfter } from "./change.ts";
 import { StoreDamagedError, StoreTooLargeError } from "./format/errors.ts";
@@ -218,6 +218,15 @@ export function recordOrDamaged(item: Uint8Array, path: string, revision: number
     revision,
     `the record of revision ${record.recordRevision} is in its place`,
   );
+}
+
+/**
+ * Verifies a record's checksum and revision, which is much faster than decoding it.
+ * @throws StoreDamagedError
+ */
+export function requireRecord(item: Uint8Array, path: string, revision: number): void {
+  // Decoding throws the error that describes the damage.
+  if (!(isWhole(item) && revisionOf(item) === revision)) recordOrDamaged(item, path, revision);
 }
 
 /**

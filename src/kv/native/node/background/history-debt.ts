@@ -54,9 +54,14 @@ export class HistoryDebt {
     return REMOVAL_TIME_SHARE_MIN + urgency * (1 - REMOVAL_TIME_SHARE_MIN);
   }
 
+  /** Whether the removal had work at the last `update`. */
+  get hasWork(): boolean {
+    return this.startBytes !== Number.POSITIVE_INFINITY;
+  }
+
   /** Whether the removal has work, and should do it without rests. */
   get needsFullSpeed(): boolean {
-    return Number.isFinite(this.startBytes) && this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
+    return this.hasWork && this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
   }
 
   /** How many more bytes writers may add now. They must wait while it is not positive. */
@@ -67,7 +72,7 @@ export class HistoryDebt {
   /** Call whenever the store may have changed. */
   update(hasWork: boolean): void {
     if (!hasWork) this.startBytes = Number.POSITIVE_INFINITY;
-    else if (!Number.isFinite(this.startBytes)) this.startBytes = this.parts.store.historyBytes;
+    else if (!this.hasWork) this.startBytes = this.parts.store.historyBytes;
   }
 
   /** Sets the room of writers until the next step of the removal has ended. */

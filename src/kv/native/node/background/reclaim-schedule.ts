@@ -93,9 +93,9 @@ export class ReclaimSchedule {
     this.debt.update(this.hasWork);
   }
 
-  /** Starts cleaning or shrinking if either is due. Must not be called during cleaning or a checkpoint. */
+  /** Starts cleaning or shrinking if either is due. Call it after `updateDebt`, but not during cleaning or a checkpoint. */
   poll(): void {
-    if (this.hasWork && this.isIdle) {
+    if (this.debt.hasWork && this.isIdle) {
       this.cleaning = this.clean().finally(() => {
         this.cleaning = null;
       });

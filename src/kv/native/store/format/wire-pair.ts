@@ -7,6 +7,11 @@ const CREATE_REVISION_AT = REVISION_AT + 8;
 const KEY_VERSION_AT = CREATE_REVISION_AT + 8;
 const KEY_AT = KEY_VERSION_AT + 8;
 
+/** Returns the key of a verified record, as a view. */
+export function keyOfRecord(item: Uint8Array): Uint8Array {
+  return viewOfPart(item, KEY_AT + 4, KEY_AT + 4 + wordAt(item, KEY_AT));
+}
+
 /**
  * Writes a verified record as a kv_pair. It needs no decoding, because both formats encode the key and value alike.
  * @returns the combined size of the key and value

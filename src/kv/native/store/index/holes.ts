@@ -30,8 +30,12 @@ export class Holes {
   add(ref: number, units: number): number {
     let start = ref;
     let end = ref + units;
-    if (unitOf(start) !== 0 && this.isEdge(start - 1)) start -= this.remove(start - this.word(start, -1));
-    if (unitOf(end) !== 0 && this.isEdge(end)) end += this.remove(end);
+    const words = this.words[chunkOf(ref)]!;
+    const edges = this.edgesOf(ref);
+    const first = unitOf(start);
+    const after = unitOf(end);
+    if (first !== 0 && hasBit(edges, first - 1)) start -= this.remove(start - words[2 * first - 1]!);
+    if (after !== 0 && hasBit(edges, after)) end += this.remove(end);
     this.insert(start, end - start);
     return end - start;
   }
@@ -58,60 +62,64 @@ export class Holes {
   }
 
   private insert(ref: number, units: number): void {
-    this.setWord(ref, 0, units);
-    this.setWord(ref, 2 * units - 1, units);
+    const words = this.words[chunkOf(ref)]!;
+    const at = 2 * unitOf(ref);
+    words[at] = units;
+    words[at + 2 * units - 1] = units;
     this.mark(ref, units, true);
     if (units === 1) return;
-    const next = this.heads[Math.min(units, LARGE)]!;
-    this.setWord(ref, NEXT, next);
-    this.setWord(ref, PREVIOUS, 0);
-    if (next !== 0) this.setWord(next, PREVIOUS, ref);
-    this.setHead(units, ref);
+    const size = Math.min(units, LARGE);
+    const next = this.heads[size]!;
+    words[at + NEXT] = next;
+    words[at + PREVIOUS] = 0;
+    this.heads[size] = ref;
+    if (next !== 0) this.link(next, PREVIOUS, ref);
+    else setBit(this.listed, size, true);
   }
 
   /** Removes a hole from its free list, and returns its size in units. */
   private remove(ref: number): number {
-    const units = this.word(ref, 0);
+    const words = this.words[chunkOf(ref)]!;
+    const at = 2 * unitOf(ref);
+    const units = words[at]!;
     this.mark(ref, units, false);
     if (units === 1) return units;
-    const next = this.word(ref, NEXT);
-    const previous = this.word(ref, PREVIOUS);
-    if (next !== 0) this.setWord(next, PREVIOUS, previous);
-    if (previous !== 0) this.setWord(previous, NEXT, next);
-    else this.setHead(units, next);
+    const size = Math.min(units, LARGE);
+    const next = words[at + NEXT]!;
+    const previous = words[at + PREVIOUS]!;
+    if (next !== 0) this.link(next, PREVIOUS, previous);
+    if (previous !== 0) this.link(previous, NEXT, next);
+    else this.heads[size] = next;
+    if (next === 0 && previous === 0) setBit(this.listed, size, false);
     return units;
   }
 
   private mark(ref: number, units: number, isHole: boolean): void {
-    const edges = this.edges[chunkOf(ref)] ?? new Int32Array(CHUNK_UNITS / 32);
-    this.edges[chunkOf(ref)] = edges;
-    setBit(edges, unitOf(ref), isHole);
-    setBit(edges, unitOf(ref) + units - 1, isHole);
+    const edges = this.edgesOf(ref);
+    const first = unitOf(ref);
+    setBit(edges, first, isHole);
+    setBit(edges, first + units - 1, isHole);
     if (units >= LARGE) this.largeUnits += isHole ? units : -units;
     else this.smallUnits += isHole ? units : -units;
   }
 
-  private isEdge(ref: number): boolean {
-    const edges = this.edges[chunkOf(ref)];
-    return edges !== undefined && (edges[unitOf(ref) >>> 5]! & (1 << (ref & 31))) !== 0;
+  private edgesOf(ref: number): Int32Array {
+    const chunk = chunkOf(ref);
+    this.edges[chunk] ??= new Int32Array(CHUNK_UNITS / 32);
+    return this.edges[chunk];
   }
 
-  private setHead(units: number, ref: number): void {
-    const size = Math.min(units, LARGE);
-    this.heads[size] = ref;
-    setBit(this.listed, size, ref !== 0);
+  private link(hole: number, direction: typeof NEXT | typeof PREVIOUS, other: number): void {
+    this.words[chunkOf(hole)]![2 * unitOf(hole) + direction] = other;
   }
+}
 
-  private word(ref: number, offset: number): number {
-    return this.words[chunkOf(ref)]![unitOf(ref) * 2 + offset]!;
-  }
-
-  private setWord(ref: number, offset: number, value: number): void {
-    this.words[chunkOf(ref)]![unitOf(ref) * 2 + offset] = value;
-  }
+function hasBit(bits: Int32Array, at: number): boolean {
+  return (bits[at >>> 5]! & (1 << (at & 31))) !== 0;
 }
 
 function setBit(bits: Int32Array, at: number, isSet: boolean): void {
   const bit = 1 << (at & 31);
-  bits[at >>> 5] = isSet ? bits[at >>> 5]! | bit : bits[at >>> 5]! & ~bit;
+  if (isSet) bits[at >>> 5]! |= bit;
+  else bits[at >>> 5]! &= ~bit;
 }

@@ -5,7 +5,8 @@ export interface HashKey {
 }
 
 /**
- * HalfSipHash-1-3, 32 bits of it: made for hash tables with untrusted keys.
+ * HalfSipHash-1-3, 32 bits of it: made for hash tables with untrusted keys. The result is signed, because V8 allocates
+ * memory for larger numbers.
  * @param start  where the key begins in `bytes`
  */
 export function keyHash(bytes: Uint8Array, start: number, length: number, { low, high }: HashKey): number {
@@ -40,5 +41,5 @@ export function keyHash(bytes: Uint8Array, start: number, length: number, { low,
     v2 = (v2 << 16) | (v2 >>> 16);
     v0 ^= word;
   }
-  return (v1 ^ v3) >>> 0;
+  return v1 ^ v3;
 }

@@ -98,9 +98,8 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return arenaBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
   }
 
-  /** Returns a key's hash as a signed integer, which V8 can store in a field without allocating. */
   hashOf(key: Uint8Array): number {
-    return keyHash(key, 0, key.length, this.hashKey) | 0;
+    return keyHash(key, 0, key.length, this.hashKey);
   }
 
   find(key: Uint8Array, hash: number = this.hashOf(key)): number {

@@ -28,7 +28,7 @@ export class RecordWriter {
 
   put(revision: number, item: Uint8Array): void {
     const { file, pieceBytes } = this;
-    this.lastRevision ??= [...file.records.getKeys({ ...file.pinned, ...LAST_KEY })][0] ?? 0;
+    this.lastRevision ??= lastRevisionIn(file);
     // A failed checkpoint or an interrupted snapshot may have written this revision, or later ones.
     const isLast = revision > this.lastRevision;
     if (isLast) this.lastRevision = revision;
@@ -54,4 +54,8 @@ export class RecordWriter {
       () => false,
     );
   }
+}
+
+function lastRevisionIn(file: LmdbEnvironment): number {
+  return [...file.records.getKeys({ ...file.pinned, ...LAST_KEY })][0] ?? 0;
 }

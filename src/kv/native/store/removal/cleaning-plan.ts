@@ -7,9 +7,10 @@ import { REMOVAL_LIST_RECORDS } from "../../policy.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
 import { BACKGROUND } from "../cold/disk-queue.ts";
 import { StoreDamagedError } from "../format/errors.ts";
+import { keyOfRecord } from "../format/wire-pair.ts";
 import { visitChangedKeys } from "../index/changed-keys.ts";
 import type { KeyIndex } from "../index/key-index.ts";
-import { recordOrDamaged } from "../recover-store.ts";
+import { requireRecord } from "../recover-store.ts";
 import type { HashMarks } from "./hash-marks.ts";
 import { RemovalList } from "./removal-list.ts";
 
@@ -94,7 +95,8 @@ export class CleaningPlan {
     let bytes = 0;
     let isFull = false;
     const visit = (revision: number, item: Uint8Array): boolean => {
-      const { key } = recordOrDamaged(item, records.path, revision);
+      requireRecord(item, records.path, revision);
+      const key = keyOfRecord(item);
       if (revision > chain.revision && !chain.add(revision, checksumOf(item)))
         throw new StoreDamagedError(records.path, chain.revision + 1, "the record is missing");
       successors.set(index.find(key), revision);

@@ -1,5 +1,7 @@
 import { StoreRecordKind } from "../../../gen/store.ts";
 import { violated } from "../../../platform/invariant.ts";
+import { changeCodec } from "../../../record-format/change-codec.ts";
+import { decodeVerified } from "../../../record-format/record-codec.ts";
 import type { CheckpointWriter } from "../checkpoint-writer.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
 import type { KeyIndex } from "../index/key-index.ts";
@@ -136,7 +138,8 @@ export class DeletionPurger {
     const { cleaned } = checkpoints.history;
     /** Maps the ref of each key in the batch to the revision of its deletion. */
     const deletions = new Map<number, number>();
-    const batch = await list.nextBatch(({ kind, key, recordRevision: record }) => {
+    const batch = await list.nextBatch((record, item) => {
+      const { kind, key } = decodeVerified(changeCodec, item, 0, item.length);
       if (kind !== StoreRecordKind.STORE_DELETE) violated("only deletions are purged", { record });
       if (record > cleaned)
         violated("a deletion is purged only after the values before it", { record, cleaned });

@@ -4,6 +4,7 @@
  */
 import { violated } from "../../../platform/invariant.ts";
 import type { CheckpointWriter } from "../checkpoint-writer.ts";
+import { keyOfRecord } from "../format/wire-pair.ts";
 import { CleaningPlan, type CleaningSources } from "./cleaning-plan.ts";
 
 /**
@@ -78,8 +79,8 @@ export class HistoryCleaner {
     const { compacted } = checkpoints.history;
     /** Maps the ref of each key in the batch to the revision of its oldest record that the pass keeps. */
     const successors = new Map<number, number>();
-    const batch = await list.nextBatch(({ key, recordRevision: record }) => {
-      const ref = index.find(key);
+    const batch = await list.nextBatch((record, item) => {
+      const ref = index.find(keyOfRecord(item));
       const successor = successors.get(ref) ?? Math.abs(index.changeAt(ref, horizon));
       if (record >= successor || successor > compacted)
         violated("compaction removes no record that can still be read", { record, successor, compacted });

@@ -1,9 +1,10 @@
 import { stepByStep } from "../../../../base/steps.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
 import { BACKGROUND } from "../cold/disk-queue.ts";
+import { keyOfRecord } from "../format/wire-pair.ts";
 import { visitChangedKeys } from "../index/changed-keys.ts";
 import type { KeyIndex } from "../index/key-index.ts";
-import { recordOrDamaged } from "../recover-store.ts";
+import { requireRecord } from "../recover-store.ts";
 
 /** The records that one step of a search reads. The first of them is usually the result. */
 const SLICE_RECORDS = 64;
@@ -35,7 +36,8 @@ export class KeptRecords {
     const keptByRef = new Map<number, number>();
     return (revision, item) => {
       if (revision >= horizon) return true;
-      const ref = index.find(recordOrDamaged(item, records.path, revision).key);
+      requireRecord(item, records.path, revision);
+      const ref = index.find(keyOfRecord(item));
       const kept = keptByRef.get(ref) ?? Math.abs(index.changeAt(ref, horizon));
       if (revision >= kept) return true;
       keptByRef.set(ref, kept);

@@ -1,10 +1,9 @@
-import type { Change } from "../../../record-format/change-codec.ts";
 import { checksumOf } from "../../../record-format/record-codec.ts";
 import { REMOVAL_LIST_RECORDS, REMOVAL_STEP_BYTES, REMOVAL_STEP_RECORDS } from "../../policy.ts";
 import type { Removal } from "../checkpoint-writer.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
 import { StoreDamagedError } from "../format/errors.ts";
-import { recordOrDamaged } from "../recover-store.ts";
+import { requireRecord } from "../recover-store.ts";
 import { RevisionHeap } from "./revision-heap.ts";
 
 /** The oldest records of a list, which one commit removes. */
@@ -45,9 +44,9 @@ export class RemovalList {
 
   /**
    * Reads and verifies the oldest records. They stay on the list until `drop`. Rejects with StoreDamagedError.
-   * @param accept returns whether a record is to be removed. The change is valid only during that call.
+   * @param accept returns whether a record is to be removed. The item is valid only during that call.
    */
-  async nextBatch(accept: (change: Change) => boolean): Promise<RemovalBatch> {
+  async nextBatch(accept: (revision: number, item: Uint8Array) => boolean): Promise<RemovalBatch> {
     const { records, heap, oldest } = this;
     while (oldest.length < REMOVAL_STEP_RECORDS && heap.size > 0) oldest.push(heap.take());
     const loaded = await records.loadForRemoval(oldest, REMOVAL_STEP_BYTES);
@@ -60,7 +59,9 @@ export class RemovalList {
       const item = records.view(revision);
       if (item === undefined && revision > this.missingUntil)
         throw new StoreDamagedError(records.path, revision, "the record is missing");
-      if (item === undefined || !accept(recordOrDamaged(item, records.path, revision))) continue;
+      if (item === undefined) continue;
+      requireRecord(item, records.path, revision);
+      if (!accept(revision, item)) continue;
       removed.push(revision);
       removedXor ^= checksumOf(item);
       removedBytes += item.length;

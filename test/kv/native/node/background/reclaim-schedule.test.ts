@@ -25,6 +25,7 @@ for (const name of ["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "EIO"] as const) {
       onFailure: (failure: unknown) => failures.push(failure),
     };
     const schedule = new ReclaimSchedule(parts, never, never);
+    schedule.updateDebt();
     schedule.poll();
     await schedule.ended();
     assert.equal(failures, isFatal ? [error] : []);
