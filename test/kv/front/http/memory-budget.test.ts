@@ -193,6 +193,21 @@ test("a body that finds no room in time is refused", () =>
     assert.ok(isProblem(503)(await outcome));
   }));
 
+test("a body that has waited for room gets 90 seconds in all", () =>
+  withStoppedTime(async (pass) => {
+    const budget = scarce();
+    const first = begin(budget, LARGE, MIB);
+    const { outcome } = begin(budget, LARGE, MIB);
+    first.stream.end(Buffer.alloc(MIB));
+    await first.outcome;
+    first.body.release();
+    pass(HTTP_ROOM_WAIT_MS);
+    pass(90_000 - HTTP_ROOM_WAIT_MS - 1);
+    assert.is(await Promise.race([outcome, turns().then(() => "open")]), "open");
+    pass(1);
+    assert.ok(isProblem(408)(await outcome));
+  }));
+
 test(
   "stalled uploads lose their room, and their data once they fill the pool",
   withChecks(async (check) => {
