@@ -89,8 +89,12 @@ export class Operator {
   }
 
   /** Waits until `kv_client status --check` finds no problem. */
-  async checkStatus(): Promise<void> {
-    await eventually("kv_client status --check succeeds", () => this.kvClient("status", "--check"));
+  async checkStatus(patienceMs?: number): Promise<void> {
+    await eventually(
+      "kv_client status --check succeeds",
+      () => this.kvClient("status", "--check"),
+      patienceMs,
+    );
   }
 
   private async takeStepsUntil(endMs: number, stepMs: number): Promise<void> {
@@ -159,7 +163,9 @@ export class Operator {
       return members.find(({ server }) => server === successor.id)?.standing === KvStanding.KV_VOTER;
     };
     await eventually(`server ${successor.id} is a voter`, isVoter, CATCH_UP_MS);
-    await this.checkStatus();
+    this.parts.onProgress("the new member is a voter");
+    // A voter has the whole log, but still has to apply what was written during its snapshot.
+    await this.checkStatus(CATCH_UP_MS);
     this.count("replacement of a member");
   }
 

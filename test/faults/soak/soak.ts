@@ -87,7 +87,7 @@ export async function soak(options: SoakOptions): Promise<string[]> {
     const jobs = new Jobs(commands, cluster.addresses.slice(1), certificates.client, kv);
     process.once("exit", () => jobs.stop());
     await jobs.start();
-    const waits = new Waits(connect(), cluster);
+    const waits = new Waits(connect(), cluster, options.onProgress);
     const steady = cluster.servers[0]!;
     work = await exercise(
       { cluster, seats, steady, kv, certificates, cold, bursts, expiring, jobs, waits },

@@ -18,13 +18,15 @@ export class Waits {
   readonly unexplained: string[] = [];
   private readonly kv: KvClient;
   private readonly cluster: RealCluster;
+  private readonly onProgress: (text: string) => void;
   private recentMs: number[] = [0];
   private lastPlannedMs = 0;
   private isInPlannedStep = false;
 
-  constructor(kv: KvClient, cluster: RealCluster) {
+  constructor(kv: KvClient, cluster: RealCluster, onProgress: (text: string) => void) {
     this.kv = kv;
     this.cluster = cluster;
+    this.onProgress = onProgress;
   }
 
   /** The median of the latest puts. */
@@ -56,6 +58,7 @@ export class Waits {
     const waits = (await Promise.all(this.cluster.running.map(waitsAt))).flat();
     const named = waits.find(({ seconds }) => 1_000 * seconds >= tookMs / 2)?.cause;
     const cause = isPlanned ? PLANNED : named;
+    this.onProgress(`a put took ${Math.round(tookMs)} ms; cause: ${cause ?? "unknown"}`);
     if (cause === undefined)
       this.unexplained.push(`${Math.round(tookMs)} ms at minute ${(beganMs / 60_000).toFixed(1)}`);
     else this.long.set(cause, [...(this.long.get(cause) ?? []), tookMs]);
