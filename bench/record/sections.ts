@@ -29,6 +29,12 @@ const STORE: readonly Section[] = [
     args: "work --without=gateway --only=latency,cold-latency",
     rows: /a second: p(50|99)$|without files$/,
   },
+  {
+    name: "aged",
+    args: "aged --only=overwrites --limit=180",
+    runs: 3,
+    rows: /: (puts|slowest put|.* p50|.* p99|data directory)$/,
+  },
   { name: "rivals", args: "rivals --without=etcd", rows: MAIN_ROWS, omitsOwnFigures: true },
   { name: "jobs", args: "jobs", rows: /update|caches show/ },
   { name: "failover", args: "failover", rows: /median|a second: p(50|99)$/ },
