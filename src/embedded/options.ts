@@ -30,7 +30,7 @@ export interface CommonOptions {
   readonly maxValueBytes?: number | undefined;
   /** The amount of log to keep for a server that is down. Default: 256. */
   readonly logRetainMib?: number | undefined;
-  /** The memory for keys and their history. Default: half of the machine's memory. */
+  /** The memory for keys and their history. Default: half of the server's memory. */
   readonly keyMemoryMib?: number | undefined;
   /**
    * The disk space that puts must leave for deletes. Default: 44 to 300, depending on the number of keys, and at most

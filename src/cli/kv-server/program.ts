@@ -184,7 +184,7 @@ function addLimits(program: Command): Command {
     )
     .option(
       "--key-memory-mib <number>",
-      "MiB of memory for keys and their history (default: half of the machine's memory)",
+      "MiB of memory for keys and their history (default: half of the server's memory)",
       integerParser(16, KEY_MEMORY_MIB_MAX),
     )
     .option(

@@ -40,9 +40,9 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     wrongResult: "RPC servers were killed by large calls, or closed peers that were still reading.",
     concerns: /oncrpc|memory|server-specification|unread|upload/,
     row: [
-      "runs an RPC server or a store with more large calls or replies than fit an eighth or a quarter of its memory",
-      "has them [wait for room](rpc-servers.md#memory). A peer is closed only if it makes no progress for 15 seconds while others need its room.",
-      "If many clients read large replies slowly, give the server more memory.",
+      "runs an RPC server or a store with more large calls or replies than fit its buffers",
+      "has them [wait for room](rpc-servers.md#memory). A peer that makes no progress for 15 seconds is closed if others need its room.",
+      "If many clients read large replies slowly, give the server more memory, and raise the limit on its buffers.",
     ],
   },
   "renumbered-names": {
