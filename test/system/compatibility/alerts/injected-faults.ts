@@ -47,6 +47,7 @@ export const INJECTED_FAULTS: Readonly<Record<string, InjectedFault>> = {
   SundialResourceSoonUsed: {
     resources: [{ name: "leases", used: 90, limit: 100, refusing: false, holder: null, refusals: 0 }],
   },
+  SundialWritesWait: { measure: (meters) => meters.writeWaits.ofEngine("replication", 30_000) },
   SundialAuditLinesDropped: {
     measure: (meters) => {
       meters.droppedAuditLines += 1;
