@@ -4,8 +4,11 @@ import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** A lease that a late copy has recreated stays long enough to be seen. */
-const TTL_MS = 60_000;
+/**
+ * A lease that a late copy has recreated stays long enough to be seen. The lease of a grant that has failed expires
+ * within the time that the simulation allows for all leases to end.
+ */
+const TTL_MS = 20_000;
 const PAUSE_MS_MAX = 100;
 
 /** In one run of three, a program grants and revokes leases, and checks that none of them comes back. */
