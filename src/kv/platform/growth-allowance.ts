@@ -24,6 +24,8 @@ export class GrowthAllowance {
   private blamelessBytes: number;
   /** The most memory that clients have had since the share last tried again. */
   private mostClientBytes = 0;
+  /** The share's use when the process ran out of its margin. It is undefined while there is a margin. */
+  private stoppedAtBytes: number | undefined;
 
   constructor(usedBytes: number, measuredBytes: number) {
     this.baseBytes = usedBytes;
@@ -32,11 +34,14 @@ export class GrowthAllowance {
   }
 
   get limitBytes(): number {
-    return this.baseBytes + STEP_BYTES + NOISE_BYTES;
+    const stepEndBytes = this.baseBytes + STEP_BYTES;
+    return Math.min(stepEndBytes, this.stoppedAtBytes ?? stepEndBytes) + NOISE_BYTES;
   }
 
-  /** @param mayAdvance  whether the share may begin another step */
-  update({ usedBytes, measuredBytes, clientBytes }: GrowthReading, mayAdvance: boolean): void {
+  /** @param hasMargin  whether the process has room for a step. Without it, even the current step ends. */
+  update({ usedBytes, measuredBytes, clientBytes }: GrowthReading, hasMargin: boolean): void {
+    if (hasMargin) this.stoppedAtBytes = undefined;
+    else this.stoppedAtBytes ??= usedBytes;
     const grownBytes = usedBytes - this.baseBytes;
     this.peakBytes = Math.max(this.peakBytes, measuredBytes);
     this.mostClientBytes = Math.max(this.mostClientBytes, clientBytes);
@@ -46,6 +51,6 @@ export class GrowthAllowance {
     }
     const wasFree = this.peakBytes - this.blamelessBytes < NOISE_BYTES;
     if (grownBytes < NOISE_BYTES) this.blamelessBytes = this.peakBytes;
-    else if (grownBytes >= STEP_BYTES && wasFree && mayAdvance) this.baseBytes = usedBytes;
+    else if (grownBytes >= STEP_BYTES && wasFree && hasMargin) this.baseBytes = usedBytes;
   }
 }

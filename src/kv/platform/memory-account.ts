@@ -78,9 +78,9 @@ export class MemoryAccount {
     return this.headroomBytes <= 0;
   }
 
-  /** How much the measured memory may grow until it takes the least page cache. No share grows without this margin. */
+  /** How much the measured memory may grow until all growth stops. No share grows without this margin. */
   get marginBytes(): number {
-    return this.plan.totalBytes - this.plan.pageCacheBytes - this.chargedBytes;
+    return this.plan.stopBytes - this.chargedBytes;
   }
 
   /** The common memory that no share uses. It is negative if the account is overdrawn. */

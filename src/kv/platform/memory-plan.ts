@@ -89,6 +89,8 @@ export interface MemoryPlan {
   readonly overshootBytes: number;
   /** From this measurement on, memory is short: nothing beyond the guarantees may make it rise further. */
   readonly shortBytes: number;
+  /** From this measurement on, no share grows, not even into memory that the process has freed. */
+  readonly stopBytes: number;
   /** Sessions may exceed the limit on the state by this much, so that new clients can delete from a full store. */
   readonly sessionReserveBytes: number;
   /** The memory that each share can use whatever the others hold. */
@@ -119,6 +121,8 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
     pageCacheBytes,
     overshootBytes,
     shortBytes: totalBytes - pageCacheBytes - overshootBytes,
+    // This distance is not scaled. Growth displaces garbage from the freed memory, and a small server has as much of that.
+    stopBytes: totalBytes - PAGE_CACHE_BYTES,
     sessionReserveBytes: scaled(SESSION_RESERVE_BYTES),
     guaranteedBytes,
     commonBytes: Math.max(0, commonBytes),

@@ -59,7 +59,7 @@ test("while the memory is exhausted, a share may refill what it frees, and grow 
   const bench = new Bench();
   const { used, account, connections } = bench;
   used.connections = 100 * MIB;
-  bench.extraBytes = 330 * MIB;
+  bench.extraBytes = 300 * MIB;
   account.check();
   assert.ok(account.isShort);
   // The allocator keeps the freed memory.
@@ -87,6 +87,22 @@ function growthIn(reusableMib: number): number {
 
 test("after a burst, the state grows into the memory that the allocator has kept, and stops when the process grows", () => {
   assert.equal([0, 60].map(growthIn), [5, 65]);
+});
+
+/** Returns by how many MiB, up to 60, the state grows into freed memory after a burst has left this much of the limit. */
+function growthAfterBurst(totalMib: number, leftMib: number): number {
+  const account = new MemoryAccount(memoryPlan(totalMib * MIB, "native"), () => (totalMib - leftMib) * MIB);
+  let grownMib = 0;
+  account.open("state", () => grownMib * MIB);
+  for (account.check(); grownMib < 60 && !account.hasOutgrown("state"); account.check()) grownMib += 1;
+  return grownMib;
+}
+
+test("in the last 32 MiB of a server of any size, the state does not even finish its step", () => {
+  for (const totalMib of [256, 512, 2048]) {
+    const growth = [33, 32, 21].map((leftMib) => growthAfterBurst(totalMib, leftMib));
+    assert.equal(growth, [60, 1, 1], `in ${totalMib} MiB`);
+  }
 });
 
 test("memory that is allocated on demand counts as if it had been measured", () => {
