@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { headlinePages } from "../bench/headlines/pages.ts";
+import { headlinesOf } from "../bench/headlines/rows.ts";
 import { LIBRARIES } from "../tools/manifest.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { brokenLinks } from "./support/markdown-links.ts";
@@ -87,6 +88,22 @@ test("the API page has a row for every entry point", () => {
 test("the headline table and the README's chart show the recorded figures: npm run record", () => {
   for (const [path, contents] of Object.entries(headlinePages(ROOT)))
     assert.is(readFileSync(join(ROOT, path), "utf8"), contents);
+});
+
+test("the README's chart has at most twelve rows, and among them every clear win of etcd", () => {
+  const groups = headlinesOf(readFileSync(join(ROOT, "bench/store-figures.md"), "utf8"));
+  assert.ok(groups.flatMap(({ rows }) => rows).filter(({ isInChart }) => isInChart).length <= 12);
+  const clearWins = groups.flatMap(({ isHigherBetter, rows }) => {
+    const lead = (ratio: number) => (isHigherBetter ? 1 / ratio : ratio);
+    return rows.filter(
+      ({ ratio, roundRatios }) => lead(ratio) >= 1.5 && roundRatios.every((one) => lead(one) > 1),
+    );
+  });
+  assert.ok(clearWins.length > 0);
+  assert.equal(
+    clearWins.filter(({ isInChart }) => !isInChart),
+    [],
+  );
 });
 
 test.run();

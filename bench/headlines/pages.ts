@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { formatNumber } from "../harness/table.ts";
 import { chartOf } from "./chart.ts";
 import { rivalsTable } from "./rivals.ts";
-import { type Group, type Headline, headlinesOf } from "./rows.ts";
+import { charted, type Group, type Headline, headlinesOf } from "./rows.ts";
 
 const FIGURES = "docs/reference/figures.md";
 const CHART = "docs/reference/figures.svg";
@@ -29,6 +29,6 @@ export function headlinePages(root: string): Record<string, string> {
     [FIGURES]: readFileSync(join(root, FIGURES), "utf8")
       .replace(FIRST_TABLE, tableOf(groups))
       .replace(RIVALS_TABLE, rivalsTable(recorded)),
-    [CHART]: chartOf(groups),
+    [CHART]: chartOf(charted(groups)),
   };
 }

@@ -7,6 +7,8 @@ export interface Figure {
   readonly etcd: string;
   /** Sundial / etcd. */
   readonly ratio: number;
+  /** The ratios of single rounds, as far as the table has them. */
+  readonly roundRatios: readonly number[];
 }
 
 /** Finds a result in the rows of a section. Each row is a list of cells. */
@@ -36,15 +38,20 @@ function numberIn(text: string): number {
   return Number.parseFloat(text.replaceAll(",", ""));
 }
 
-function quotient(sundial: string, etcd: string): Figure {
-  return { sundial, etcd, ratio: numberIn(sundial) / numberIn(etcd) };
+function quotient(sundial: string, etcd: string, roundRatios: readonly number[] = []): Figure {
+  return { sundial, etcd, ratio: numberIn(sundial) / numberIn(etcd), roundRatios };
 }
 
-/** Reads a row of the usual table, which has the columns benchmark, unit, Sundial, peer and ratio. */
+/** Reads a row of the usual table, which has the columns benchmark, unit, Sundial, peer, ratio and range. */
 export function comparison(benchmark: string): Reader {
   return (rows) => {
-    const [, , sundial, peer, ratio] = rowsFrom(rows, benchmark)[0]!;
-    return { sundial: sundial!, etcd: peer!.split(" ").at(-1)!, ratio: numberIn(ratio!) };
+    const [, , sundial, peer, ratio, range] = rowsFrom(rows, benchmark)[0]!;
+    return {
+      sundial: sundial!,
+      etcd: peer!.split(" ").at(-1)!,
+      ratio: numberIn(ratio!),
+      roundRatios: range!.split("–").map(numberIn),
+    };
   };
 }
 
@@ -52,11 +59,14 @@ export function comparison(benchmark: string): Reader {
 export function quietLatency(load: string): Reader {
   return (rows) => {
     const column = rows[0]!.indexOf("p99 (ms)");
-    const medianOf = (store: string): string => {
-      const rounds = rowsFrom(rows, load).filter((row) => row[0] === load && row[1]!.startsWith(store));
-      return median(rounds.map((row) => numberIn(row[column]!)))!.toFixed(1);
-    };
-    return quotient(medianOf("Sundial"), medianOf("etcd"));
+    const roundsOf = (store: string): number[] =>
+      rowsFrom(rows, load)
+        .filter((row) => row[0] === load && row[1]!.startsWith(store))
+        .map((row) => numberIn(row[column]!));
+    const sundial = roundsOf("Sundial");
+    const etcd = roundsOf("etcd");
+    const roundRatios = sundial.map((value, round) => value / etcd[round]!);
+    return quotient(median(sundial)!.toFixed(1), median(etcd)!.toFixed(1), roundRatios);
   };
 }
 

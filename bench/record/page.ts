@@ -48,7 +48,14 @@ function formatSection(section: Section, runs: readonly Run[], machine: readonly
   }
   const selected = withAllRounds(runs).filter(({ benchmark }) => rows.test(benchmark));
   if (selected.length === 0) throw new Error(`no row of ${name} matches ${rows}`);
-  return [...head, formatTable(section, selected)];
+  const rounds = commonRounds(selected);
+  return [...head, formatTable(section, selected), ...(rounds === undefined ? [] : [`Rounds: ${rounds}.`])];
+}
+
+/** Returns the number of rounds if all rows have the same. It is then stated once, and not in a column. */
+function commonRounds(rows: readonly Comparison[]): number | undefined {
+  const rounds = rows[0]!.sundial.length;
+  return rows.every(({ sundial }) => sundial.length === rounds) ? rounds : undefined;
 }
 
 /** Joins the rounds of several runs, which must have the same rows. */
@@ -73,7 +80,7 @@ function formatTable({ omitsOwnFigures }: Section, rows: readonly Comparison[]):
   ];
   if (!omitsOwnFigures) columns.push(["Sundial", ({ sundial }) => formatMedian(sundial)]);
   if (rows.some(isCompared)) columns.push(...peerColumns(rows));
-  columns.push(["rounds", ({ sundial }) => String(sundial.length)]);
+  if (commonRounds(rows) === undefined) columns.push(["rounds", ({ sundial }) => String(sundial.length)]);
   return formatRows(
     [columns.map(([heading]) => heading), ...rows.map((row) => columns.map(([, cell]) => cell(row)))],
     new Set([...columns.keys()].slice(TEXT_COLUMNS)),

@@ -21,6 +21,10 @@ export interface Page {
 /** The name of a row that gives a detail of the row above it is indented. */
 const MAIN_ROWS = /^\S/;
 
+/** The bursts and `crowded-watch` are sized for values of 1 kB. With larger ones, that watch never catches up. */
+const QUOTA_PHASES =
+  "restart,idle,ranges,backup,join,listings,history,log,watch,old-watch,gets,large-gets,transactions,compaction";
+
 const STORE: readonly Section[] = [
   { name: "work", args: "work --only=mixed,put-64", rows: MAIN_ROWS },
   { name: "spread", args: "work --without=gateway --only=spread-1000,cold-throughput", rows: /at a time$/ },
@@ -48,7 +52,11 @@ const STORE: readonly Section[] = [
     runs: 3,
     rows: MAIN_ROWS,
   },
-  { name: "quota", args: "large . --keys=250000 --value-bytes=32000 --limit=900", rows: MAIN_ROWS },
+  {
+    name: "quota",
+    args: `large . --keys=250000 --value-bytes=32000 --limit=900 --only=${QUOTA_PHASES}`,
+    rows: MAIN_ROWS,
+  },
   { name: "leases", args: "leases --without=etcd", rows: MAIN_ROWS },
   { name: "memory-limit", args: "memory-limit 160" },
 ];

@@ -14,9 +14,9 @@ const PAGE = `# Figures
 
 ## work
 
-| benchmark | unit | Sundial | peer | ratio |
-| --- | --- | --: | --: | --: |
-| put | 1/s | 38,777 | etcd 3.7 8,423 | 5.52x |
+| benchmark | unit | Sundial | peer | ratio | range |
+| --- | --- | --: | --: | --: | --: |
+| put | 1/s | 38,777 | etcd 3.7 8,423 | 5.52x | 0.900–6.00 |
 
 ## rivals
 
@@ -47,9 +47,24 @@ const PAGE = `# Figures
 
 test("results are read from each kind of table", () => {
   const read = (section: string, reader: Reader) => reader(rowsOfSection(PAGE, section));
-  assert.equal(read("work", comparison("put")), { sundial: "38,777", etcd: "8,423", ratio: 5.52 });
-  assert.equal(read("fairness", quietLatency("watches")), { sundial: "10.0", etcd: "20.0", ratio: 0.5 });
-  assert.equal(read("lost-server", outage("leader")), { sundial: "400", etcd: "1,600", ratio: 0.25 });
+  assert.equal(read("work", comparison("put")), {
+    sundial: "38,777",
+    etcd: "8,423",
+    ratio: 5.52,
+    roundRatios: [0.9, 6],
+  });
+  assert.equal(read("fairness", quietLatency("watches")), {
+    sundial: "10.0",
+    etcd: "20.0",
+    ratio: 0.5,
+    roundRatios: [6, 5 / 30, 0.5],
+  });
+  assert.equal(read("lost-server", outage("leader")), {
+    sundial: "400",
+    etcd: "1,600",
+    ratio: 0.25,
+    roundRatios: [],
+  });
   assert.throws(() => read("work", comparison("get")), /no row "get"/);
   assert.throws(() => read("jobs", comparison("put")), /no section "jobs"/);
 });
@@ -65,7 +80,7 @@ test("the table of rivals has a column for each peer", () => {
 
 test("a bar points to the winner, and equal factors have equal lengths", () => {
   const barOf = (ratio: number, isHigherBetter: boolean) => {
-    const rows = [{ label: "a", sundial: "", etcd: "", ratio }];
+    const rows = [{ label: "a", sundial: "", etcd: "", ratio, roundRatios: [], isInChart: true }];
     const chart = chartOf([{ title: "t", unit: "u", isHigherBetter, rows }]);
     const [, left, width] = /<rect x="(\d+)" y="\d+" width="(\d+)"/.exec(chart)!.map(Number);
     const axis = Number(/<path d="M(\d+)/.exec(chart)![1]);

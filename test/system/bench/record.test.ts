@@ -33,17 +33,27 @@ function tableOf(...runs: Run[]): string[][] {
 
 test("a ratio is the quotient of its columns, and targets and other rows stay out of the page", () => {
   assert.equal(tableOf(runWith(PUT, { ...PUT, benchmark: "get" })), [
-    ["benchmark", "unit", "Sundial", "etcd 3.7", "ratio", "range", "rounds"],
-    ["put", "1/s", "2,000", "1,000", "2.00x", "1.00–4.00", "3"],
+    ["benchmark", "unit", "Sundial", "etcd 3.7", "ratio", "range"],
+    ["put", "1/s", "2,000", "1,000", "2.00x", "1.00–4.00"],
   ]);
   assert.throws(() => tableOf(runWith({ ...PUT, benchmark: "get" })), /no row of work/);
 });
 
 test("a ratio needs three rounds, which may come from several runs", () => {
   const round = runWith({ ...PUT, sundial: [30], peer: [10] });
-  assert.equal(tableOf(round, round)[1], ["put", "1/s", "30", "2"]);
-  assert.equal(tableOf(round, round, round)[1], ["put", "1/s", "30", "10", "3.00x", "3.00–3.00", "3"]);
+  assert.equal(tableOf(round, round)[1], ["put", "1/s", "30"]);
+  assert.equal(tableOf(round, round, round)[1], ["put", "1/s", "30", "10", "3.00x", "3.00–3.00"]);
   assert.throws(() => tableOf(round, runWith()), /lacks the row "put"/);
+});
+
+test("the number of rounds is stated once, or for each row if the rows differ", () => {
+  assert.match(pageOf(WORK, runWith(PUT, PUT)), "|\n\nRounds: 3.\n");
+  const mixed = runWith(PUT, { ...PUT, sundial: [1], peer: [] });
+  assert.equal(
+    tableOf(mixed).map((row) => row.at(-1)),
+    ["rounds", "3", "1"],
+  );
+  assert.not.match(pageOf(WORK, mixed), "Rounds:");
 });
 
 test("several peers are named in their rows, and a peer's zero gives no ratio", () => {
@@ -74,7 +84,12 @@ test("a section that selects no rows has the command's own tables and text", () 
 });
 
 test("the headlines find their figures in a recorded page", () => {
-  assert.equal(comparison("put")(tableOf(runWith(PUT))), { sundial: "2,000", etcd: "1,000", ratio: 2 });
+  assert.equal(comparison("put")(tableOf(runWith(PUT))), {
+    sundial: "2,000",
+    etcd: "1,000",
+    ratio: 2,
+    roundRatios: [1, 4],
+  });
   const rivals = runWith({ ...PUT, peerName: "NATS 2.15" }, { ...PUT, peerName: "bare Node" });
   const page = pageOf({ ...WORK, name: "rivals", omitsOwnFigures: true }, rivals);
   assert.not.match(page, "2,000");
