@@ -7,7 +7,7 @@ import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../gen/kv.ts";
 import { COLD_ROUND_BYTES, COLD_SCAN_RECORDS } from "../../policy.ts";
 import type { RecordLoader } from "../format/record-loader.ts";
 import type { RecordStore } from "../format/record-store.ts";
-import { APPLYING, BACKGROUND, DiskQueue, type Reader } from "./disk-queue.ts";
+import { APPLYING, BACKGROUND, DiskQueue, REMOVING, type Reader } from "./disk-queue.ts";
 import { RecordsNeeded } from "./records-needed.ts";
 import { WaitingRead } from "./waiting-read.ts";
 
@@ -103,7 +103,7 @@ export class ColdReads {
 
   /** Resolves when the read should be attempted again. Rejects with StoreDamagedError. */
   load(waiting: WaitingRead, needed: RecordsNeeded): Promise<void> {
-    if (waiting.reader === BACKGROUND) return waiting.load(needed);
+    if (waiting.reader === BACKGROUND || waiting.reader === REMOVING) return waiting.load(needed);
     this.onWait(1);
     return waiting.load(needed).finally(() => this.onWait(-1));
   }
@@ -173,7 +173,7 @@ export class ColdReads {
   /** See `RecordLoader.loadForRemoval`. Old records can be missing from the page cache of a warm store too. */
   async loadForRemoval(revisions: readonly number[], limitBytes: number): Promise<number> {
     if (this.loader === undefined || revisions.length === 0) return revisions.length;
-    return this.loader.loadForRemoval(revisions, limitBytes, this.queue.turnsOf(BACKGROUND));
+    return this.loader.loadForRemoval(revisions, limitBytes, this.queue.turnsOf(REMOVING));
   }
 
   /** Loads all state items. Nothing else reads them, so they can be missing from the page cache of a warm store too. */

@@ -2,12 +2,14 @@ import { COLD_LARGE_READS_BYTES, COLD_ROUND_BYTES, COLD_SMALL_READ_BYTES } from 
 import type { DiskTurn } from "../format/record-loader.ts";
 import { FairSlots } from "./fair-slots.ts";
 
-/** Identifies who reads: `APPLYING`, `BACKGROUND`, or a client's connection. */
+/** Identifies who reads: `APPLYING`, `REMOVING`, `BACKGROUND`, or a client's connection. */
 export type Reader = object | string | symbol;
 
 /** Applying the log, for which all writes and linearizable reads wait. */
 export const APPLYING: Reader = Symbol("applying");
-/** Checks, cleaning, backups and snapshots. */
+/** The removal of history. Its debt already limits its time, and writers wait if it falls behind (ADR 63). */
+export const REMOVING: Reader = Symbol("removing");
+/** Checks, backups and snapshots. */
 export const BACKGROUND: Reader = Symbol("background");
 
 /** Divides the disk, and the memory for loaded records, among the readers of a cold store. */
@@ -23,7 +25,7 @@ export class DiskQueue {
     this.threads = new FairSlots({
       total: concurrency,
       limitFor: (reader) => (reader === BACKGROUND && this.threads.isSharedBy(reader) ? 1 : half),
-      preferred: APPLYING,
+      preferred: [APPLYING, REMOVING],
     });
   }
 
@@ -43,7 +45,7 @@ export class DiskQueue {
    * one, and the server's own reads never wait for a client's.
    */
   copyMemoryFor(reader: Reader, bytes: number): FairSlots<Reader> {
-    if (reader === APPLYING || reader === BACKGROUND) return this.ownCopies;
+    if (reader === APPLYING || reader === REMOVING || reader === BACKGROUND) return this.ownCopies;
     return bytes <= COLD_SMALL_READ_BYTES ? this.smallCopies : this.largeCopies;
   }
 }

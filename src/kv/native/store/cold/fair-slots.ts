@@ -4,8 +4,8 @@ export interface SlotLimits<Owner> {
   readonly total: number;
   /** Returns how many slots an owner may hold now. */
   readonly limitFor: (owner: Owner) => number;
-  /** The owner that gets a free slot before all others. */
-  readonly preferred?: Owner;
+  /** The owners that get a free slot before all others. */
+  readonly preferred?: readonly Owner[];
 }
 
 interface Waiter {
@@ -48,7 +48,7 @@ export class FairSlots<Owner> {
   /** Resolves when the owner holds `count` more slots. */
   take(owner: Owner, count: number = 1): Promise<void> {
     if (this.tryToTake(owner, count)) return Promise.resolve();
-    const queue = owner === this.limits.preferred ? this.preferredQueue : this.queue;
+    const queue = this.limits.preferred?.includes(owner) ? this.preferredQueue : this.queue;
     return new Promise((resolve) => queue.add(owner, { count, resolve }));
   }
 

@@ -5,7 +5,7 @@ import { checksumOf } from "../../../record-format/record-codec.ts";
 import { StoreHash } from "../../../record-format/store-hash.ts";
 import { REMOVAL_LIST_RECORDS } from "../../policy.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
-import { BACKGROUND } from "../cold/disk-queue.ts";
+import { REMOVING } from "../cold/disk-queue.ts";
 import { StoreDamagedError } from "../format/errors.ts";
 import { keyOfRecord } from "../format/wire-pair.ts";
 import { visitChangedKeys } from "../index/changed-keys.ts";
@@ -106,7 +106,7 @@ export class CleaningPlan {
       isFull = count >= SLICE_RECORDS || bytes >= SLICE_BYTES;
       return !isFull;
     };
-    await records.read(BACKGROUND, () => records.scan(scanned + 1, end, visit));
+    await records.read(REMOVING, () => records.scan(scanned + 1, end, visit));
     for (const [ref, successor] of successors) this.listRecordsBefore(ref, successor);
     this.horizon = isFull ? scanned : end;
   }

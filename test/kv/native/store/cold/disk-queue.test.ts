@@ -5,6 +5,7 @@ import {
   APPLYING,
   BACKGROUND,
   DiskQueue,
+  REMOVING,
   type Reader,
 } from "../../../../../src/kv/native/store/cold/disk-queue.ts";
 
@@ -45,6 +46,14 @@ test("clients take turns, and applying the log goes first", async () => {
   await ask(APPLYING, 2);
   await end(7);
   assert.equal(started, ["a", APPLYING, APPLYING, "a", "b", "a", "b", "a"]);
+});
+
+test("the removal of history gets half of the threads, however many clients wait", async () => {
+  const { ask, end, started } = disk(8);
+  for (let client = 0; client < 12; client++) await ask(`client ${client}`, 100);
+  await ask(REMOVING, 100);
+  await end(80);
+  assert.is(started.slice(8).filter((reader) => reader === REMOVING).length, 40);
 });
 
 test("background work has one read at a time while a client needs the disk, and more afterwards", async () => {
