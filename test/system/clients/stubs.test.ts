@@ -70,6 +70,8 @@ interface Case {
   readonly type: number;
   readonly hex: string;
   readonly answer: string;
+  /** Whether the bytes end too early, even if TypeScript meets an unknown enum value first. */
+  readonly isTruncated: boolean;
 }
 
 /** What a value means, in a form that any language can make: its numbers and bytes, but for zeros and NaN. */
@@ -90,9 +92,9 @@ class PeerReader extends XdrReader {
 }
 
 /** As `peer codecs` says it: the bytes again and their meaning, or why TypeScript refuses them. */
-function answerOf(codec: Codec<unknown>, bytes: Uint8Array): string {
+function answerOf(codec: Codec<unknown>, bytes: Uint8Array, allowUnknownEnums = false): string {
   try {
-    const reader = new PeerReader(bytes);
+    const reader = new PeerReader(bytes, { allowUnknownEnums });
     const value = codec.decode(reader);
     reader.finish();
     return `${Buffer.from(encodeXdr(codec, value)).toString("hex")} ${leavesOf(value)}`;
@@ -123,6 +125,7 @@ function subjectOf(file: string): Subject {
       type: types.indexOf(type),
       hex: Buffer.from(bytes).toString("hex"),
       answer: answerOf(codec(type), bytes),
+      isTruncated: answerOf(codec(type), bytes, true) === "XDR_TRUNCATED",
     }),
   };
 }
@@ -186,7 +189,9 @@ async function agrees({ command, types }: Peer, cases: readonly Case[]): Promise
   const { stdout, stderr } = await runProgram(command[0]!, [...command.slice(1), "codecs"], lines.join(""));
   const answers = stdout.split("\n");
   assert.is(stderr, "");
-  for (const [at, { answer }] of cases.entries()) {
+  for (const [at, { answer, isTruncated }] of cases.entries()) {
+    // Go checks the size of an optional value before it reads it. Either error is right for bytes that have both.
+    if (isTruncated && answers[at] === "XDR_TRUNCATED") continue;
     const given = answer.startsWith(" ") ? answers[at]!.replace(/^\w* /, " ") : answers[at];
     assert.is(given, answer, `${lines[at]!.slice(0, 400)}, seed ${SEED}`);
   }

@@ -4,7 +4,7 @@ import { KV_MAY_READ, KV_MAY_WRITE } from "../../../../src/kv/gen/kv.ts";
 import { certificates } from "../../../../src/kv/index.ts";
 import { Authority } from "../../../support/certificates.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { gone, LONG, next, queueLength, repeatUntil, type Scenarios } from "./stage.ts";
+import { gone, LONG, next, outliveLease, queueLength, repeatUntil, type Scenarios } from "./stage.ts";
 
 export const JOB_SCENARIOS: Scenarios = {
   async "19.3: an exception in the outage callback is reported, and the cache goes on"({
@@ -104,6 +104,9 @@ export const SECURE_JOB_SCENARIOS: Scenarios = {
     const client = drive({ certs, timeoutMs: 2_000 });
     await client.says("report-outages → -", "cache renewal/config/ → -", "register renewal/me me 3000 → -");
     await client.says("start lead renewal/lock 3000 → -");
+    await queueLength(admin, "renewal/lock", 2);
+    // A rejection ends a candidacy that has had no response yet. An entry that outlasts its TTL shows that it has had one.
+    await outliveLease(admin, 3_000);
     await queueLength(admin, "renewal/lock", 2);
 
     install(folder("admin", new Authority("stranger")));
