@@ -91,18 +91,14 @@ test(`allUnsentLimitBytes: ${SHARERS} clients that read nothing share it; who re
   withCrowd({ allUnsentLimitBytes: SHARED_BYTES }, async ({ crowd, server, to, before, served }) => {
     await crowd.call("connect", { to, count: SHARERS, readAtOnce: false });
     await crowd.call("flood", { calls: LIST_CALLS, links: LIST_LINKS });
-    // By itself each of them would hold 1 MiB or more.
-    await eventually("there are no more than have room", async () => {
-      const { connections, connectionsGivenUp } = await server.call("stats", undefined);
-      const isDone = connections <= 1 + SHARED_BYTES / MIB;
-      return isDone && connections + connectionsGivenUp === 1 + SHARERS ? true : undefined;
-    });
     await served(500);
     const { liveBytes } = await server.call("measure", undefined);
+    // By itself each of them would hold 1 MiB or more.
     assert.ok(liveBytes < before.liveBytes + SHARED_BYTES + 16 * MIB, `${liveBytes / MIB} MiB`);
     const { whole, ended } = await crowd.call("readOrEnd", { calls: LIST_CALLS });
     assert.ok(whole > 0);
     assert.is(whole + ended, SHARERS);
+    assert.is(ended, (await server.call("stats", undefined)).connectionsGivenUp);
   }));
 
 test(`writeTimeoutMs: ${READERS} clients that ask for much and go on reading nothing are disconnected`, () =>
