@@ -57,6 +57,8 @@ test("an edit that cites no change cannot alter a result", () => {
 
   assert.ok(passes("addition", '"put"', '"put", "du"'));
   assert.ok(passes("addition", "more: false", "cutOff: false, more: false"));
+  assert.ok(passes("addition", "names", 'names.filter((name) => name !== "du")'));
+  assert.not(passes("addition", "names", "names.filter(() => false)"));
   assert.not(passes("addition", "seen.has(path)", "true || seen.has(path)"));
 
   assert.not(passes("source of a launcher", "match(stdout, /from here/)", "match(stdout, /from there/)"));

@@ -49,6 +49,10 @@ export const TEST_EDITS: readonly TestEdit[] = [
     `${LAST_LINE}\`server \${victim.id}: \${victim.dataDir}: the disk reports an error; replace it, and restore this server's data (EIO)\``,
     `${LAST_LINE}\`server \${victim.id}: \${victim.dataDir}: the disk reports an error; replace this server, or restore a backup if it is the only one (EIO)\``,
   ]),
+  ...editsOf("addition", "test/system/behaviour/resources.test.ts", [
+    "/gm)].map(([, name]) => name)",
+    '/gm)].map(([, name]) => name).filter((name) => name !== "history_debt")',
+  ]),
   // The file's size after the first round depends on when a compaction falls. Today's test measures it after four.
   ...editsOf("size of a data file", "test/system/e2e/settings.test.ts", [
     "storeBytes(cluster) <= firstBytes * 1.5",

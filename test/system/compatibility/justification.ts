@@ -13,6 +13,8 @@ const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\)\.er
 const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
+/** Leaves a new name out of a list that today's build has returned. */
+const WITHOUT_NEW_NAME = /^\.filter\(\(name\) => name !== "\w+"\)$/;
 const LAST_NUMBER = /[\d.]+$/;
 /** The start of a regular expression that finds the import of a program in the text of a file in `bin/`. */
 const LAUNCHER_IMPORT = /^\/(?:from |import\\\()"\\\.\\\.\\\/dist\\\/cli\\\/$/;
@@ -29,6 +31,7 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
       (!EXPECTS_FAILURE.test(today) && !/\[exit [1-9]/.test(today))),
   addition: ({ released, today }) =>
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
+    (today.startsWith(released) && WITHOUT_NEW_NAME.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),
   "size of a data file": ({ released, today }) =>
     released.startsWith("storeBytes(") &&
