@@ -61,6 +61,9 @@ test("an edit that cites no change cannot alter a result", () => {
   assert.not(passes("addition", "names", "names.filter(() => false)"));
   assert.not(passes("addition", "seen.has(path)", "true || seen.has(path)"));
 
+  assert.ok(passes("race in a test", "start();", "start();\n  await outliveLease(kv, 100);"));
+  assert.not(passes("race in a test", "start();", "start();\n  await kv.put(key);"));
+
   assert.not(passes("source of a launcher", "match(stdout, /from here/)", "match(stdout, /from there/)"));
 });
 

@@ -5,6 +5,7 @@ export type Uncovered =
   | "wording of a message"
   | "call that failed and now works"
   | "addition"
+  | "race in a test"
   | "size of a data file"
   | "source of a launcher";
 
@@ -33,6 +34,8 @@ function editsOf(cites: string, file: string, ...edits: (readonly [string, strin
   return edits.map(([released, today]) => ({ cites, file, released, today }));
 }
 
+const JOB_SCENARIOS = "test/system/clients/scenarios/jobs.ts";
+const CANDIDATE_IS_QUEUED = 'await queueLength(admin, "renewal/lock", 2);';
 const LAST_LINE = 'stderr.trimEnd().split("\\n").at(-1),\n        ';
 
 export const TEST_EDITS: readonly TestEdit[] = [
@@ -52,6 +55,12 @@ export const TEST_EDITS: readonly TestEdit[] = [
   ...editsOf("addition", "test/system/behaviour/resources.test.ts", [
     "/gm)].map(([, name]) => name)",
     '/gm)].map(([, name]) => name).filter((name) => name !== "history_debt")',
+  ]),
+  // The scenario can cut the candidate's connection before its first response, which ends a candidacy in every release.
+  ...editsOf("addition", JOB_SCENARIOS, ["gone, LONG, next", "gone, LONG, next, outliveLease"]),
+  ...editsOf("race in a test", JOB_SCENARIOS, [
+    CANDIDATE_IS_QUEUED,
+    `${CANDIDATE_IS_QUEUED}\n    await outliveLease(admin, 3_000);\n    ${CANDIDATE_IS_QUEUED}`,
   ]),
   // The file's size after the first round depends on when a compaction falls. Today's test measures it after four.
   ...editsOf("size of a data file", "test/system/e2e/settings.test.ts", [

@@ -15,6 +15,8 @@ const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
 /** Leaves a new name out of a list that today's build has returned. */
 const WITHOUT_NEW_NAME = /^\.filter\(\(name\) => name !== "\w+"\)$/;
+/** Further statements that only wait for a state of the server. */
+const WAITS = /^(?:\n +await (?:outliveLease|queueLength)\([^()]*\);)+$/;
 const LAST_NUMBER = /[\d.]+$/;
 /** The start of a regular expression that finds the import of a program in the text of a file in `bin/`. */
 const LAUNCHER_IMPORT = /^\/(?:from |import\\\()"\\\.\\\.\\\/dist\\\/cli\\\/$/;
@@ -33,6 +35,8 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
     (today.startsWith(released) && WITHOUT_NEW_NAME.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),
+  "race in a test": ({ released, today }) =>
+    today.startsWith(released) && WAITS.test(today.slice(released.length)),
   "size of a data file": ({ released, today }) =>
     released.startsWith("storeBytes(") &&
     released.replace(LAST_NUMBER, "") === today.replace(LAST_NUMBER, ""),
