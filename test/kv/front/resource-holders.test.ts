@@ -151,7 +151,11 @@ class Bench {
     this.answerCalls();
     this.agent.destroy();
     for (const rpc of this.rpcs) rpc.close();
-    await this.site?.close();
+    if (this.site !== undefined) {
+      await this.site.close();
+      // A write outlives its connection, and would be retried on the closed port until its timeout.
+      await until(() => this.resource("http_requests").used === 0, "the HTTP requests have ended");
+    }
     await this.port.close();
   }
 }
