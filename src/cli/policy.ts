@@ -106,6 +106,8 @@ export const QUIET_HEAP_GROWTH_PERCENT = 30;
 export const BUSY_HEAP_GROWTH_PERCENT = 200;
 /** While memory is short, a full collection runs each time that the heap and the buffers have grown by this share of it. */
 export const GARBAGE_SHARE_MAX: number = 1 / 32;
+/** The same once the process has no margin left. */
+export const LAST_GARBAGE_SHARE: number = 1 / 128;
 /** The least time between two releases of the heap's free pages. Each stops the server for about 200 ms. */
 export const PAGE_RELEASE_PAUSE_MS = 10_000;
 /** The growth of buffers after which a minor collection frees them. With less, more buffers would outlive two collections. */

@@ -75,6 +75,8 @@ export async function processHeap(): Promise<ProcessHeap> {
       ),
     collectAll() {
       collectGarbage();
+      // V8 frees the buffers in the background, and finishes that before its next collection.
+      collectGarbage({ type: "minor" });
     },
     pageBytes: () => getHeapStatistics().total_physical_size,
     releasePages() {

@@ -4,11 +4,12 @@
  */
 import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
-import { GARBAGE_SHARE_MAX, PAGE_RELEASE_PAUSE_MS } from "../policy.ts";
+import { GARBAGE_SHARE_MAX, LAST_GARBAGE_SHARE, PAGE_RELEASE_PAUSE_MS } from "../policy.ts";
 
 export interface OldHeap {
   /** Returns the memory of the old generation and of all buffers, including garbage. */
   oldBytes(): number;
+  /** Collects all garbage. Its buffers have been freed when this returns. */
   collectAll(): void;
   /** Returns the memory of the heap's pages that are in use, which is more than the objects in them need. */
   pageBytes(): number;
@@ -18,19 +19,20 @@ export interface OldHeap {
 
 /** Runs a full collection whenever the account is nearly used up, and the heap has grown enough since the last one. */
 export function limitGarbage(
-  account: Pick<MemoryAccount, "plan" | "freeBytes" | "onCheck">,
+  account: Pick<MemoryAccount, "plan" | "freeBytes" | "marginBytes" | "onCheck">,
   heap: OldHeap,
 ): void {
-  /** The least memory since the last collection. V8 frees buffers in the background, so it falls with a delay. */
+  /** The least memory since the last collection. */
   let lowestBytes = heap.oldBytes();
   account.onCheck(() => {
-    const garbageBytes = GARBAGE_SHARE_MAX * account.plan.totalBytes;
+    const share = account.marginBytes > 0 ? GARBAGE_SHARE_MAX : LAST_GARBAGE_SHARE;
+    const garbageBytes = share * account.plan.totalBytes;
     const bytes = heap.oldBytes();
     lowestBytes = Math.min(lowestBytes, bytes);
     const grownBytes = bytes - lowestBytes;
     if (grownBytes < garbageBytes || grownBytes < account.freeBytes) return;
     heap.collectAll();
-    lowestBytes = bytes;
+    lowestBytes = heap.oldBytes();
   });
 }
 

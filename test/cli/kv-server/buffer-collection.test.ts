@@ -87,4 +87,15 @@ test("this Node.js counts buffers, and frees them with a minor collection", asyn
   observer.disconnect();
 });
 
+test("the buffers have been freed when a full collection returns", async () => {
+  const heap = await processHeap();
+  heap.collectAll();
+  const held = [Buffer.allocUnsafeSlow(YOUNG_BUFFER_BYTES)];
+  const withBuffer = heap.bufferBytes();
+  heap.collectAll();
+  held.pop();
+  heap.collectAll();
+  assert.ok(heap.bufferBytes() <= withBuffer - YOUNG_BUFFER_BYTES / 2);
+});
+
 test.run();

@@ -31,8 +31,8 @@ function mostGarbageMib(stateMib: number): number {
   return mostMib;
 }
 
-test("garbage may take half of the free memory, and 16 MiB if none is free", () => {
-  assert.equal([0, 256, 322].map(mostGarbageMib), [161, 34, 17]);
+test("garbage may take half of the free memory, 16 MiB if none is free, and 4 MiB without a margin", () => {
+  assert.equal([0, 256, 322, 424].map(mostGarbageMib), [161, 33, 16, 4]);
 });
 
 test("free pages are released only near the limit, after the heap has been larger, and not too often", () => {
