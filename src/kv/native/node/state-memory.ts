@@ -45,6 +45,8 @@ export class StateMemory {
   private mostUsedBytes = 0;
   /** The memory of the sessions when the process last had room for more. */
   private roomySessionBytes: number | undefined;
+  /** The size of the store's data when the process ran out of its margin. It is undefined while there is a margin. */
+  private stoppedAtDataBytes: number | undefined;
   /** When memory was last not short. */
   private ampleMs: number;
 
@@ -122,9 +124,22 @@ export class StateMemory {
     this.forKeysBytes = Math.max(0, limitBytes - sessionBytes - leaseBytes);
     this.forLeasesBytes = Math.max(0, limitBytes - sessionBytes - keyBytes);
     const mayRefill = this.mayRefill(account);
-    this.isAtMeasuredLimit = account.hasOutgrown("state") && !mayRefill;
+    const hasOutgrownMargin = this.followData(account) >= STATE_STEP_BYTES;
+    this.isAtMeasuredLimit = (account.hasOutgrown("state") || hasOutgrownMargin) && !mayRefill;
     if (!account.isShort) this.ampleMs = this.parts.clock.nowMs();
     this.updateSessions(account, Math.max(0, limitBytes - keyBytes - leaseBytes), mayRefill);
+  }
+
+  /**
+   * Returns how much the store's data has grown since the process ran out of its margin. Large values add almost nothing
+   * to the state, but their copies on the way to the disk and to other servers would use up the last memory.
+   */
+  private followData({ marginBytes }: MemoryAccount): number {
+    const { liveBytes, historyBytes } = this.parts.machine.store;
+    const dataBytes = liveBytes + historyBytes;
+    if (marginBytes > 0) this.stoppedAtDataBytes = undefined;
+    else this.stoppedAtDataBytes ??= dataBytes;
+    return dataBytes - (this.stoppedAtDataBytes ?? dataBytes);
   }
 
   /**

@@ -233,6 +233,7 @@ export class Member implements KnownRights {
     this.raft = this.makeRaftService();
     this.reportedIndex = membership.cluster.index;
     membership.onChange = () => this.membersChanged();
+    this.limitEntryCache();
   }
 
   /** Returns this server's wall clock, or the majority's if that overrules it. */
@@ -370,6 +371,14 @@ export class Member implements KnownRights {
       heldKeys: this.heldKeys,
       leastBytes,
       isCopied,
+    });
+  }
+
+  /** While memory is short, the entries that only another server still needs are left to the disk. */
+  private limitEntryCache(): void {
+    const { memory: account, log, machine } = this.options;
+    account?.onCheck(() => {
+      if (account.isShort) log.evictThrough(machine.appliedIndex);
     });
   }
 

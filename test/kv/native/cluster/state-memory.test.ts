@@ -46,6 +46,28 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
   kv.close();
 });
 
+test("a leader that is short of memory caches no entries for a stopped server, which still catches up", async () => {
+  const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL });
+  let measuredMib = 0;
+  for (const server of cluster.servers)
+    server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), () => measuredMib * MIB);
+  await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
+  const leader = await cluster.elect();
+  const stopped = cluster.followers()[0]!;
+  stopped.crash();
+  await cluster.complete(cluster.client().callPut(leader.id, "k", "v"), "put");
+  await cluster.advance(100);
+  const { appliedIndex, store } = leader.machine;
+  const areCached = [430, 450].map((mib) => {
+    measuredMib = mib;
+    leader.memory!.check();
+    return leader.log.isCached(appliedIndex);
+  });
+  assert.equal(areCached, [true, false]);
+  await cluster.startServer(stopped);
+  await cluster.until(() => stopped.machine.store.revision === store.revision, "the server catches up");
+});
+
 for (const role of ["leader", "follower"])
   test(`the state grows no further while the measured memory of a ${role} is exhausted`, async () => {
     const cluster = new SimulatedCluster({

@@ -10,7 +10,7 @@ const PLAN = memoryPlan(512 * MIB, "native");
 function bench(leastMib = 0) {
   const sessions = { archivedBytes: 0, archiveUse: { used: 0 } };
   const machine = {
-    store: { indexBytes: 0, historyIndexBytes: 0, returnedIndexBytes: 0 },
+    store: { indexBytes: 0, historyIndexBytes: 0, returnedIndexBytes: 0, liveBytes: 0, historyBytes: 0 },
     leases: { size: 0, keyCount: 0 },
     sessions,
   };
@@ -75,6 +75,20 @@ test("with short memory, the state may refill what deletes have freed, unless th
     return isFullAt(210 - returnedMib, 480);
   });
   assert.equal(areFull, [false, true], "memory that the allocator has got back is room for the garbage");
+});
+
+test("without a margin, large values fill the memory although the keys do not grow", () => {
+  const { machine, process, account, state } = bench();
+  const isFullAt = (liveMib: number, historyMib: number, measuredMib: number): boolean => {
+    Object.assign(machine.store, { liveBytes: liveMib * MIB, historyBytes: historyMib * MIB });
+    process.bytes = measuredMib * MIB;
+    account.check();
+    return state.isFull;
+  };
+  assert.equal([isFullAt(0, 0, 470), isFullAt(100, 0, 470)], [false, false]);
+  assert.equal([isFullAt(100, 0, 480), isFullAt(101, 0, 480), isFullAt(101, 1, 480)], [false, false, true]);
+  assert.is(isFullAt(101, 0, 480), false, "a compaction makes room");
+  assert.equal([isFullAt(110, 0, 480), isFullAt(110, 0, 479)], [true, false]);
 });
 
 test("when a flood of sessions has stopped puts at the measured limit, deletes and locks still have a reserve", () => {
