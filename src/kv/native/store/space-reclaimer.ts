@@ -79,6 +79,8 @@ export class SpaceReclaimer {
 
   /** Takes one step in removing compacted history. See `HistoryCleaner.step`. */
   async clean(mayRemove: () => boolean = ALWAYS): Promise<number> {
+    // Cleaning removes the deletions of keys that were written again, and an interrupted purge may have listed them.
+    if (this.purger.isInPass) this.purger.abandonPass();
     const step = this.check.strays.size > 0 ? this.removeStrays(mayRemove) : this.cleaner.step(mayRemove);
     return this.noteStep(await step);
   }

@@ -82,6 +82,10 @@ export class DeletionPurger {
     return this.index.hasDeleted(FIRST_KEY, undefined, revision);
   }
 
+  get isInPass(): boolean {
+    return this.pass !== undefined;
+  }
+
   get memoryBytes(): number {
     return this.pass?.list.memoryBytes ?? 0;
   }

@@ -177,6 +177,31 @@ test("a step that may no longer remove keeps its records on the list", async () 
   assert.is(records.recordCount, FINAL_RECORDS);
 });
 
+test("a purge that is interrupted survives the cleaning of deletions on its list", async () => {
+  const store = MvccStore.open(new MemoryRecordStore().mount());
+  const { reclaimer } = store;
+  const keys = Array.from({ length: 1_500 }, (_, at) => bytes(`key ${at}`));
+  const cleanAfter = async (change: (key: Uint8Array) => unknown) => {
+    for (const key of keys) change(key);
+    store.put(bytes("newest"), bytes("value"));
+    store.compact(store.revision);
+    await checkpoint(store);
+    while (reclaimer.isToBeCleaned) await reclaimer.clean();
+  };
+  const put = (key: Uint8Array) => store.put(key, bytes("value"));
+  const remove = (key: Uint8Array) => store.deleteAt(store.locate(key));
+  await cleanAfter(put);
+  await cleanAfter(remove);
+  await reclaimer.purge(store.revision);
+  assert.not.ok(reclaimer.hasDeleted, "too few deleted keys are left, so the server interrupts the pass");
+
+  await cleanAfter(put);
+  await cleanAfter(remove);
+  while (reclaimer.isToBePurged(store.revision)) await reclaimer.purge(store.revision);
+
+  assert.is(store["index"].deletedCount, 0);
+});
+
 test("a readable record on the list stops the server before it is removed", async () => {
   const { store, records } = observedStore();
   await age(store);
