@@ -3,11 +3,13 @@
  *
  * By default, it measures CPU time. The clusters and clients of all builds stay running and warm. They take turns in
  * short bursts, so that a slow minute of the machine affects all builds equally. With `--count`, it counts the work
- * instead (`count/count.ts`), and exits with 1 if this checkout is costlier.
+ * instead (`count/count.ts`), and exits with 1 if this checkout is costlier. With `--loads`, it looks for ordinary loads
+ * that another build serves better (`loads/compare-loads.ts`), and exits with 1 if it finds one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command, Option } from "commander";
 import { integerParser } from "../src/cli/command-line.ts";
+import { isolateEnvironment } from "../test/support/user-settings.ts";
 import { countWorkload } from "./count/count.ts";
 import { requireCountable } from "./count/plan.ts";
 import { type CountPair, formatCounts, formatDifferences, isCostlier } from "./count/report.ts";
@@ -19,7 +21,8 @@ import type { Servers } from "./harness/work-servers.ts";
 import { buildWorkers, ROOT } from "./harness/workers.ts";
 import { fillsFor, selectWorkloads, type Workload, workOf } from "./harness/workloads.ts";
 import { Workspace } from "./harness/workspace.ts";
-import { otherBuild } from "./sundial/other-build.ts";
+import { compareLoads, type SeedOptions } from "./loads/compare-loads.ts";
+import { type OtherBuild, otherBuild } from "./sundial/other-build.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 import { startBuild } from "./sundial/sundial-servers.ts";
 
@@ -30,17 +33,12 @@ const PAUSE_MS = 100;
 const TIMED_BY_DEFAULT = "put-1000,put-1,get-64,get-1,put-64";
 const COUNTED_BY_DEFAULT = "mixed,history";
 
-interface Options {
+interface Options extends SeedOptions {
   readonly only?: string;
   readonly count?: boolean;
+  readonly loads?: boolean;
   readonly rounds: number;
   readonly build: boolean;
-}
-
-interface OtherBuild {
-  /** The revision or directory, as it was typed. */
-  readonly name: string;
-  readonly root: string;
 }
 
 /** One build's results for one workload. */
@@ -141,7 +139,8 @@ async function compareCounts(
   if (pairs.flat().some(isCostlier)) process.exitCode = 1;
 }
 
-async function compare(names: readonly string[], { only, count, rounds, build }: Options): Promise<void> {
+async function compare(names: readonly string[], options: Options): Promise<void> {
+  const { only, count, loads, rounds, build } = options;
   const workloads = selectWorkloads((only ?? (count ? COUNTED_BY_DEFAULT : TIMED_BY_DEFAULT)).split(","));
   if (count) requireCountable(workloads);
   const workspace = new Workspace();
@@ -150,6 +149,11 @@ async function compare(names: readonly string[], { only, count, rounds, build }:
   const others: OtherBuild[] = [];
   for (const name of names) others.push({ name, root: await otherBuild(workspace, name) });
   if (build) await prepareSundial(workspace);
+  if (loads) {
+    isolateEnvironment();
+    for (const other of others) if (await compareLoads(other, options)) process.exitCode = 1;
+    return;
+  }
   await buildWorkers(workspace);
   if (count) await compareCounts(workspace, others, workloads);
   else await compareTimes(workspace, others, workloads, rounds);
@@ -157,13 +161,25 @@ async function compare(names: readonly string[], { only, count, rounds, build }:
 
 try {
   await new Command("npm run compare --")
-    .argument("<builds...>", "git revisions, or directories with a build")
+    .argument("<builds...>", "released versions, git revisions, or directories with a build")
     .option(
       "--only <names>",
       `workloads or groups of the work benchmark (default: ${TIMED_BY_DEFAULT}; with --count, ${COUNTED_BY_DEFAULT})`,
     )
     .addOption(new Option("--count", "count the work per call instead of timing it").conflicts("rounds"))
     .option("--rounds <count>", "bursts for each build and workload", integerParser(1, 1_000), 12)
+    .addOption(
+      new Option("--loads", "find ordinary loads that the other build serves better").conflicts([
+        "only",
+        "count",
+        "rounds",
+      ]),
+    )
+    .option("--seed <number>", "with --loads, the first seed", integerParser(1, 2 ** 31), 1)
+    .option("--minutes <count>", "with --loads, run further seeds for this time", integerParser(0, 10_000), 0)
+    .addOption(
+      new Option("--area <area>", "with --loads, run only this area's seeds").choices(["rpc", "store"]),
+    )
     .option("--no-build", "use this checkout's dist/ as it is")
     .action(compare)
     .parseAsync();

@@ -18,11 +18,11 @@ export class DiskCgroup {
   private readonly path = mkdtempSync(join(ROOT, `sundial-test-${process.pid}-`));
 
   /** Limits the reads or the writes on the disk that holds `directory`. */
-  limit(direction: "read" | "write", directory: string): void {
+  limit(direction: "read" | "write", directory: string, bytesPerSecond: number = BYTES_PER_SECOND): void {
     const disk = diskOf(directory);
     const set = (unit: string, rate: number): void =>
       writeFileSync(join(this.path, `blkio.throttle.${direction}_${unit}_device`), `${disk} ${rate}`);
-    set("bps", BYTES_PER_SECOND);
+    set("bps", bytesPerSecond);
     set("iops", OPERATIONS_PER_SECOND);
   }
 

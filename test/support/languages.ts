@@ -58,12 +58,21 @@ export function pythonCommand(...args: string[]): string[] {
 
 /** Like `pythonCommand`, with one of `PYTHONS`. */
 export function commandOfPython(python: string, ...args: string[]): string[] {
+  return withClient(PYTHON_CLIENT, [python, ...args]);
+}
+
+/** Like `pythonCommand`, with the package of another checkout. */
+export function pythonOfBuild(root: string, ...args: string[]): string[] {
+  return withClient(join(root, "clients", "python"), [PYTHON, ...args]);
+}
+
+function withClient(directory: string, command: readonly string[]): string[] {
   const environment = [
-    `PYTHONPATH=${PYTHON_CLIENT}`,
+    `PYTHONPATH=${directory}`,
     `PYTHONPYCACHEPREFIX=${join(ROOT, "node_modules", ".cache", "python")}`,
     "PYTHONDONTWRITEBYTECODE=",
   ];
-  return ["env", ...environment, python, ...args];
+  return ["env", ...environment, ...command];
 }
 
 /** @param source  a file or a package, in the module of the directory `cwd` */

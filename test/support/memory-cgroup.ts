@@ -1,5 +1,13 @@
 /** Memory limits that the kernel enforces, with cgroup v1 or v2. */
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmdirSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 
 const V1_ROOT = "/sys/fs/cgroup/memory";
@@ -18,22 +26,36 @@ process.prependListener("exit", () => {
 
 /** A new cgroup with a memory limit and no swap. It is removed when this process exits, at the latest. */
 export class MemoryCgroup {
+  /** The group with the limit. */
+  private readonly limitedPath: string;
+  /** The group with the processes. */
   private readonly path: string;
   private readonly isV1: boolean;
 
-  /** @throws Error if the machine has no memory controller, or this user may not create groups */
-  constructor(limitBytes: number) {
+  /**
+   * @param limitBytes  Infinity for no limit
+   * @param isOnParent  whether the processes run in a child group, which has no limit of its own
+   * @throws Error if the machine has no memory controller, or this user may not create groups
+   */
+  constructor(limitBytes: number, isOnParent = false) {
     const v1Parent = parentInV1();
     const parent = v1Parent ?? parentInV2();
     if (parent === undefined) throw new Error(`no cgroup under ${V2_ROOT} offers the memory controller`);
     this.isV1 = v1Parent !== undefined;
     // The process id alone is not unique for a test that has its own namespaces.
-    this.path = mkdtempSync(join(parent, `sundial-test-${process.pid}-`));
+    this.limitedPath = mkdtempSync(join(parent, `sundial-test-${process.pid}-`));
+    this.path = this.limitedPath;
     chmodSync(this.path, 0o755);
     groups.add(this);
-    writeFileSync(join(this.path, this.isV1 ? "memory.limit_in_bytes" : "memory.max"), String(limitBytes));
+    const limit = join(this.path, this.isV1 ? "memory.limit_in_bytes" : "memory.max");
+    if (limitBytes !== Infinity) writeFileSync(limit, String(limitBytes));
     const swap = join(this.path, this.isV1 ? "memory.swappiness" : "memory.swap.max");
     if (existsSync(swap)) writeFileSync(swap, "0");
+    if (isOnParent) {
+      if (!this.isV1) writeFileSync(join(this.path, "cgroup.subtree_control"), "+memory");
+      this.path = join(this.limitedPath, "child");
+      mkdirSync(this.path);
+    }
   }
 
   /** Returns a command that runs `command` in this group, with the same process id. */
@@ -53,6 +75,11 @@ export class MemoryCgroup {
     return Number((this.isV1 ? /^cache (\d+)$/m : /^file (\d+)$/m).exec(statistics)![1]);
   }
 
+  /** Drops the page cache that is charged to this group, including mapped pages. It needs cgroup v1. */
+  evictCache(): void {
+    writeFileSync(join(this.path, "memory.force_empty"), "0");
+  }
+
   /** Kills the group's processes, and removes it. It blocks, so that it also works while this process exits. */
   remove(): void {
     if (!groups.delete(this)) return;
@@ -60,12 +87,13 @@ export class MemoryCgroup {
       this.killProcesses();
       try {
         rmdirSync(this.path);
-        return;
+        break;
       } catch (error) {
         if (attempt === REMOVAL_ATTEMPTS) throw error;
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, REMOVAL_PAUSE_MS);
       }
     }
+    if (this.path !== this.limitedPath) rmdirSync(this.limitedPath);
   }
 
   private killProcesses(): void {

@@ -22,7 +22,10 @@ export interface Subject {
   readonly root: string;
   /** The Node.js program. */
   readonly node: string;
+  /** Infinity for no limit. */
   readonly memoryMib: number;
+  /** Whether the limit is set on the parent of the server's cgroup. */
+  readonly isLimitOnParent?: boolean;
 }
 
 export type StopSignal = "SIGTERM" | "SIGKILL";
@@ -45,6 +48,7 @@ export interface LimitedServerOptions {
 /** A member or a gateway in a memory cgroup of its own. It can be stopped and started again. */
 export class LimitedServer {
   readonly name: string;
+  readonly port: number;
   readonly address: string;
   readonly httpPort: number;
   readonly transport: ClientTransport;
@@ -57,10 +61,11 @@ export class LimitedServer {
   constructor(options: LimitedServerOptions) {
     this.options = options;
     this.name = options.name;
+    this.port = options.port;
     this.address = `127.0.0.1:${options.port}`;
     this.httpPort = options.httpPort;
     this.transport = options.transport({ host: "127.0.0.1", port: options.port });
-    this.group = new MemoryCgroup(options.subject.memoryMib * MIB);
+    this.group = new MemoryCgroup(options.subject.memoryMib * MIB, options.subject.isLimitOnParent);
     this.server = options.create({
       port: options.port,
       flags: [`--http=${options.httpPort}`, "--http-data", "--log-format=timed", ...options.flags],
@@ -72,6 +77,10 @@ export class LimitedServer {
 
   get isRunning(): boolean {
     return this.state === "running";
+  }
+
+  get pid(): number {
+    return this.server.program.pid;
   }
 
   /** The standard error of all runs. */
@@ -104,6 +113,14 @@ export class LimitedServer {
     this.state = "stopped";
     const { code } = await this.server.killWithin(STOP_TIMEOUT_MS, signal);
     if (signal === "SIGTERM" && code !== 0) throw new Error(`${this.name} did not stop cleanly on SIGTERM`);
+  }
+
+  signal(signal: "SIGSTOP" | "SIGCONT"): void {
+    this.server.signal(signal);
+  }
+
+  evictCache(): void {
+    this.group.evictCache();
   }
 
   /** Requests the status on a new connection. */

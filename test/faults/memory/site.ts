@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { certificates, type TransportFactory } from "../../../src/kv/index.ts";
@@ -28,7 +28,9 @@ export class Site {
   readonly etcdPeak: PeakMemory = new PeakMemory();
   gateway: LimitedServer | undefined;
   readonly subject: Subject;
-  private readonly directory = scratchDirectory();
+  readonly directory: string = scratchDirectory();
+  /** The first end of a server that nobody had stopped. */
+  firstFailure: Error | undefined;
   private readonly clientGroups: Clients[] = [];
   private readonly failure: Promise<never>;
   private readonly closing = new AbortController();
@@ -39,13 +41,22 @@ export class Site {
   constructor(subject: Subject) {
     this.subject = subject;
     this.failure = new Promise((_, reject) => {
-      this.onFailure = reject;
+      this.onFailure = (error) => {
+        this.firstFailure ??= error;
+        reject(error);
+      };
     });
     this.failure.catch(() => {});
   }
 
   get servers(): LimitedServer[] {
     return this.gateway === undefined ? this.members : [...this.members, this.gateway];
+  }
+
+  /** The processes that exist now, including etcd. */
+  get pids(): number[] {
+    const all = [...this.servers, ...(this.etcd?.members ?? [])].map(({ pid }) => pid);
+    return all.filter((pid) => existsSync(`/proc/${pid}`));
   }
 
   /** Each server's peak of anonymous memory, as text. */

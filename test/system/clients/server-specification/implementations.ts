@@ -1,15 +1,17 @@
 /**
  * Builds the four programs that implement spec.x. They have these commands:
  *
- * - `serve [NAME=NUMBER…]` serves with `SpecOptions`, and prints its TCP and UDP port.
+ * - `serve [NAME=NUMBER…]` serves with `SpecOptions`, and prints its TCP and UDP port. TypeScript also offers TLS if the
+ *   variable SPEC_CERTS names a directory with a server's certificate.
  * - `send PORT PATH` makes one-way calls, one of SPEC_HOLD and 1,000 of SPEC_ADD, closes its connection and exits.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { compile, Source } from "../../../../src/rpcgen/index.ts";
 import { Bundles } from "../../../support/bundle.ts";
+import { bundleForBuild, generateWithBuild } from "../../../support/bundle-for-build.ts";
 import { ROOT } from "../../../support/child-programs.ts";
-import { GO_CLIENT, goCommand, pythonCommand } from "../../../support/languages.ts";
+import { goCommand, pythonOfBuild } from "../../../support/languages.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { compileGenerated, compileProgram, rpcgen } from "../../../support/stock-rpcgen.ts";
 
@@ -18,30 +20,46 @@ const IDL = join(ROOT, FOLDER, "spec.x");
 
 export type Language = "typescript" | "python" | "go" | "c";
 
-/** An option that is left out has the server's default. `recursion` is Python's recursion limit. */
-export type SpecOptions = Partial<
-  Record<"record" | "buffered" | "connections" | "stallMs" | "stopMs" | "depth" | "recursion", number>
->;
+/** An option that is left out has the server's default. */
+export interface SpecOptions {
+  readonly record?: number;
+  readonly buffered?: number;
+  readonly connections?: number;
+  readonly stallMs?: number;
+  readonly stopMs?: number;
+  readonly depth?: number;
+  /** Python's recursion limit. */
+  readonly recursion?: number;
+  /** 1 selects Go's `Concurrent`, or a plain `RpcServer` without UDP. */
+  readonly concurrent?: number;
+  /** The size of the data that the program keeps for itself. */
+  readonly heapMib?: number;
+  /** 0 keeps the server out of rpcbind. */
+  readonly register?: number;
+}
 
-function generate(target: "python" | "go"): string {
+async function generate(target: "python" | "go", root: string | undefined): Promise<string> {
+  if (root !== undefined) return generateWithBuild(root, IDL, `--target=${target}`, "--client", "--server");
   return compile(new Source(readFileSync(IDL, "utf8"), IDL), { target, server: true });
 }
 
-const BUILDERS: Record<Language, (directory: string) => Promise<string[]>> = {
-  async typescript() {
+const BUILDERS: Record<Language, (directory: string, root?: string) => Promise<string[]>> = {
+  async typescript(_directory, root) {
     const source = `${FOLDER}/program.ts`;
+    if (root !== undefined) return bundleForBuild(join(ROOT, source), root);
     return [process.execPath, (await Bundles.build([source])).pathOf(source)];
   },
-  async python(directory) {
-    writeFileSync(join(directory, "spec.py"), generate("python"));
+  async python(directory, root) {
+    writeFileSync(join(directory, "spec.py"), await generate("python", root));
     copyFileSync(join(ROOT, FOLDER, "program.py"), join(directory, "program.py"));
-    return pythonCommand(join(directory, "program.py"));
+    return pythonOfBuild(root ?? ROOT, join(directory, "program.py"));
   },
-  go(directory) {
+  async go(directory, root) {
     mkdirSync(join(directory, "spec"));
-    writeFileSync(join(directory, "spec/spec.go"), generate("go"));
+    writeFileSync(join(directory, "spec/spec.go"), await generate("go", root));
     copyFileSync(join(ROOT, FOLDER, "program.go"), join(directory, "program.go"));
-    const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${GO_CLIENT}\n`;
+    const module = join(root ?? ROOT, "clients", "go");
+    const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${module}\n`;
     writeFileSync(join(directory, "go.mod"), `module program\ngo 1.23\n${runtime}`);
     return goCommand(".", directory);
   },
@@ -57,7 +75,7 @@ const BUILDERS: Record<Language, (directory: string) => Promise<string[]>> = {
   },
 };
 
-const commands: Partial<Record<Language, Promise<string[]>>> = {};
+const commands: Record<string, Promise<string[]>> = {};
 
 let client: string | undefined;
 
@@ -72,8 +90,12 @@ export function stockClient(): string {
   return client;
 }
 
-/** Returns the command that runs a language's program, which is built on first use. */
-export function commandOf(language: Language): Promise<string[]> {
-  commands[language] ??= BUILDERS[language](scratchDirectory());
-  return commands[language];
+/**
+ * Returns the command that runs a language's program, which is built on first use.
+ * @param root  the build to use instead of this checkout's source
+ */
+export function commandOf(language: Language, root?: string): Promise<string[]> {
+  const key = `${language} ${root}`;
+  commands[key] ??= BUILDERS[language](scratchDirectory(), root);
+  return commands[key];
 }

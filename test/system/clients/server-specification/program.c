@@ -84,6 +84,12 @@ void *spec_nap_1_svc(unsigned *ms, UNUSED struct svc_req *request)
     return &counter;
 }
 
+unsigned *spec_work_1_svc(job *given, UNUSED struct svc_req *request)
+{
+    usleep(20000);
+    return &given->data.blob_len;
+}
+
 static unsigned serve_on(SVCXPRT *transport)
 {
     struct sockaddr_in address;

@@ -10,8 +10,10 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -20,7 +22,15 @@ import (
 	"sundial.example/kv/oncrpc"
 )
 
-type handlers struct{ counter uint32 }
+type handlers struct {
+	counter uint32
+	address string
+	mu      sync.Mutex
+	// waiting has a channel for each party that has arrived.
+	waiting []chan struct{}
+}
+
+var ownData = map[string]*[]string{}
 
 func (*handlers) Size(_ context.Context, data []byte) (uint32, error) { return uint32(len(data)), nil }
 func (*handlers) Zeros(_ context.Context, count uint32) ([]byte, error) {
@@ -73,6 +83,39 @@ func (h *handlers) Nap(_ context.Context, ms uint32) error {
 	return nil
 }
 
+func (h *handlers) Work(ctx context.Context, job spec.Job) (uint32, error) {
+	defer runtime.KeepAlive(job.Data)
+	switch job.How {
+	case spec.RELAY:
+		conn, err := oncrpc.Dial(ctx, h.address, spec.SPEC, spec.SPEC_V1, oncrpc.Options{})
+		if err != nil {
+			return 0, err
+		}
+		defer conn.Close()
+		return spec.SpecV1Client{RPC: conn}.Size(ctx, job.Data)
+	case spec.MEET:
+		<-h.arrive(int(job.Parties))
+	default:
+		time.Sleep(20 * time.Millisecond)
+	}
+	return uint32(len(job.Data)), nil
+}
+
+// arrive returns a channel that is closed when all parties have arrived.
+func (h *handlers) arrive(parties int) <-chan struct{} {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	own := make(chan struct{})
+	h.waiting = append(h.waiting, own)
+	if len(h.waiting) >= parties {
+		for _, party := range h.waiting {
+			close(party)
+		}
+		h.waiting = nil
+	}
+	return own
+}
+
 func (*handlers) Open(_ context.Context, count uint32) error {
 	for range count {
 		file, err := os.Open(os.DevNull)
@@ -90,9 +133,18 @@ func serve(ctx context.Context, args []string) error {
 		name, value, _ := strings.Cut(arg, "=")
 		given[name], _ = strconv.Atoi(value)
 	}
+	for n := range 3000 * given["heapMib"] {
+		ownData[fmt.Sprint("item/", n)] = &[]string{fmt.Sprint(n), fmt.Sprintf("%200d", n)}
+	}
+	h := &handlers{}
 	options := oncrpc.ServerOptions{
-		Host:    "127.0.0.1",
-		OnReady: func(tcp, udp netip.AddrPort) { fmt.Println(tcp.Port(), udp.Port()) },
+		Host:           "127.0.0.1",
+		Concurrent:     given["concurrent"] == 1,
+		NoRegistration: slices.Contains(args, "register=0"),
+		OnReady: func(tcp, udp netip.AddrPort) {
+			h.address = tcp.String()
+			fmt.Println(tcp.Port(), udp.Port())
+		},
 		Limits: oncrpc.ServerLimits{
 			RecordBytes:   given["record"],
 			BufferedBytes: int64(given["buffered"]),
@@ -105,7 +157,7 @@ func serve(ctx context.Context, args []string) error {
 		options.Decoding = oncrpc.ServerDecoding()
 		options.Decoding.DepthLimit = depth
 	}
-	return oncrpc.Serve(ctx, options, spec.SpecV1Service(&handlers{}))
+	return oncrpc.Serve(ctx, options, spec.SpecV1Service(h))
 }
 
 func send(ctx context.Context, port, path string) error {

@@ -11,6 +11,8 @@ import spec
 
 from sundial import oncrpc
 
+own_data: dict[str, list[object]] = {}
+
 
 class Counter:
     value = 0
@@ -53,6 +55,11 @@ def open_files(count: int, request: oncrpc.Request) -> None:
             files.enter_context(open(os.devnull))
 
 
+def work(job: spec.Job, request: oncrpc.Request) -> int:
+    time.sleep(0.02)
+    return len(job.data)
+
+
 def print_ports(server: oncrpc.Server) -> None:
     print(*(address[1] for address in (server.tcp_address, server.udp_address) if address), flush=True)
 
@@ -67,6 +74,7 @@ def serve(options: dict[str, int]) -> None:
         add=counter.add,
         post=counter.post,
         nap=counter.nap,
+        work=work,
         open=open_files,
         tree=lambda tree, request: tree,
         color=lambda color, request: color,
@@ -85,7 +93,9 @@ def serve(options: dict[str, int]) -> None:
         decoding = dataclasses.replace(decoding, depth_limit=options["depth"])
     if "recursion" in options:
         sys.setrecursionlimit(options["recursion"])
-    oncrpc.serve([service], host="127.0.0.1", decoding=decoding, limits=limits, on_ready=print_ports)
+    own_data.update((f"item/{n}", [n, f"{n:150}"]) for n in range(2400 * options.get("heapMib", 0)))
+    register = options.get("register") != 0
+    oncrpc.serve([service], host="127.0.0.1", register=register, decoding=decoding, limits=limits, on_ready=print_ports)
 
 
 def send(port: str, path: str) -> None:

@@ -1,12 +1,46 @@
 /** spec.x in TypeScript. implementations.ts describes the commands. */
-import { closeSync, existsSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { devNull } from "node:os";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AuthStat, CallRefusal, RpcClient, serveRpc, tcpTransport } from "../../../../src/oncrpc/index.ts";
-import { SPEC_ADD, SPEC_HOLD, specV1Service } from "./gen/spec.ts";
+import {
+  AuthStat,
+  CallRefusal,
+  RpcClient,
+  RpcServer,
+  serveRpc,
+  tcpTransport,
+} from "../../../../src/oncrpc/index.ts";
+import { type Job, SPEC_ADD, SPEC_HOLD, SPEC_SIZE, specV1Service, Way } from "./gen/spec.ts";
 
 const host = "127.0.0.1";
 let counter = 0;
+let ownPort = 0;
+const waitingParties: (() => void)[] = [];
+/** It is exported so that it stays alive. */
+export const ownData: unknown[] = [];
+
+async function work({ how, parties, data }: Job): Promise<number> {
+  if (how === Way.RELAY) {
+    const rpc = new RpcClient(tcpTransport({ host, port: ownPort }));
+    await rpc.call(SPEC_SIZE, data).finally(() => rpc.close());
+  } else if (how === Way.MEET) {
+    await new Promise<void>((resolve) => {
+      if (waitingParties.push(resolve) >= parties) for (const release of waitingParties.splice(0)) release();
+    });
+  } else {
+    await sleep(20);
+  }
+  return data.length;
+}
+
+/** Half of the data is small objects, and half is a buffer. */
+function createOwnData(mib: number): void {
+  const index = new Map<string, object>();
+  for (let id = 0; id < 2_200 * mib; id++)
+    index.set(`item/${id}`, { id, owner: `user${id}`, tags: [id, id + 1] });
+  ownData.push(index, Buffer.alloc((mib / 2) * 2 ** 20, 1));
+}
 
 function fail(way: number): Uint8Array | Promise<Uint8Array> {
   switch (way) {
@@ -51,6 +85,7 @@ const service = specV1Service({
   tree: (tree) => tree,
   color: (color) => color,
   negate: (number) => -number,
+  work,
   nap(ms) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
     counter += 1;
@@ -61,9 +96,12 @@ async function serve(args: readonly string[]): Promise<void> {
   const given = Object.fromEntries(
     args.map((arg) => arg.split("=")).map(([name, value]) => [name, Number(value)]),
   );
-  const { tcp, udp } = await serveRpc({
+  createOwnData(given.heapMib ?? 0);
+  const certs = process.env["SPEC_CERTS"];
+  const pem = (name: string): Buffer => readFileSync(join(certs!, name));
+  const options = {
     services: [service],
-    host,
+    tls: certs === undefined ? undefined : { cert: pem("server.crt"), key: pem("server.key") },
     xdr: { depthLimit: given.depth },
     limits: {
       recordLimitBytes: given.record,
@@ -74,8 +112,18 @@ async function serve(args: readonly string[]): Promise<void> {
       writeTimeoutMs: given.stallMs,
       closeTimeoutMs: given.stopMs,
     },
-  });
-  console.log(`${tcp!.port} ${udp!.port}`);
+  };
+  if (given.concurrent === 1) {
+    ownPort = (await new RpcServer(options).listen({ host, port: 0 })).port;
+    console.log(ownPort);
+  } else {
+    const { tcp, udp } = await serveRpc({
+      ...options,
+      host,
+      rpcbind: given.register === 0 ? false : undefined,
+    });
+    console.log(`${tcp!.port} ${udp!.port}`);
+  }
 }
 
 async function send(port: number, path: string): Promise<void> {

@@ -58,14 +58,18 @@ export class SpecServer {
   private readonly udp: HostPort;
   private readonly clients: Client[] = [];
 
-  /** @param wrapper  the beginning of a command that starts the server */
+  /**
+   * @param wrapper  the beginning of a command that starts the server
+   * @param root  the build to use instead of this checkout's source
+   */
   static async start(
     language: Language,
     options: SpecOptions,
     wrapper: readonly string[],
+    root?: string,
   ): Promise<SpecServer> {
     const args = Object.entries(options).map(([name, value]) => `${name}=${value}`);
-    const program = start([...wrapper, ...(await commandOf(language)), "serve", ...args]);
+    const program = start([...wrapper, ...(await commandOf(language, root)), "serve", ...args]);
     await until(
       () => program.stdout().includes("\n") || program.process.exitCode !== null,
       "the server started",

@@ -6,6 +6,17 @@ typedef opaque tiny<4>;
 enum color { RED = 1 };
 struct tree { tree *left; int value; tree *right; };
 
+/* What a handler of SPEC_WORK does. RELAY and MEET need a server with concurrent handlers. */
+enum way {
+    /* Sleeps for 20 ms. */
+    SLEEP = 0,
+    /* Sends the data to SPEC_SIZE of its own server. */
+    RELAY = 1,
+    /* Waits until so many parties have arrived. */
+    MEET = 2
+};
+struct job { way how; unsigned parties; blob data; };
+
 program SPEC {
     version SPEC_V1 {
         unsigned SPEC_SIZE(blob) = 1;
@@ -26,5 +37,7 @@ program SPEC {
         unsigned char SPEC_NEGATE(unsigned) = 10;
         /* Blocks the server for so many milliseconds, and adds 1 to the counter. */
         void SPEC_NAP(unsigned) = 11;
+        /* Keeps the data until the job is done, and returns its size. */
+        unsigned SPEC_WORK(job) = 12;
     } = 1;
 } = 0x20000e60;

@@ -112,6 +112,58 @@ function decodeTree(reader: XdrReader): Writable<Tree> {
   };
 }
 
+/** What a handler of SPEC_WORK does. RELAY and MEET need a server with concurrent handlers. */
+export const Way = {
+  /** Sleeps for 20 ms. */
+  SLEEP: 0,
+  /** Sends the data to SPEC_SIZE of its own server. */
+  RELAY: 1,
+  /** Waits until so many parties have arrived. */
+  MEET: 2,
+} as const;
+export type Way = (typeof Way)[keyof typeof Way];
+export const wayCodec: Codec<Way> = {
+  encode(writer, value) {
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "way");
+    else writer.int32(checkWay(value), "way");
+  },
+  decode(reader) {
+    return reader.enumValue(checkWay, "way");
+  },
+};
+
+function checkWay(value: number): Way {
+  switch (value) {
+    case Way.SLEEP:
+    case Way.RELAY:
+    case Way.MEET:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "way");
+  }
+}
+
+/** struct job */
+export interface Job {
+  readonly how: Way;
+  readonly parties: number;
+  readonly data: Blob;
+}
+export const jobCodec: Codec<Job> = {
+  encode(writer, value) {
+    wayCodec.encode(writer, value.how);
+    writer.uint32(value.parties, "job.parties");
+    writer.varOpaque(value.data, UNBOUNDED, "job.data");
+  },
+  decode(reader) {
+    return {
+      how: wayCodec.decode(reader),
+      parties: reader.uint32("job.parties"),
+      data: reader.varOpaque(UNBOUNDED, "job.data"),
+    };
+  },
+};
+
 export const SPEC = 0x20000e60;
 export const SPEC_V1 = 1;
 
@@ -224,6 +276,16 @@ export const SPEC_NAP: Procedure<number, void> = {
   result: voidCodec,
 };
 
+/** Keeps the data until the job is done, and returns its size. */
+export const SPEC_WORK: Procedure<Job, number> = {
+  name: "SPEC_WORK",
+  prog: SPEC,
+  vers: SPEC_V1,
+  proc: 12,
+  args: jobCodec,
+  result: uint32Codec,
+};
+
 /** Calls version SPEC_V1 of SPEC. */
 export class SpecV1Client {
   readonly #caller: RpcCaller;
@@ -282,6 +344,11 @@ export class SpecV1Client {
   nap(args: number, options?: CallOptions): Promise<void> {
     return this.#caller.call(SPEC_NAP, args, options);
   }
+
+  /** Keeps the data until the job is done, and returns its size. */
+  work(args: Job, options?: CallOptions): Promise<number> {
+    return this.#caller.call(SPEC_WORK, args, options);
+  }
 }
 
 /** What a server of version SPEC_V1 of SPEC answers. */
@@ -304,6 +371,8 @@ export interface SpecV1Handlers {
   negate(args: number, context: CallContext): number | Promise<number>;
   /** Blocks the server for so many milliseconds, and adds 1 to the counter. */
   nap(args: number, context: CallContext): void | Promise<void>;
+  /** Keeps the data until the job is done, and returns its size. */
+  work(args: Job, context: CallContext): number | Promise<number>;
 }
 
 /**
@@ -328,6 +397,7 @@ export function specV1Service(handlers: Partial<SpecV1Handlers>): RpcService {
       dispatch(SPEC_COLOR, "color", (args, context) => handlers.color!(args, context)),
       dispatch(SPEC_NEGATE, "negate", (args, context) => handlers.negate!(args, context)),
       dispatch(SPEC_NAP, "nap", (args, context) => handlers.nap!(args, context)),
+      dispatch(SPEC_WORK, "work", (args, context) => handlers.work!(args, context)),
     ]),
   };
 }
