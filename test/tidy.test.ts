@@ -60,6 +60,7 @@ const tower = (...folders: readonly string[]): Record<string, readonly string[]>
 const PROTOCOL = ["protocol", "protocol/model"];
 const PLATFORM = ["platform", "platform/certs", "platform/liveness"];
 const SHARED = [...PROTOCOL, ...PLATFORM];
+const IN_SERVER = [...SHARED, "events"];
 const CLIENT = [
   "client",
   ...["arguments", "calls", "keys", "locks", "watches", "recipes", "admin"].map((job) => `client/${job}`),
@@ -81,7 +82,7 @@ const NODE = [
   "native/node/space",
 ];
 const BELOW_NODE = [
-  ...SHARED,
+  ...IN_SERVER,
   ...STORE,
   "native/log",
   "native/state",
@@ -103,16 +104,17 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "platform/liveness": ["platform", "platform/certs"],
     protocol: ["platform"],
     "protocol/model": ["platform", "protocol"],
+    events: SHARED,
     "record-format": [],
     "snapshot-file": ["record-format"],
     ...each(CLIENT, [...SHARED, ...CLIENT]),
     "client/admin": [...SHARED, ...CLIENT, "snapshot-file", "record-format"],
     "front/diagnosis": [...SHARED, ...CLIENT],
-    "front/monitor": [...SHARED, ...CLIENT, "front/diagnosis"],
-    "front/fairness": [...SHARED, "front/monitor"],
-    front: [...SHARED, "front/monitor", "front/fairness"],
+    "front/monitor": [...IN_SERVER, ...CLIENT, "front/diagnosis"],
+    "front/fairness": [...IN_SERVER, "front/monitor"],
+    front: [...IN_SERVER, "front/monitor", "front/fairness"],
     "front/http": [...SHARED, ...CLIENT, "front", "front/monitor", "front/fairness"],
-    etcd: ["platform", ...PROTOCOL, "front", "front/monitor"],
+    etcd: ["platform", ...PROTOCOL, "events", "front", "front/monitor"],
     native: ["platform/liveness"],
     "native/log": ["platform", "protocol"],
     "native/store/format": ["platform", "protocol", "record-format"],
@@ -148,7 +150,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
       "native/state/stamps",
     ],
     "native/state/stamps": ["record-format", "native/state", "native/store", "native/store/format"],
-    "native/members": [...SHARED, "native/log"],
+    "native/members": [...IN_SERVER, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
     "native/handlers": [...BELOW_HANDLERS, "front/monitor"],

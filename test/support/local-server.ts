@@ -24,6 +24,7 @@ export async function withLocalServer(test: (server: LocalServer) => Promise<voi
     peers: { addresses: [], ids: new Map() },
     dataDir: scratchDirectory(),
     heartbeatMs: 100,
+    suspectsEarly: false,
     electionTimeoutMs: 1_000,
     requestTimeoutMs: 30_000,
     connectionsLimit: 256,

@@ -1,8 +1,8 @@
+import type { ExpiredLeases } from "../../kv/events/events.ts";
 import type { ClientPort } from "../../kv/front/client-port.ts";
 import type { CallEnd, Guard } from "../../kv/front/guard.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
-import type { ExpiredLeases } from "../../kv/native/node/background/lease-expirer.ts";
 import { BY_COMMON_NAME, identityOf, type Naming } from "../../kv/platform/certs/identity.ts";
 import { Deadline } from "../../kv/platform/deadline.ts";
 import { processClock } from "../../kv/platform/process-clock.ts";

@@ -1,16 +1,9 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { Guard } from "../../kv/front/guard.ts";
-import { type SlowCall, touchedBy } from "../../kv/front/monitor/slow-calls.ts";
+import type { SlowCall } from "../../kv/front/monitor/slow-calls.ts";
 import { KvStatus } from "../../kv/gen/kv.ts";
-import type { RiseCause } from "../../kv/native/node/feature-levels.ts";
-import type { Touched } from "../../kv/protocol/procedure-row.ts";
-import { type KvName, PROCEDURES } from "../../kv/protocol/procedures.ts";
-import { oldestReleaseFor } from "../../kv/protocol/releases.ts";
-import { spanText } from "../../kv/protocol/span-text.ts";
+import { calledText } from "../../kv/protocol/call-text.ts";
 import { WRITE_WAITS } from "../../kv/protocol/write-waits.ts";
-
-/** The most keys or key ranges that a log line shows for one call. */
-const SPANS_SHOWN = 3;
 
 /** `DEBUG=sundial:kv:calls` logs each call: what it is about, who made it, and how long it took. */
 export function callLog(): Guard[] {
@@ -27,22 +20,6 @@ export function callLog(): Guard[] {
     },
   };
   return [guard];
-}
-
-/** Formats the log line for a rise of the feature level. */
-export function describeRise(level: number, cause: RiseCause | undefined): string {
-  const rise = `the feature level has risen to ${level}, which needs release ${oldestReleaseFor(level)} or later`;
-  if (cause === undefined) return `${rise}; the log of the leader at that time has the cause`;
-  if (typeof cause === "string") return `${rise}, because ${cause}`;
-  const name = (Object.keys(PROCEDURES) as KvName[]).find((one) => PROCEDURES[one].call.proc === cause.proc)!;
-  const caller = cause.user === "" ? "without a user" : `of user ${JSON.stringify(cause.user)}`;
-  return `${rise}, because of a request ${caller}: ${calledText(name, touchedBy(name, cause))}`;
-}
-
-function calledText(name: KvName, { reads = [], writes = [] }: Touched): string {
-  const spans = [...new Set([...reads, ...writes].map(spanText))];
-  const others = spans.length > SPANS_SHOWN ? [`${spans.length - SPANS_SHOWN} more`] : [];
-  return [name, [...spans.slice(0, SPANS_SHOWN), ...others].join(", ")].join(" ").trimEnd();
 }
 
 /** Formats the log line for a slow call, with a breakdown of where its time went. */

@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
+import type { OnEvent } from "../../kv/events/events.ts";
 import type { ClientPort, PortOptions } from "../../kv/front/client-port.ts";
 import type { HttpApi } from "../../kv/front/http/api.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
@@ -7,7 +8,6 @@ import type { Site } from "../../kv/front/http/site.ts";
 import { openFilesLimit } from "../../kv/front/open-files.ts";
 import { SITE_CONNECTIONS_LIMIT } from "../../kv/front/policy.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
-import type { ServerEvent } from "../../kv/native/process/events.ts";
 import { CertificateDirectory } from "../../kv/platform/certs/directory.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
@@ -110,7 +110,7 @@ export async function openSite(
     memory,
   }: Pick<PortOptions, "certs" | "advertise" | "observation" | "memory">,
   api: HttpApi | undefined,
-  onEvent: (event: ServerEvent) => void,
+  onEvent: OnEvent,
   onDenied: (denial: HttpDenial) => void,
   rpcPort: () => ClientPort | undefined,
 ): Promise<Site> {
@@ -146,7 +146,7 @@ export async function openSite(
 }
 
 /** Creates the HTTP API, with `wanted` (`--max-connections`) connections if the open file limit allows it. */
-export async function newApi(wanted: number, onEvent: (event: ServerEvent) => void): Promise<HttpApi> {
+export async function newApi(wanted: number, onEvent: OnEvent): Promise<HttpApi> {
   const { HttpApi } = await import("../../kv/front/http/api.ts");
   const openFiles = openFilesLimit();
   const fitting = Math.floor(openFiles * HTTP_FILES_SHARE);
@@ -158,7 +158,7 @@ export async function newApi(wanted: number, onEvent: (event: ServerEvent) => vo
   });
 }
 
-function errorsTo(onEvent: (event: ServerEvent) => void): (error: unknown, peer: string) => void {
+function errorsTo(onEvent: OnEvent): (error: unknown, peer: string) => void {
   return (error, peer) => onEvent({ kind: "connectionFailed", peer, error });
 }
 

@@ -1,14 +1,14 @@
 import { sendLogTo } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
-import type { EtcdEvent } from "../../kv/etcd/health.ts";
+import type { ServerEvent } from "../../kv/events/events.ts";
+import { lineOf } from "../../kv/events/events.ts";
 import { newObservation, type Observation } from "../../kv/front/client-port.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { ProcessAccount } from "../../kv/front/process-account.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { removedError } from "../../kv/native/members/identity.ts";
-import type { ServerEvent } from "../../kv/native/process/events.ts";
 import { PeerNews } from "../../kv/native/process/peer-news.ts";
 import { KvServer, type KvServerOptions } from "../../kv/native/process/server.ts";
 import { toServerError } from "../../kv/native/process/to-server-error.ts";
@@ -21,7 +21,6 @@ import { onStop } from "../signals.ts";
 import { Audit } from "./audit.ts";
 import { collectBuffersEarly, processHeap } from "./buffer-collection.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
-import { describeEvent, severityOf } from "./event-text.ts";
 import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
 import { limitGarbage, releaseFreePages } from "./garbage-limit.ts";
 import { limitHeapGrowth } from "./heap-growth.ts";
@@ -50,12 +49,12 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   logToStandardError();
   const fail = (error: unknown): never => exitAfter(error, options, log);
   stopOnViolation(fail);
-  const onEvent = (event: ServerEvent | EtcdEvent): void => {
+  const onEvent = (event: ServerEvent): void => {
     if (event.kind === "failed") fail(event.error);
     else if (event.kind === "removed") void leave();
     else if (event.kind === "identified") log.server = event.server;
     else if (event.kind === "leasesExpired") audit?.expired(event);
-    else logEvent(log, event);
+    else log.say(lineOf(event));
   };
   const listing = new RpcbindListing(say);
   const api = http?.hasApi ? await newApi(options.connectionsLimit, onEvent) : undefined;
@@ -133,12 +132,6 @@ function exitAfter(error: unknown, options: EngineOptions, log: ServerLog): neve
   if (failure.code === "USAGE") exitWith(failure);
   log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
   process.exit(SERVER_EXIT_CODES[failure.code]);
-}
-
-/** Logs an event. Some events name a client, so they stay out of the recent events that every user can query. */
-function logEvent(log: ServerLog, event: Parameters<typeof describeEvent>[0]): void {
-  const isPrivate = ["heavyClient", "largestHolder", "levelRose"].includes(event.kind);
-  log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind, isPrivate });
 }
 
 function observationAndLog(

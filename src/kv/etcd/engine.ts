@@ -6,6 +6,7 @@
  * `call-memory.ts` and `change-memory.ts` keep all of this within the server's memory.
  */
 
+import type { OnEvent } from "../events/events.ts";
 import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
 import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
@@ -27,7 +28,7 @@ import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answe
 import { Refused } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { GatheredReads } from "./gathered-reads.ts";
-import { type EtcdEvent, EtcdHealth } from "./health.ts";
+import { EtcdHealth } from "./health.ts";
 import { KeyLeases } from "./key-leases.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
@@ -61,7 +62,7 @@ export interface EtcdEngineOptions {
   readonly random: Random;
   readonly reports: Reports;
   readonly portAlarms: () => number;
-  readonly onEvent: (event: EtcdEvent) => void;
+  readonly onEvent: OnEvent;
 }
 
 /** The KV program, served from an etcd cluster. It keeps nothing that another gateway would need. */

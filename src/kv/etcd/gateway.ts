@@ -1,15 +1,14 @@
+import type { OnEvent } from "../events/events.ts";
 import { ClientPort, type PortOptions } from "../front/client-port.ts";
-import type { PortEvent } from "../front/events.ts";
 import { realClock, realRandom } from "../front/real-ports.ts";
 import type { EtcdOptions } from "./client.ts";
 import { EtcdEngine } from "./engine.ts";
-import type { EtcdEvent } from "./health.ts";
 
 export interface EtcdGatewayOptions extends PortOptions {
   readonly etcd: EtcdOptions;
   /** The cap on a lock's `valid_ms`, and the length of the grace period after a restore. See `LockValidity`. */
   readonly lockValidityMs?: number | undefined;
-  readonly onEvent: (event: PortEvent | EtcdEvent) => void;
+  readonly onEvent: OnEvent;
 }
 
 /** A `kv_server` in front of etcd: a port, and no data directory. */

@@ -1,5 +1,6 @@
 import { residentBytes } from "../../base/resident-memory.ts";
 import { SOFTWARE } from "../../base/version.ts";
+import type { OnEvent } from "../events/events.ts";
 import { KV_MEMBERS_MAX, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
 import { KvServerError } from "../platform/server-error.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
@@ -9,13 +10,6 @@ import { type BarrierParts, shortenVoidEntries } from "./lock-barriers.ts";
 import { alarmsOf } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
 import { TESTED_VERSIONS, traitsOf } from "./versions.ts";
-
-export type EtcdEvent =
-  /** etcd is healthy, for the first time or after a problem. */
-  | { readonly kind: "etcdServes"; readonly version: string; readonly members: number }
-  | { readonly kind: "etcdProblem"; readonly message: string }
-  /** The gateway cannot go on; the process must end. */
-  | { readonly kind: "failed"; readonly error: unknown };
 
 const PROXY_WITH_PASSWORD =
   "with password authentication, etcd grpc-proxy can stall watches, and cannot renew leases on recent versions of etcd; locks and renewals are then refused unless --etcd also lists a member; list etcd's members instead of the proxy";
@@ -27,7 +21,7 @@ const COUNTING_SHARE = 0.01;
 /** Checks etcd every second. It reports changes in health, refreshes the permissions and restarts stalled watches. */
 export class EtcdHealth {
   private readonly parts: ClusterParts & BarrierParts;
-  private readonly onEvent: (event: EtcdEvent) => void;
+  private readonly onEvent: OnEvent;
   private reportedState: string | undefined;
   private readonly warnings = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
@@ -36,7 +30,7 @@ export class EtcdHealth {
   private sweptGrace = 0;
   private isStopped = false;
 
-  constructor(parts: ClusterParts & BarrierParts, onEvent: (event: EtcdEvent) => void) {
+  constructor(parts: ClusterParts & BarrierParts, onEvent: OnEvent) {
     this.parts = parts;
     this.onEvent = onEvent;
     parts.etcd.pin.timeline.onRestored = (lostRevision, evidence) => this.restored(lostRevision, evidence);

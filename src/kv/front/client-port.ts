@@ -11,6 +11,7 @@ import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
+import type { OnEvent } from "../events/events.ts";
 import {
   KV_ALARM_AT_LIMIT,
   KV_ALARM_TLS_OFF,
@@ -29,7 +30,6 @@ import { nameOf } from "../protocol/procedures.ts";
 import { statusText } from "../protocol/refusal.ts";
 import type { Gauges, ResourceUse } from "../protocol/resources.ts";
 import { namesOf } from "./caller-names.ts";
-import type { PortEvent } from "./events.ts";
 import { Fairness } from "./fairness/fairness.ts";
 import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
 import { ClientTable } from "./monitor/client-table.ts";
@@ -103,7 +103,7 @@ export interface PortOptions {
   readonly observation?: Observation;
   /** The account for the process's memory. By default, the port creates its own. */
   readonly memory?: ProcessAccount;
-  readonly onEvent: (event: PortEvent) => void;
+  readonly onEvent: OnEvent;
 }
 
 /** The resources that the port must reserve for an engine. */

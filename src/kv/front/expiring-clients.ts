@@ -1,11 +1,11 @@
 import type { X509Certificate } from "node:crypto";
+import type { OnEvent } from "../events/events.ts";
 import { KV_USER_MAX } from "../gen/kv.ts";
 import { serialName } from "../platform/certs/certificate.ts";
 import { BY_COMMON_NAME, type Naming } from "../platform/certs/identity.ts";
 import type { PeerChain } from "../platform/certs/peer-chains.ts";
 import { daysLeft, endMs, isPast, lastDay, warningPeriodMs } from "../platform/certs/validity.ts";
 import type { Clock } from "../platform/ports.ts";
-import type { CertificateEvent } from "./events.ts";
 import { userIn } from "./monitor/client-name.ts";
 import type { ExpiringClient } from "./monitor/families.ts";
 import { CERTIFICATE_IN_USE_MS } from "./policy.ts";
@@ -39,13 +39,13 @@ interface Entry {
  */
 export class ExpiringClients {
   private readonly clock: Pick<Clock, "nowMs">;
-  private readonly onEvent: (event: CertificateEvent) => void;
+  private readonly onEvent: OnEvent;
   private readonly entries = new Map<string, Entry>();
   private credentials = new WeakMap<PeerChain, Credential>();
   /** The setting under which the remembered users were named. */
   private naming = BY_COMMON_NAME;
 
-  constructor(clock: Pick<Clock, "nowMs">, onEvent: (event: CertificateEvent) => void) {
+  constructor(clock: Pick<Clock, "nowMs">, onEvent: OnEvent) {
     this.clock = clock;
     this.onEvent = onEvent;
   }

@@ -4,14 +4,6 @@ import { ownBytes } from "../../base/process-memory.ts";
 import { MemoryAccount } from "../platform/memory-account.ts";
 import { type Engine, memoryPlan } from "../platform/memory-plan.ts";
 
-/** The server's memory limit, at its start or after a change. */
-export interface MemoryLimitEvent {
-  readonly kind: "memoryLimit";
-  readonly bytes: number;
-  readonly source: string;
-  readonly isChange: boolean;
-}
-
 /** The account for all memory that the kernel lets this process use. */
 export class ProcessAccount extends MemoryAccount {
   limit: MemoryLimit;

@@ -14,6 +14,7 @@ import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import type { TlsIdentity } from "../../oncrpc/tls/tls-identity.ts";
 import type { TlsServerOptions } from "../../oncrpc/tls/tls-offer.ts";
 import type { TlsOutcome } from "../../oncrpc/tls-session.ts";
+import type { OnEvent, ServerEvent } from "../events/events.ts";
 import { KV_ALARM_AUTHORITY, KV_ALARM_CERTIFICATE, KV_ALARM_CERTIFICATE_FILES } from "../gen/kv.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import { hostsOf, isOfServer } from "../platform/certs/certificate.ts";
@@ -32,7 +33,6 @@ import { refusalInTrial } from "../platform/certs/trial.ts";
 import { daysLeft, endMs, endsSoon, isPast, lastDay } from "../platform/certs/validity.ts";
 import { connectInSteps } from "../platform/liveness/connect-in-steps.ts";
 import type { Clock } from "../platform/ports.ts";
-import type { PortEvent } from "./events.ts";
 import { ExpiringClients } from "./expiring-clients.ts";
 import { userIn } from "./monitor/client-name.ts";
 import type { ExpiringClient } from "./monitor/families.ts";
@@ -64,7 +64,7 @@ export class ServerCertificates implements CertificateChecks {
   private readonly options: CertificateOptions;
   private readonly host: string;
   private readonly clock: EventClock;
-  private readonly onEvent: (event: PortEvent) => void;
+  private readonly onEvent: OnEvent;
   private readonly directory: CertificateDirectory;
   private version: string;
   private credentials: Credentials;
@@ -90,12 +90,7 @@ export class ServerCertificates implements CertificateChecks {
   private cancel: (() => void) | undefined;
 
   /** @throws CertificateError */
-  constructor(
-    options: CertificateOptions,
-    advertise: string,
-    clock: EventClock,
-    onEvent: (event: PortEvent) => void,
-  ) {
+  constructor(options: CertificateOptions, advertise: string, clock: EventClock, onEvent: OnEvent) {
     this.options = options;
     this.clock = clock;
     this.onEvent = onEvent;
@@ -373,7 +368,7 @@ export class ServerCertificates implements CertificateChecks {
 
   /** Logs an event unless it is a repeat. Digits are ignored, since messages contain the time. */
   private logUnlessRepeated(
-    event: PortEvent & { readonly message: string; readonly address?: string },
+    event: ServerEvent & { readonly message: string; readonly address?: string },
   ): void {
     const { loggedAtMs } = this;
     const nowMs = this.clock.nowMs();

@@ -50,6 +50,12 @@ export interface Disk {
   syncDirectory(): Promise<void>;
 }
 
+/** The size and the free space of a file system. */
+export interface DiskSpace {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+}
+
 export interface DiskFile {
   size(): Promise<number>;
   /**

@@ -2,7 +2,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdEngine } from "../../../src/kv/etcd/engine.ts";
 import { timedOut } from "../../../src/kv/etcd/errors.ts";
-import { type EtcdEvent, EtcdHealth } from "../../../src/kv/etcd/health.ts";
+import { EtcdHealth } from "../../../src/kv/etcd/health.ts";
+import type { ServerEvent } from "../../../src/kv/events/events.ts";
 import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
 import { WatcherSlots } from "../../../src/kv/front/watcher-slots.ts";
@@ -42,7 +43,7 @@ test("a gateway accepts no secret from a caller", async () => {
 test("an unexpected error in a periodic health check is reported as a failure", async () => {
   const parts = scriptedEtcd();
   const members = { look: async () => ({ members: [], versions: [], strays: [] }) };
-  const events: EtcdEvent[] = [];
+  const events: ServerEvent[] = [];
   const health = new EtcdHealth({ ...parts, members, restores: {} } as never, (event) => events.push(event));
   const outage = timedOut("etcd");
   parts.reads.read = () => Promise.reject(outage);

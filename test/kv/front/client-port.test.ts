@@ -49,6 +49,7 @@ async function startServers(authority: Authority, guard: Guard): Promise<KvServe
         peers: { addresses: [addresses[1 - at]!], ids: new Map() },
         dataDir: scratchDirectory(),
         heartbeatMs: 50,
+        suspectsEarly: false,
         electionTimeoutMs: 1_000,
         requestTimeoutMs: 3_000,
         connectionsLimit: 10,

@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import type { ServerEvent } from "../../../src/kv/events/events.ts";
 import { ClientPort, type PortOptions } from "../../../src/kv/front/client-port.ts";
-import type { PortEvent } from "../../../src/kv/front/events.ts";
 import { KV_GET, KV_STATUS, KvConsistency, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { handlersFrom } from "../../../src/kv/protocol/handlers.ts";
 import { Access } from "../../../src/kv/protocol/model/access.ts";
@@ -26,7 +26,7 @@ async function withPort(
 }
 
 test("a call before the port has an engine fails, and is reported with its caller", () => {
-  const events: PortEvent[] = [];
+  const events: ServerEvent[] = [];
   return withPort({ onEvent: (event) => events.push(event) }, async (_port, client) => {
     assert.is((await failureOfClass(RpcAcceptedError, client.call(KV_STATUS, undefined))).code, "SYSTEM_ERR");
     const failure = events.find((event) => event.kind === "callFailed");

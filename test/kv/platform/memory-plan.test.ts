@@ -45,7 +45,10 @@ test("from 512 MiB on, the limits on keys and on leases can be reached", () => {
     const account = new MemoryAccount(memoryPlan(totalBytes, "native"), () => 0);
     account.open("recordCache", () => cacheBytes);
     const { limitBytes } = account.open("state", () => 0);
-    assert.ok(keyBytes + leaseLimitBytes(totalBytes, keyBytes) <= limitBytes, `${totalBytes / MIB} MiB`);
+    assert.ok(
+      keyBytes + leaseLimitBytes(totalBytes, keyBytes, Infinity) <= limitBytes,
+      `${totalBytes / MIB} MiB`,
+    );
   }
 });
 

@@ -43,7 +43,12 @@ export interface SimulatedClusterOptions {
 /** What may happen between two steps of such a read. */
 const SEARCH_PAUSE_MS = 2;
 
-export const TIMES: ServerTimes = { heartbeatMs: 50, electionTimeoutMs: 300, requestTimeoutMs: 2_000 };
+export const TIMES: ServerTimes = {
+  heartbeatMs: 50,
+  electionTimeoutMs: 300,
+  suspectsEarly: false,
+  requestTimeoutMs: 2_000,
+};
 
 /** In which time a healthy majority has a leader, and what is asked of it is done. */
 export const PATIENCE_MS = 20_000;

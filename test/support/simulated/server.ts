@@ -1,10 +1,14 @@
+import type { ServerEvent } from "../../../src/kv/events/events.ts";
+import { Meters } from "../../../src/kv/front/monitor/meters.ts";
+import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
+import { WatcherSlots } from "../../../src/kv/front/watcher-slots.ts";
 import type { RaftCommittedConfiguration, RaftServer } from "../../../src/kv/gen/raft.ts";
 import type { SearchPace } from "../../../src/kv/native/handlers/searches.ts";
 import { unformedRaftHandlers } from "../../../src/kv/native/handlers/unformed.ts";
 import { Log } from "../../../src/kv/native/log/log.ts";
 import type { LogOptions } from "../../../src/kv/native/log/log-options.ts";
 import { introduce } from "../../../src/kv/native/members/agreement.ts";
-import { foundingCluster, hasLeft } from "../../../src/kv/native/members/cluster.ts";
+import { foundingCluster } from "../../../src/kv/native/members/cluster.ts";
 import { ClusterSearch } from "../../../src/kv/native/members/cluster-search.ts";
 import {
   type DirectoryIdentity,
@@ -17,6 +21,8 @@ import { Readmission, settleReadmission } from "../../../src/kv/native/members/r
 import { openImage } from "../../../src/kv/native/node/background/image-keeper.ts";
 import { raftService } from "../../../src/kv/native/node/peers/append-call.ts";
 import { Member } from "../../../src/kv/native/process/member.ts";
+import type { MemberPolicy } from "../../../src/kv/native/process/member-options.ts";
+import { MEMBER_POLICY } from "../../../src/kv/native/process/member-options.ts";
 import { type OpenState, openState } from "../../../src/kv/native/process/open-state.ts";
 import { toServerError } from "../../../src/kv/native/process/to-server-error.ts";
 import type { StateLimits } from "../../../src/kv/native/state/open-state-machine.ts";
@@ -25,11 +31,12 @@ import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts
 import type { RecordStore } from "../../../src/kv/native/store/format/record-store.ts";
 import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
 import { type MemoryPlan, memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
-import type { Clock, Disk, Random } from "../../../src/kv/platform/ports.ts";
+import type { Clock, Disk, DiskSpace, Random } from "../../../src/kv/platform/ports.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
 import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
+import type { WaitObserver } from "../../../src/kv/protocol/write-waits.ts";
 import type { RpcService } from "../../../src/oncrpc/procedure.ts";
-import type { Raft, Role } from "../../../src/raft/index.ts";
+import type { Raft } from "../../../src/raft/index.ts";
 import { MemoryRecordStore } from "../memory-record-store.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
@@ -40,8 +47,8 @@ import { SimulatedProcess } from "./process.ts";
 export interface ServerTimes {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** Whether a silent member is suspected before the election timeout (ADR 41). Default: false. */
-  readonly suspectsEarly?: boolean;
+  /** Whether a silent member is suspected before the election timeout (ADR 41). */
+  readonly suspectsEarly: boolean;
   readonly requestTimeoutMs: number;
 }
 
@@ -60,7 +67,7 @@ export interface SimulatedServerOptions {
   readonly sessionLimits?: SessionLimits;
   readonly searchPace?: SearchPace;
   readonly coldStore?: ColdStoreOptions | undefined;
-  /** Gives each process an account that leaves this much for keys, leases and sessions. Default: no account. */
+  /** What the account of each process leaves for keys, leases and sessions. Default: that of a server with 1 GiB. */
   readonly stateMemoryBytes?: number | undefined;
   /** Told of each state that is opened, before anything is applied to it. */
   readonly onOpen: (server: SimulatedServer, state: OpenState) => void;
@@ -88,6 +95,8 @@ interface Running {
 const FIRST_CLUSTER = 1;
 /** What a disk may take for an operation. */
 const QUICK_DISK_MS = 0.1;
+/** The free space that a disk without a limit reports. */
+const LARGE_DISK_BYTES = 2 ** 40;
 
 export function addressOf(id: number): string {
   return `s${id}:9000`;
@@ -120,12 +129,7 @@ export class SimulatedServer {
   /** A checkpoint takes so long. */
   checkpointDelayMs = 5;
   /** What the operator was told. */
-  readonly roles: Role[] = [];
-  readonly handovers: string[] = [];
-  /** The last revision of each correction of times that the server has reported. */
-  readonly correctedRevisions: number[] = [];
-  readonly refusals: string[] = [];
-  readonly snapshotLines: string[] = [];
+  readonly events: ServerEvent[] = [];
   /** Is told what the server finds in checking itself. */
   onFinding: (message: string) => void = () => {};
   /** Members that it asks at its first start, since it was added to their cluster; none: it is one of the founders. */
@@ -135,14 +139,14 @@ export class SimulatedServer {
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
   leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
-  /** The account that its state is charged to, from its next start on. */
-  memory: MemoryAccount | undefined;
+  /** Creates the account of each new process. */
+  newAccount = (): MemoryAccount => new MemoryAccount(this.memoryPlan, () => 0);
+  /** The account of the latest process. */
+  memory!: MemoryAccount;
   /** The size of the volume that holds the log and the store's records. */
   volumeBytes: number = Number.POSITIVE_INFINITY;
   /** Stands in for the disk watchdog of a real server. */
   reportsHungDisk = false;
-  /** The limit for changes that no checkpoint has written. */
-  backlogLimitBytes: number = 256 << 20;
   /** It was told that it is no member any more, and has ended. */
   isRemoved = false;
   /** How often it was started. */
@@ -154,6 +158,7 @@ export class SimulatedServer {
   failure: unknown;
   hasNewDisks = false;
   private readonly options: SimulatedServerOptions;
+  private backlogBytes = Number.POSITIVE_INFINITY;
   /** From its first moment on; undefined: there is none. */
   private process: SimulatedProcess | undefined;
   private parts: Running | undefined;
@@ -241,16 +246,16 @@ export class SimulatedServer {
     }
   }
 
-  /** The plan with which each process starts, if it has an account. */
-  get memoryPlan(): MemoryPlan | undefined {
-    const { stateMemoryBytes: commonBytes } = this.options;
-    return commonBytes === undefined ? undefined : { ...memoryPlan(2 ** 30, "native"), commonBytes };
+  /** The plan with which each process starts. */
+  get memoryPlan(): MemoryPlan {
+    const plan = memoryPlan(2 ** 30, "native");
+    return { ...plan, commonBytes: this.options.stateMemoryBytes ?? plan.commonBytes };
   }
 
-  private openAccount(clock: Parameters<MemoryAccount["start"]>[0]): void {
-    if (this.memoryPlan === undefined) return;
-    this.memory = new MemoryAccount(this.memoryPlan, () => 0);
-    this.memory.start(clock);
+  /** Lowers the limit for changes that no checkpoint has written. */
+  set backlogLimitBytes(bytes: number) {
+    this.backlogBytes = bytes;
+    if (this.isUp) this.memory.check();
   }
 
   private mountRecords(process: SimulatedProcess): RecordStore {
@@ -327,14 +332,13 @@ export class SimulatedServer {
     const { beganWith: _, ...self } = identity;
     const introduction = introduce(self, members);
     host.serve([raftService(unformedRaftHandlers(() => introduction))]);
-    const onObstacle = (): void => {};
     this.askedToReadmit = cluster.members;
     const found = await new Readmission({
       identity: returning,
       members,
       network: host.peers,
       clock,
-      onObstacle,
+      onEvent: (event) => this.note(event),
     }).run();
     const settled = await settleReadmission({ log, disk }, identity, found!);
     this.readmissions += 1;
@@ -361,55 +365,91 @@ export class SimulatedServer {
     machine: StateMachine,
     directory: Disk,
   ): Member {
-    const { random, times, limits, logRetainBytes, snapshotPieceBytes, searchPace } = this.options;
-    this.openAccount(clock);
+    const { random, times, limits, logRetainBytes, reserveBytes } = this.options;
+    const memory = this.newAccount();
+    this.memory = memory;
+    memory.start(clock);
     return new Member({
       membership,
       log,
       machine,
-      network: host.peers,
       clock,
       random: randomPort(random),
+      disk: {
+        directory,
+        space: () => this.measureSpace(clock),
+        isHung: () => this.reportsHungDisk,
+        lacksFiles: () => false,
+      },
+      port: {
+        network: host.peers,
+        memory,
+        observation: { meters: this.newMeters(clock) },
+        monitor: NO_REPORTS,
+        watcherSlots: new WatcherSlots(Number.POSITIVE_INFINITY),
+        alarms: 0,
+      },
+      onEvent: (event) => this.note(event),
       ...times,
       limits,
+      keyMemoryBytes: () => Math.min(this.keyMemoryBytes, memory.plan.commonBytes),
       logRetainBytes,
-      snapshotPieceBytes,
-      level: this.level,
-      backlogLimitBytes: () => this.backlogLimitBytes,
-      images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
-      space: { freeBytes: () => this.measureFreeBytes(clock), reserveBytes: this.options.reserveBytes },
-      disk: { isHung: () => this.reportsHungDisk, isLow: () => false, lacksFiles: () => false },
-      keyMemoryBytes: () => this.keyMemoryBytes,
-      leaseMemoryBytes: (leftBytes) => Math.min(this.leaseMemoryBytes, leftBytes),
-      ...(this.memory && { memory: this.memory }),
-      onWriteWait: (cause, ms) => this.waitedMs.set(cause, Math.max(ms, this.waitedMs.get(cause) ?? 0)),
-      onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
-      ...(searchPace === undefined ? {} : { searchPace }),
-      events: {
-        onRoleChange: (role) => this.roles.push(role),
-        onHandOver: (to, cause) => this.handovers.push(`to ${to}: ${cause}`),
-        onHealthChange: () => {},
-        onLag: () => {},
-        onFinding: (message) => this.onFinding(message),
-        onFault: (error) => this.onFinding(`a fault in deciding a write: ${error}`),
-        onFailure: (error) => this.failed(error),
-        onRefused: (_server, message) => this.refusals.push(message),
-        onReceiving: (from, percent) => this.snapshotLines.push(`receiving from ${from}: ${percent}`),
-        onReceived: (from, revision) => this.snapshotLines.push(`received from ${from}: ${revision}`),
-        onSnapshotRefused: (from, problem) => this.snapshotLines.push(`refused from ${from}: ${problem}`),
-        onSending: (to, revision) => this.snapshotLines.push(`sending to ${to}: ${revision}`),
-        onMembersChange: (changed) => {
-          if (hasLeft(changed, this.id)) void this.leave();
-        },
-      },
+      diskReserveBytes: reserveBytes,
+      hold: undefined,
+      policy: this.policy,
     });
   }
 
-  /** Stands in for `statfs`. The size of an unlimited disk is unknown. */
-  private measureFreeBytes(clock: Clock): Promise<number | undefined> {
-    const { freeBytes } = this.logDisk;
+  private get policy(): MemberPolicy {
+    return {
+      level: this.level,
+      snapshotPieceBytes: this.options.snapshotPieceBytes,
+      imageChangesMin: IMAGE_CHANGES,
+      searchPace: this.options.searchPace ?? MEMBER_POLICY.searchPace,
+      backlogBytes: (totalBytes) => Math.min(this.backlogBytes, MEMBER_POLICY.backlogBytes(totalBytes)),
+      leaseBytes: (_total, _keys, leftBytes) => Math.min(this.leaseMemoryBytes, leftBytes),
+    };
+  }
+
+  private newMeters(clock: Clock): Meters {
+    const meters = new Meters(clock);
+    const { ofEngine } = meters.writeWaits;
+    const observe: WaitObserver = (cause, ms) => {
+      this.waitedMs.set(cause, Math.max(ms, this.waitedMs.get(cause) ?? 0));
+      ofEngine(cause, ms);
+    };
+    Object.assign(meters.writeWaits, { ofEngine: observe });
+    return meters;
+  }
+
+  /** Acts on an event as `kv_server` does, and keeps it for the test. */
+  private note(event: ServerEvent): void {
+    if (event.kind === "failed") this.failed(event.error);
+    else if (event.kind === "removed") void this.leave();
+    else if (event.kind === "finding") this.onFinding(event.message);
+    else if (event.kind === "callFailed") this.onFinding(`a fault in deciding a write: ${event.error}`);
+    else if (event.kind !== "leasesExpired") this.events.push(event);
+  }
+
+  /** The events of one kind that the server's processes have reported. */
+  eventsOf<Kind extends ServerEvent["kind"]>(kind: Kind): Extract<ServerEvent, { kind: Kind }>[] {
+    return this.events.filter((event): event is Extract<ServerEvent, { kind: Kind }> => event.kind === kind);
+  }
+
+  get handovers(): string[] {
+    return this.eventsOf("handingOver").map(({ to, cause }) => `to ${to}: ${cause}`);
+  }
+
+  get refusals(): string[] {
+    return this.eventsOf("refused").map(({ message }) => message);
+  }
+
+  /** Stands in for `statfs`. */
+  private measureSpace(clock: Clock): Promise<DiskSpace> {
+    const freeBytes = Math.min(this.logDisk.freeBytes, LARGE_DISK_BYTES);
+    const totalBytes = freeBytes + this.logDisk.usedBytes;
     return new Promise((resolve) => {
-      clock.after(QUICK_DISK_MS, () => resolve(Number.isFinite(freeBytes) ? freeBytes : undefined));
+      clock.after(QUICK_DISK_MS, () => resolve({ totalBytes, freeBytes }));
     });
   }
 

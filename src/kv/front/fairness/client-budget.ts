@@ -1,12 +1,12 @@
 import type { ConnectionBudget, Upload } from "../../../oncrpc/connection-budget.ts";
 import { UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
+import type { ThrottleReason } from "../../events/phrases.ts";
 import { KV_PROGRAM, KV_VALUE_MAX } from "../../gen/kv.ts";
 import type { Naming } from "../../platform/certs/identity.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import { ClientActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
-import type { ThrottleReason } from "../monitor/meters.ts";
 import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
 import { RefusalPace } from "./refusal-pace.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";

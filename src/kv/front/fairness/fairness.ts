@@ -14,6 +14,7 @@ import { heapLimitBytes } from "../../../base/memory-limit.ts";
 import { SERVER_UNFINISHED_LIMIT_BYTES, UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { CallContext } from "../../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
+import type { ThrottleReason } from "../../events/phrases.ts";
 import { type KvHeader, KvStatus } from "../../gen/kv.ts";
 import { BY_COMMON_NAME, type Naming } from "../../platform/certs/identity.ts";
 import { transferMs } from "../../platform/liveness/timeouts.ts";
@@ -27,7 +28,7 @@ import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import { withCause } from "../../protocol/write-waits.ts";
 import { userOrHost } from "../monitor/client-name.ts";
 import type { ClientTable } from "../monitor/client-table.ts";
-import type { Meters, ThrottleReason } from "../monitor/meters.ts";
+import type { Meters } from "../monitor/meters.ts";
 import {
   DELAYED_REFUSALS_SHARE,
   LARGE_REQUESTS_SHARE,

@@ -1,5 +1,5 @@
+import type { ThrottleReason } from "../../events/phrases.ts";
 import type { Clock } from "../../platform/ports.ts";
-import type { ThrottleReason } from "../monitor/meters.ts";
 
 const LOG_INTERVAL_MS = 60_000;
 /** A client is logged after this many delays within an interval, because a short burst is normal. */

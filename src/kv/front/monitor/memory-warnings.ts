@@ -1,29 +1,19 @@
-import type { KvResource } from "../../gen/kv.ts";
+import type { OnEvent } from "../../events/events.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { WARNING_SHARE } from "../../protocol/resources.ts";
 import { MEMORY_RECOVERED_AFTER_MS, MEMORY_RECOVERED_SHARE, MEMORY_SHORT_QUIET_MS } from "../policy.ts";
-
-/** A change in how near the server's own memory is to the limit of its container or machine. `memoryExhausted` means that it is short. */
-export interface MemoryEvent {
-  readonly kind: "memoryNearLimit" | "memoryExhausted" | "memoryRecovered";
-  readonly resource: KvResource;
-}
 
 /**
  * Reports when a server's memory nears its limit, is short, and has recovered. A server can be killed within a
  * second, so a rise is reported at the first measurement that shows it. Only the recovery is delayed, so that a figure
  * that hovers around a threshold is reported once.
  */
-export function warnOfMemory(
-  account: MemoryAccount,
-  clock: Pick<Clock, "nowMs">,
-  onEvent: (event: MemoryEvent) => void,
-): void {
+export function warnOfMemory(account: MemoryAccount, clock: Pick<Clock, "nowMs">, onEvent: OnEvent): void {
   let hasWarned = false;
   let lastHighMs = Number.NEGATIVE_INFINITY;
   let lastShortMs = Number.NEGATIVE_INFINITY;
-  const report = (kind: MemoryEvent["kind"]): void => {
+  const report = (kind: "memoryNearLimit" | "memoryExhausted" | "memoryRecovered"): void => {
     hasWarned = kind !== "memoryRecovered";
     const { chargedBytes: used, plan } = account;
     const resource = { name: "memory", used, limit: plan.totalBytes, refusing: false, holder: null };

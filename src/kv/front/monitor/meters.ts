@@ -1,3 +1,4 @@
+import type { ThrottleReason } from "../../events/phrases.ts";
 import type { Clock, Network } from "../../platform/ports.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { CallCounter, type SlowListener } from "./call-counter.ts";
@@ -6,9 +7,6 @@ import { measuredNetwork, PeerMeter } from "./peer-meter.ts";
 import { TimeSpent } from "./time-spent.ts";
 import { TurnClock } from "./turn-clock.ts";
 import { WriteWaitMeter } from "./write-wait-meter.ts";
-
-/** Why a client was throttled: it waited for CPU time, for memory or in the queue, or it was refused with KV_BUSY. */
-export type ThrottleReason = "cpu" | "memory" | "queue" | "refused";
 
 /** A server's counters and histograms, accumulated since it started. */
 export class Meters {

@@ -1,6 +1,6 @@
 import type { CallContext } from "../../../oncrpc/procedure.ts";
-import { decodeXdr } from "../../../xdr/index.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { touchedBy } from "../../protocol/call-text.ts";
 import type { Touched } from "../../protocol/procedure-row.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { WAIT_CAUSES, type WaitCause } from "../../protocol/write-waits.ts";
@@ -72,10 +72,4 @@ export class SlowCalls {
       others,
     });
   };
-}
-
-/** Returns the keys that a call reads and writes. */
-export function touchedBy(name: KvName, { argBytes }: Pick<CallContext, "argBytes">): Touched {
-  const { call, touches } = PROCEDURES[name];
-  return (touches as (args: unknown) => Touched)(decodeXdr<unknown>(call.args, argBytes));
 }

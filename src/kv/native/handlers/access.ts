@@ -1,15 +1,11 @@
 import { KvStatus } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { anonymousIdentity } from "../../protocol/model/access.ts";
-import type { StateMachine } from "../state/state-machine.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-
-export interface AccessAnswerParts extends AnswerHeaderParts {
-  readonly machine: StateMachine;
-}
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 
 /** Returns the handlers that list permissions, as of this server's applied index. */
-export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "access" | "whoami" | "identity"> {
+export function accessAnswers(parts: HandlerContext): Pick<KvHandlers, "access" | "whoami" | "identity"> {
   return {
     access: () => {
       const { version: rightsVersion, all: rights } = parts.machine.access;

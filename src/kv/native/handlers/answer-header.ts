@@ -1,16 +1,12 @@
-import type { Raft } from "../../../raft/index.ts";
 import type { KvHeader } from "../../gen/kv.ts";
-import type { Membership } from "../members/membership.ts";
-import type { StateMachine } from "../state/state-machine.ts";
-
-export interface AnswerHeaderParts {
-  readonly membership: Pick<Membership, "clusterId" | "self">;
-  readonly raft: Pick<Raft, "term">;
-  readonly machine: Pick<StateMachine, "revision">;
-}
+import type { HandlerContext } from "./context.ts";
 
 /** Builds the header with which every response to a client begins. */
-export function answerHeader({ membership, raft, machine }: AnswerHeaderParts): KvHeader {
+export function answerHeader({
+  membership,
+  raft,
+  machine,
+}: Pick<HandlerContext, "membership" | "raft" | "machine">): KvHeader {
   return {
     cluster: membership.clusterId,
     server: membership.self.server,

@@ -1,25 +1,11 @@
 import type { Procedure } from "../../../oncrpc/procedure.ts";
-import type { Raft } from "../../../raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
-import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { Peers } from "../node/peers/peers.ts";
 import { FORWARD_SLACK_MS, LEADER_RETRY_MS } from "../policy.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-
-export interface ForwardingParts {
-  readonly raft: Pick<Raft, "role" | "leader">;
-  readonly peers: Pick<Peers, "forward">;
-}
-
-export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts {
-  readonly raft: Pick<Raft, "role" | "leader" | "term">;
-  readonly clock: Clock;
-  /** The longest time that a client waits for a response. */
-  readonly requestTimeoutMs: number;
-}
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 
 /**
  * Runs a request that only the leader can answer: locally if this server leads, and otherwise by forwarding it. Retries
@@ -28,7 +14,7 @@ export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts 
  * @param otherwise  the status to return if there was a leader, but it did not respond in time
  */
 export async function askLeader<Args, Res extends { readonly result: { readonly status: KvStatus } }>(
-  parts: LeaderQuestionParts,
+  parts: HandlerContext,
   procedure: Procedure<Args, Res>,
   args: Args,
   answer: (deadlineMs: number) => Promise<Res | null>,
@@ -53,7 +39,7 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
 
 /** Forwards a call to the leader. Returns null if that server is no longer the leader or does not respond. */
 export async function forwardToLeader<Args, Res>(
-  { raft, peers }: ForwardingParts,
+  { raft, peers }: HandlerContext,
   { proc, args: argsCodec, result }: Procedure<Args, Res>,
   args: Args,
   timeoutMs: number,

@@ -1,13 +1,8 @@
 /** How far back in time the history reaches, for the settings, the status and the metrics. */
 import { KV_HISTORY_BYTES, KV_HISTORY_MS } from "../../gen/kv.ts";
-import type { Stamper } from "../node/stamper.ts";
 import { BEGINNING_MS, limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-
-export interface HistoryReachParts {
-  readonly machine: StateMachine;
-  readonly stamper: Pick<Stamper, "nowMs">;
-}
+import type { HandlerContext } from "./context.ts";
 
 /** The share of the size limit from which that limit counts as reached. A compaction for size keeps about three quarters. */
 const FULL_SHARE = 1 / 2;
@@ -20,7 +15,7 @@ export function earliestTimeMs({ store, stamps }: StateMachine): number | undefi
 }
 
 /** Returns the time from `earliestTimeMs` to the present, or undefined if it is unknown. */
-export function historyReachMs({ machine, stamper }: HistoryReachParts): number | undefined {
+export function historyReachMs({ machine, stamper }: HandlerContext): number | undefined {
   if (machine.isInstalling) return undefined;
   if (machine.revision === 0) return 0;
   const earliestMs = earliestTimeMs(machine);
@@ -29,7 +24,7 @@ export function historyReachMs({ machine, stamper }: HistoryReachParts): number 
 }
 
 /** Returns the age of the oldest readable revision. If that revision has no time, the result is a lower bound. */
-export function historyAgeMs(parts: HistoryReachParts): number {
+export function historyAgeMs(parts: HandlerContext): number {
   const { machine } = parts;
   const reachMs = historyReachMs(parts) ?? 0;
   const lastUnstamped = machine.stamps.clock.start?.revision ?? machine.revision;
@@ -38,7 +33,7 @@ export function historyAgeMs(parts: HistoryReachParts): number {
 }
 
 /** Whether the size limit keeps the history shorter than a configured age. */
-export function isHistoryShort(parts: HistoryReachParts): boolean {
+export function isHistoryShort(parts: HandlerContext): boolean {
   const { machine } = parts;
   const { oldestRevision, historyBytes } = machine.store;
   const wantedMs = limitOf(machine, KV_HISTORY_MS);

@@ -10,11 +10,12 @@ import { bytesOf, type LocatedKey } from "../../protocol/model/pairs.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { answerHeader } from "./answer-header.ts";
-import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
+import type { HandlerContext } from "./context.ts";
+import { revisionFor, unreadable } from "./pairs.ts";
 import { eventOf } from "./watch-events.ts";
 
 /** Returns the handler that lists the past changes of one key, newest first. */
-export function historyAnswers(parts: PairAnswerParts): Pick<KvHandlers, "history"> {
+export function historyAnswers(parts: HandlerContext): Pick<KvHandlers, "history"> {
   return {
     history: (args, context) =>
       parts.late.answer(context, () => ({ header: answerHeader(parts), result: historyOf(parts, args) })),
@@ -30,7 +31,7 @@ function* recordsOf(store: MvccStore, located: LocatedKey, newest: number, count
   }
 }
 
-function historyOf({ machine, limits }: PairAnswerParts, args: KvHistoryArgs): KvHistoryRes["result"] {
+function historyOf({ machine, limits }: HandlerContext, args: KvHistoryArgs): KvHistoryRes["result"] {
   const obstacle = unreadable(machine, args.revision, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return obstacle;
   const { store } = machine;

@@ -4,46 +4,32 @@
  * reads linearizable.
  */
 
-import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
+import { reportAnswers } from "../../front/reports.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
-import { type AccessAnswerParts, accessAnswers } from "./access.ts";
+import { accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 import { historyAnswers } from "./history.ts";
-import { type LeaseAnswerParts, leaseAnswers } from "./leases.ts";
+import { leaseAnswers } from "./leases.ts";
 import { LimitedQueues } from "./limited-queues.ts";
 import { listAnswers } from "./lists.ts";
 import { lockHolderAnswers } from "./lock-holders.ts";
 import { waitForTurn } from "./lock-turns.ts";
-import { type MemberAnswerParts, memberAnswers } from "./members.ts";
-import { type PairAnswerParts, pairAnswers } from "./pairs.ts";
-import { type ReplicaAnswerParts, replicaAnswers } from "./replicas.ts";
+import { memberAnswers } from "./members.ts";
+import { pairAnswers } from "./pairs.ts";
+import { replicaAnswers } from "./replicas.ts";
 import { logAnswers } from "./revision-log.ts";
-import { type RouteParts, routed } from "./routes.ts";
-import { type ServerStatusParts, serverStatus } from "./server-status.ts";
-import { type SettingsAnswerParts, settingsAnswers } from "./settings.ts";
-import { type SnapshotAnswerParts, snapshotAnswers } from "./snapshots.ts";
-import { type StampAnswerParts, stampAnswers } from "./stamps.ts";
-import { type WatchAnswerParts, watchAnswers } from "./watch.ts";
-
-export type KvServiceParts = RouteParts &
-  AccessAnswerParts &
-  PairAnswerParts &
-  ReplicaAnswerParts &
-  MemberAnswerParts &
-  SnapshotAnswerParts &
-  SettingsAnswerParts &
-  StampAnswerParts &
-  WatchAnswerParts &
-  LeaseAnswerParts &
-  ServerStatusParts & {
-    /** The source of monitoring reports. By default, no metrics are collected. */
-    readonly reports?: Reports | undefined;
-  };
+import { routed } from "./routes.ts";
+import { serverStatus } from "./server-status.ts";
+import { settingsAnswers } from "./settings.ts";
+import { snapshotAnswers } from "./snapshots.ts";
+import { stampAnswers } from "./stamps.ts";
+import { watchAnswers } from "./watch.ts";
 
 /** The KV program, version 1, as a member of a cluster serves it. */
-export function kvHandlers(parts: KvServiceParts): KvHandlers {
-  const { reports = NO_REPORTS } = parts;
+export function kvHandlers(parts: HandlerContext): KvHandlers {
+  const reports = parts.port.monitor;
   const { watch, watchOnce } = watchAnswers(parts);
   const handlers = routed(
     {
@@ -75,6 +61,11 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
     parts,
   );
   const { clock, machine, health } = parts;
-  const turnParts = { clock, machine, health, limitedQueues: new LimitedQueues(parts) };
+  const turnParts = {
+    clock,
+    machine,
+    health,
+    limitedQueues: new LimitedQueues({ ...parts, watcherSlots: parts.port.watcherSlots }),
+  };
   return { ...handlers, lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, turnParts) };
 }

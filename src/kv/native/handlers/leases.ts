@@ -6,14 +6,11 @@ import { type EntryLease, NO_LEASE_NAME } from "../../protocol/model/entries.ts"
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { Lease } from "../state/lease.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-
-export interface LeaseAnswerParts extends AnswerHeaderParts {
-  readonly machine: StateMachine;
-}
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 
 /** Returns the handler that lists all leases, one page per call. */
-export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvHandlers, "leases"> {
+export function leaseAnswers(parts: HandlerContext): Pick<KvHandlers, "leases"> {
   return {
     leases: ({ from }) =>
       new LateResult(() => {

@@ -29,9 +29,10 @@ import { refusal } from "../../protocol/refusal.ts";
 import { lockEntriesAt } from "../state/lock-entries.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 import { readerOf } from "./late-reads.ts";
 import { leaseState } from "./leases.ts";
-import { type PairAnswerParts, readableRevision, readPresent, unreadable } from "./pairs.ts";
+import { readableRevision, readPresent, unreadable } from "./pairs.ts";
 
 type Refusal = Exclude<KvListRes["result"], { readonly ok: unknown }>;
 
@@ -39,7 +40,7 @@ const TOO_LONG = "timed out while scanning the keys; retry later";
 const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
 
 /** Returns the handlers that count keys or list them: by level, backwards, without values, or with sizes and leases. */
-export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "listData" | "entries"> {
+export function listAnswers(parts: HandlerContext): Pick<KvHandlers, "list" | "listData" | "entries"> {
   return {
     list: (args, context) => {
       if (args.what !== KvListWhat.KV_LIST_COUNT || args.revision !== 0 || args.limit !== 0)
@@ -59,7 +60,7 @@ export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "
 }
 
 /** Counts the keys of a range at the current revision, which is cheap enough to do in one step. */
-function countNow({ machine }: PairAnswerParts, args: KvListArgs): KvListRes["result"] {
+function countNow({ machine }: HandlerContext, args: KvListArgs): KvListRes["result"] {
   const { revision, store } = machine;
   const obstacle = unreadable(machine, 0, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return obstacle;
@@ -76,7 +77,7 @@ interface Answer<Ok> {
 
 /** Searches for the matching keys, and defers `read` until the response is about to be sent. */
 function searched<Ok>(
-  parts: PairAnswerParts,
+  parts: HandlerContext,
   context: KvContext,
   args: KvListArgs & { readonly withoutLocks?: boolean },
   read: (search: ListSearch) => Ok,
@@ -145,7 +146,7 @@ function queryOf(args: KvListArgs, revision: number): ListQuery {
   };
 }
 
-function readEntries({ machine, limits }: PairAnswerParts, flags: number, search: ListSearch): KvEntriesOk {
+function readEntries({ machine, limits }: HandlerContext, flags: number, search: ListSearch): KvEntriesOk {
   const { store } = machine;
   const { leaseHistory } = machine.sections;
   const needsValues = (flags & KV_WITH_VALUES) !== 0;
@@ -166,7 +167,7 @@ function readEntries({ machine, limits }: PairAnswerParts, flags: number, search
   return { entries, next, revision: search.revision };
 }
 
-function readList({ limits }: PairAnswerParts, { what }: KvListArgs, search: ListSearch): KvListOk {
+function readList({ limits }: HandlerContext, { what }: KvListArgs, search: ListSearch): KvListOk {
   const { revision, count } = search;
   const answered = (found: Partial<KvListOk>, next: Uint8Array = NOTHING.next): KvListOk => ({
     ...NOTHING,

@@ -2,14 +2,12 @@ import { KvStatus } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { holdersOf } from "../state/locks.ts";
-import type { StateMachine } from "../state/state-machine.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";
 
 /** Returns the handler that reports the limit and the holders of a lock. */
-export function lockHolderAnswers(
-  parts: AnswerHeaderParts & { readonly machine: StateMachine },
-): Pick<KvHandlers, "lockHolders"> {
+export function lockHolderAnswers(parts: HandlerContext): Pick<KvHandlers, "lockHolders"> {
   return {
     lockHolders: ({ name }) => ({
       header: answerHeader(parts),

@@ -13,10 +13,11 @@ import { refusal } from "../../protocol/refusal.ts";
 import { TIMED_OUT_FRACTION } from "../policy.ts";
 import { holdsLock } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import type { HandlerContext } from "./context.ts";
 import type { LimitedQueues } from "./limited-queues.ts";
-import { type RouteParts, whyBehind } from "./routes.ts";
+import { whyBehind } from "./routes.ts";
 
-interface LockTurnParts extends Pick<RouteParts, "health"> {
+interface LockTurnParts extends Pick<HandlerContext, "health"> {
   readonly clock: Clock;
   readonly machine: Pick<StateMachine, "access" | "leases" | "store">;
   readonly limitedQueues: Pick<LimitedQueues, "wait">;

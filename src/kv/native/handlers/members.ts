@@ -1,4 +1,3 @@
-import type { Raft } from "../../../raft/index.ts";
 import {
   KV_CHANGE_MEMBERS,
   KV_MEMBERS,
@@ -12,29 +11,14 @@ import {
 } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { MemberChanges } from "../members/changes.ts";
-import type { Membership } from "../members/membership.ts";
-import type { FollowerHealth } from "../node/health/follower-health.ts";
-import type { FailureDetector } from "../node/peers/failure-detector.ts";
-import type { Peers } from "../node/peers/peers.ts";
-import type { ReadBarriers } from "../node/read-barriers.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { askLeader, type LeaderQuestionParts } from "./ask-leader.ts";
+import { answerHeader } from "./answer-header.ts";
+import { askLeader } from "./ask-leader.ts";
+import type { HandlerContext } from "./context.ts";
 import { seats } from "./server-status.ts";
-
-export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionParts {
-  readonly raft: Pick<Raft, "role" | "leader" | "term" | "status">;
-  readonly membership: Membership;
-  readonly changes: Pick<MemberChanges, "change" | "moveLeader">;
-  readonly reads: Pick<ReadBarriers, "pass">;
-  readonly detector: Pick<FailureDetector, "suspects">;
-  readonly followers: Pick<FollowerHealth, "isAnyLagging" | "of">;
-  readonly peers: Pick<Peers, "forward" | "isReachable" | "roundTrips">;
-}
 
 /** Returns the membership handlers. The leader answers all of these calls, except a serializable listing. */
 export function memberAnswers(
-  parts: MemberAnswerParts,
+  parts: HandlerContext,
 ): Pick<KvHandlers, "members" | "changeMembers" | "moveLeader"> {
   const { reads, changes } = parts;
   const list = (): KvMembersRes => ({
@@ -75,7 +59,7 @@ export function memberAnswers(
   };
 }
 
-function known(parts: MemberAnswerParts): KvMembersOk {
+function known(parts: HandlerContext): KvMembersOk {
   const { leader, lastIndex } = parts.raft.status();
   return { leader, lastIndex, members: seats(parts) };
 }

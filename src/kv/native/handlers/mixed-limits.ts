@@ -11,16 +11,12 @@ import { MIXED_LIMITS_LEVEL } from "../../protocol/feature-level.ts";
 import type { LockArgs } from "../../protocol/lease.ts";
 import { isOtherLimitMessage } from "../../protocol/model/locks.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { FeatureLevels } from "../node/feature-levels.ts";
 import type { WriteAnswer } from "../node/pending-write.ts";
+import type { HandlerContext } from "./context.ts";
 
 /** The arguments of a write begin with the session id and the sequence number, which have eight bytes each. */
 const SESSION_BYTES = 8;
 const CALL_ID_BYTES = 16;
-
-export interface MixedLimitsParts {
-  readonly levels: Pick<FeatureLevels, "reached" | "obstacleTo" | "holdAgainst">;
-}
 
 export interface LockRequest {
   readonly args: LockArgs;
@@ -33,7 +29,7 @@ export interface LockRequest {
 
 /** Submits a request that is willing to wait, and resolves with its outcome. */
 export async function joinAnyLimit(
-  { levels }: MixedLimitsParts,
+  { levels }: HandlerContext,
   { args, argBytes, isRetry, submit }: LockRequest,
 ): Promise<WriteAnswer> {
   // The request's buffer does not outlive the wait.

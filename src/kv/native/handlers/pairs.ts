@@ -11,20 +11,12 @@ import {
   kvHeaderCodec,
 } from "../../gen/kv.ts";
 import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
-import type { KvLimits } from "../../protocol/procedures.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ListSearch } from "../store/list-search.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { type BusyAnswer, type LateReads, readerOf } from "./late-reads.ts";
-import type { Searches } from "./searches.ts";
-
-export interface PairAnswerParts extends AnswerHeaderParts {
-  readonly machine: StateMachine;
-  readonly limits: KvLimits;
-  readonly searches: Searches;
-  readonly late: LateReads;
-}
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
+import { type BusyAnswer, readerOf } from "./late-reads.ts";
 
 export const INSTALLING_SNAPSHOT =
   "this server was far behind and is installing a snapshot; try another server";
@@ -39,7 +31,7 @@ interface Unreadable<Compacted> {
 }
 
 /** Returns the get and range handlers, which read this server's local store. */
-export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "range"> {
+export function pairAnswers(parts: HandlerContext): Pick<KvHandlers, "get" | "range"> {
   return {
     get: (args, context) =>
       parts.late.answer(context, () => ({ header: answerHeader(parts), result: readPair(parts, args) })),
@@ -58,7 +50,7 @@ export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "r
  * disk for as long as the keys change. If a compaction passes that revision, the read starts again at the current one.
  */
 export function readPresent<Result>(
-  parts: PairAnswerParts,
+  parts: HandlerContext,
   context: KvContext,
   read: (header: KvHeader) => Result | EncodedResult,
 ): LateResult<Result | BusyAnswer> {
@@ -82,7 +74,7 @@ export function readableRevision<Compacted extends typeof KvStatus.KV_INVALID | 
   return machine.store.cold.read(readerOf(context), find);
 }
 
-function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): KvGetRes["result"] {
+function readPair({ machine }: HandlerContext, { key, revision }: KvGetArgs): KvGetRes["result"] {
   const obstacle = unreadable(machine, revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return obstacle;
   // `peek` does not copy the value. That is safe, because the result is encoded as soon as it is returned.
@@ -120,7 +112,7 @@ export function revisionFor({ store }: StateMachine, revision: number): number {
 }
 
 async function readPastRange(
-  parts: PairAnswerParts,
+  parts: HandlerContext,
   args: KvRangeArgs,
   context: KvContext,
 ): Promise<Reply<KvRangeRes>> {
@@ -136,7 +128,7 @@ async function readPastRange(
 const TOO_LONG = "timed out while reading the range at that revision; retry, or request a smaller range";
 
 function searchFor(
-  { machine }: PairAnswerParts,
+  { machine }: HandlerContext,
   { start, end, limit }: KvRangeArgs,
   revision: number,
 ): ListSearch {
@@ -145,7 +137,7 @@ function searchFor(
 }
 
 /** Builds the response to a range request. Pairs are encoded straight from their records, without creating objects. */
-function readRange(parts: PairAnswerParts, header: KvHeader, search: ListSearch): KvRangeRes | EncodedResult {
+function readRange(parts: HandlerContext, header: KvHeader, search: ListSearch): KvRangeRes | EncodedResult {
   // Check again that the revision is readable, because it may have been compacted during the search.
   const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return { header, result: obstacle };

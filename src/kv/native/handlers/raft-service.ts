@@ -51,7 +51,7 @@ export interface RaftServiceParts {
   readonly health: ServerHealth;
   readonly room: Pick<DiskRoom, "measure">;
   readonly log: Pick<Log, "pendingRoomFor">;
-  readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
+  readonly source: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly hashCheck: Pick<HashCheck, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
@@ -200,7 +200,7 @@ function consensusHandlers(
 function auxiliaryHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
-  const { snapshots, hashCheck } = parts;
+  const { source, hashCheck } = parts;
   const { store, states } = parts.machine;
   return {
     health: forMembers(parts, () => ({ status: RAFT_OK, alarms: parts.health.alarmsForLeader })),
@@ -219,18 +219,18 @@ function auxiliaryHandlers(
     // Never send a store that may be damaged: with a second copy, the damaged version could become the majority.
     snapshotOpen: forMembers(parts, async ({ header }) => {
       if (!(await hashCheck.confirm())) return STORE_IN_DOUBT;
-      const ok = await snapshots.openFor(header.from);
+      const ok = await source.openFor(header.from);
       return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
     }),
 
     snapshotHistory: forMembers(parts, ({ header, id }) => {
-      const ok = snapshots.history(header.from, id);
+      const ok = source.history(header.from, id);
       return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
     }),
 
     snapshotRead: forMembers(parts, ({ header, id, fromRevision, fromStateItem }) =>
       store.cold.read(BACKGROUND, () => {
-        const ok = snapshots.read(header.from, id, fromRevision, fromStateItem);
+        const ok = source.read(header.from, id, fromRevision, fromStateItem);
         return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
       }),
     ),

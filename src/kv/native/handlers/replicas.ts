@@ -1,26 +1,14 @@
-import type { Raft } from "../../../raft/index.ts";
 import { KV_REPLICAS, type KvReplicasArgs, type KvReplicasRes, KvStatus } from "../../gen/kv.ts";
-import type { Clock } from "../../platform/ports.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { ReadBarriers } from "../node/read-barriers.ts";
-import type { ReplicaCounter } from "../node/replica-counter.ts";
 import { FORWARDED_WAIT_MS, FORWARDED_WAIT_SLACK_MS } from "../policy.ts";
-import type { StateMachine } from "../state/state-machine.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { type ForwardingParts, forwardToLeader } from "./ask-leader.ts";
-
-export interface ReplicaAnswerParts extends AnswerHeaderParts, ForwardingParts {
-  readonly raft: Pick<Raft, "role" | "leader" | "term">;
-  readonly machine: Pick<StateMachine, "revision" | "appliedIndex">;
-  readonly reads: Pick<ReadBarriers, "pass">;
-  readonly replicas: Pick<ReplicaCounter, "count">;
-  readonly clock: Clock;
-}
+import { answerHeader } from "./answer-header.ts";
+import { forwardToLeader } from "./ask-leader.ts";
+import type { HandlerContext } from "./context.ts";
 
 /** Returns the handler that reports how many servers have a revision on disk. The leader does the counting. */
-export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "replicas"> {
+export function replicaAnswers(parts: HandlerContext): Pick<KvHandlers, "replicas"> {
   return {
     replicas: (args, context) => {
       const answer = async (waitMs: number, isGone = (): boolean => false): Promise<KvReplicasRes> => {
@@ -43,7 +31,7 @@ export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "rep
 }
 
 async function countReplicas(
-  { machine, reads, replicas }: ReplicaAnswerParts,
+  { machine, reads, replicas }: HandlerContext,
   { revision }: KvReplicasArgs,
   waitMs: number,
 ): Promise<KvReplicasRes["result"]> {
@@ -59,7 +47,7 @@ async function countReplicas(
 
 /** Polls the leader until all voters have the revision, `waitMs` has passed, or the client disconnects. */
 async function askForReplicas(
-  parts: ReplicaAnswerParts,
+  parts: HandlerContext,
   { revision }: KvReplicasArgs,
   waitMs: number,
   isGone: () => boolean,

@@ -21,9 +21,10 @@ import type { StateMachine } from "../state/state-machine.ts";
 import { pairOf } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 import { readerOf } from "./late-reads.ts";
 import { type FoundPage, type LogBounds, LogSearch } from "./log-search.ts";
-import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE, type PairAnswerParts, revisionFor } from "./pairs.ts";
+import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE, revisionFor } from "./pairs.ts";
 import { stampOf } from "./stamps.ts";
 import { compacted, eventOf, replacedBy } from "./watch-events.ts";
 
@@ -32,7 +33,7 @@ type Result = KvLogRes["result"];
 const TOO_LONG = "timed out while searching the history; retry, or request a smaller range";
 
 /** Returns the handler that lists revisions, newest first. */
-export function logAnswers(parts: PairAnswerParts): Pick<KvHandlers, "log"> {
+export function logAnswers(parts: HandlerContext): Pick<KvHandlers, "log"> {
   const latest = new LatestSearch();
   return { log: (args, context) => readLog(parts, args, context, latest) };
 }
@@ -51,7 +52,7 @@ class LatestSearch {
 }
 
 async function readLog(
-  parts: PairAnswerParts,
+  parts: HandlerContext,
   args: KvLogArgs,
   context: KvContext,
   latest: LatestSearch,
@@ -83,7 +84,7 @@ interface BegunSearch extends Pick<KvLogRes, "header"> {
 }
 
 /** Returns the search for a call, or the response if the call cannot be served. */
-function beginSearch(parts: PairAnswerParts, args: KvLogArgs): BegunSearch | KvLogRes {
+function beginSearch(parts: HandlerContext, args: KvLogArgs): BegunSearch | KvLogRes {
   const { machine, limits } = parts;
   // The header has the revision at which the search starts, because the page leaves out later changes.
   const header = answerHeader(parts);
@@ -128,7 +129,7 @@ function knownAfter({ stamps, revision: latest, store }: StateMachine, args: KvL
 
 /** Reads as many of the revisions as fit into a response, and at least one if there are any. */
 function entriesOf(
-  { machine, limits }: PairAnswerParts,
+  { machine, limits }: HandlerContext,
   args: KvLogArgs,
   search: LogSearch,
   { revisions, next }: FoundPage,

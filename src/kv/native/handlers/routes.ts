@@ -1,61 +1,36 @@
 import { EncodedResult } from "../../../oncrpc/late-result.ts";
 import { madeOf, PendingResult } from "../../../oncrpc/pending-result.ts";
-import type { Raft } from "../../../raft/index.ts";
 import { KvConsistency, KvStatus } from "../../gen/kv.ts";
 import { hasSession, type Problem } from "../../protocol/arguments.ts";
 import { type AnyHandler, handlersFrom, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
-import {
-  type ArgsOf,
-  isWrite,
-  type KvLimits,
-  type KvName,
-  PROCEDURES,
-  type WriteName,
-} from "../../protocol/procedures.ts";
+import { type ArgsOf, isWrite, type KvName, PROCEDURES, type WriteName } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { withCause } from "../../protocol/write-waits.ts";
-import type { GrowthGate, GrowthRefusal } from "../node/growth-gate.ts";
-import type { ServerHealth } from "../node/health/server-health.ts";
-import type { LeaseCapacity, LeaseRefusal } from "../node/lease-capacity.ts";
+import type { GrowthRefusal } from "../node/growth-gate.ts";
+import type { LeaseRefusal } from "../node/lease-capacity.ts";
 import type { WriteCall } from "../node/pending-write.ts";
-import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
-import type { ReadBarriers } from "../node/read-barriers.ts";
-import type { DiskReserve } from "../node/space/disk-reserve.ts";
-import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
+import type { SpaceEffect } from "../node/quota.ts";
+import type { WriteAnswer } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { writeOf } from "../state/writes.ts";
 import { RecordsNeeded } from "../store/cold/records-needed.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { answerHeader } from "./answer-header.ts";
 import { userOf } from "./caller.ts";
+import type { HandlerContext } from "./context.ts";
 import { readerOf } from "./late-reads.ts";
-import { joinAnyLimit, type MixedLimitsParts } from "./mixed-limits.ts";
+import { joinAnyLimit } from "./mixed-limits.ts";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
-
-export interface RouteParts extends AnswerHeaderParts, MixedLimitsParts {
-  readonly raft: Pick<Raft, "term" | "role">;
-  readonly machine: StateMachine;
-  readonly writes: Pick<WriteQueue, "submit" | "submitFor" | "cause">;
-  readonly reads: Pick<ReadBarriers, "pass">;
-  readonly limits: KvLimits;
-  readonly memory: CapacityLimit;
-  /** Refuses more state while a voter is out of memory. By default, nothing is refused for that reason. */
-  readonly growth?: GrowthGate;
-  readonly quota: CapacityLimit;
-  readonly leaseCapacity: LeaseCapacity;
-  readonly reserve: Pick<DiskReserve, "isReached" | "obstacleTo" | "admitted">;
-  readonly health: Pick<ServerHealth, "current" | "isBehind">;
-}
 
 /**
  * Builds the complete handlers. Each validates its arguments and then follows the procedure's `Route`: a write goes to
  * the write queue, and a linearizable read first waits for a read barrier.
  */
-export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
+export function routed(answers: KvAnswers, parts: HandlerContext): KvHandlers {
   const answer = (result: unknown): unknown => ({ header: answerHeader(parts), result });
   return handlersFrom((name) => {
     const { problem } = PROCEDURES[name];
@@ -68,7 +43,7 @@ export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   });
 }
 
-function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
+function handlerFor(name: KvName, answers: KvAnswers, parts: HandlerContext): AnyHandler {
   const { writes, reads } = parts;
   const { route, call, since, again, frees } = PROCEDURES[name];
   if (isWrite(name)) {
@@ -136,7 +111,7 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
 }
 
 /** Returns a function like `reads.pass`, which subscribes to each barrier only once for all of its readers. */
-function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean> {
+function sharedBarrier(reads: HandlerContext["reads"]): () => PendingResult<boolean> {
   const readersOf = new Map<Promise<boolean>, PendingResult<boolean>[]>();
   const subscribe = (barrier: Promise<boolean>): PendingResult<boolean>[] => {
     const readers: PendingResult<boolean>[] = [];
@@ -164,12 +139,12 @@ function obstacleTo(
   name: WriteName,
   args: ArgsOf<WriteName>,
   need: SpaceEffect,
-  parts: RouteParts,
+  parts: HandlerContext,
 ): Extract<WriteAnswer, { message: string }> | undefined {
-  const { raft, machine, memory, quota, reserve } = parts;
+  const { raft, machine, keyMemory, quota, reserve } = parts;
   if (raft.role !== "leader") return undefined;
-  let lack = memory.obstacleTo(need) ?? quota.obstacleTo(need);
-  if (lack !== undefined && isWayOut(machine, name, args)) lack = memory.obstacleTo({ adds: false });
+  let lack = keyMemory.obstacleTo(need) ?? quota.obstacleTo(need);
+  if (lack !== undefined && isWayOut(machine, name, args)) lack = keyMemory.obstacleTo({ adds: false });
   if (need.adds && reserve.isReached()) lack ??= reserve.obstacleTo(isWayOut(machine, name, args));
   const obstacle =
     lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
@@ -186,15 +161,15 @@ function refusalOfGrowth(
   name: WriteName,
   args: ArgsOf<WriteName>,
   { adds }: SpaceEffect,
-  { machine, growth }: RouteParts,
+  { machine, growth }: HandlerContext,
 ): GrowthRefusal | undefined {
   const isGrant = name === "leaseGrant";
-  const voter = growth !== undefined && (adds || isGrant) ? growth.findFullVoter() : 0;
+  const voter = adds || isGrant ? growth.findFullVoter() : 0;
   if (voter === 0) return undefined;
   const needsNoMemory = isGrant
     ? hasLease(machine, args as ArgsOf<"leaseGrant">)
     : isWayOut(machine, name, args) || isApplied(machine, args);
-  return needsNoMemory ? undefined : growth!.refuse(voter);
+  return needsNoMemory ? undefined : growth.refuse(voter);
 }
 
 /** Even a write that adds no key needs memory if it opens a session. Those that add data leave room for the others. */
@@ -202,9 +177,9 @@ function refusalOfSession(
   name: WriteName,
   args: ArgsOf<WriteName>,
   { adds }: SpaceEffect,
-  { machine, growth }: RouteParts,
+  { machine, growth }: HandlerContext,
 ): GrowthRefusal | undefined {
-  if (growth === undefined || !("session" in args) || args.sequence !== 1) return undefined;
+  if (!("session" in args) || args.sequence !== 1) return undefined;
   const needsReserve =
     adds && machine.sessions.isNearlyFull(machine.logTimeMs) && !isWayOut(machine, name, args);
   if (growth.hasRoomForSessions && !needsReserve) return undefined;
@@ -218,7 +193,7 @@ function hasLease({ leases }: StateMachine, { lease }: ArgsOf<"leaseGrant">): bo
 function refusalOfLease(
   name: WriteName,
   args: ArgsOf<WriteName>,
-  { machine, leaseCapacity }: RouteParts,
+  { machine, leaseCapacity }: HandlerContext,
 ): LeaseRefusal | undefined {
   if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
   return joinsLockQueue(name) && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
@@ -244,7 +219,7 @@ function collisionWithQueue(machine: StateMachine, args: ArgsOf<WriteName>): Pro
 export function whyBehind({
   health,
   writes,
-}: Pick<RouteParts, "health"> & Partial<Pick<RouteParts, "writes">>): string | undefined {
+}: Pick<HandlerContext, "health"> & Partial<Pick<HandlerContext, "writes">>): string | undefined {
   if (writes?.cause === "disk_reads") return withCause("timed out behind earlier writes", writes.cause);
   switch (health.current.cause) {
     case "disk_full":

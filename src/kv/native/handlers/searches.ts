@@ -21,13 +21,15 @@ export interface Search {
 export interface SearchPace {
   /** How many keys all searches together look at in one turn of the event loop. */
   readonly keysPerTurn: number;
-  readonly nextTurn: (callback: () => void) => void;
+  readonly nextTurn: (callback: () => void, clock: Clock) => void;
 }
 
-/**
- * How many keys all searches together visit per turn of the event loop. That takes about one connection's time slice.
- */
-const KEYS_PER_TURN = 2_000;
+/** So many keys take about one connection's time slice. */
+export const SEARCH_PACE: SearchPace = {
+  keysPerTurn: 2_000,
+  nextTurn: (callback, clock) => clock.endOfTurn(callback),
+};
+
 /** The number of slices into which a turn's budget of keys is divided. A search advances one slice at a time. */
 const SLICES = 10;
 /** The fixed cost of advancing a search, as a fraction of a slice. */
@@ -55,12 +57,7 @@ export class Searches {
   /** How many more keys may be visited in this turn of the event loop. */
   private keysLeft: number;
 
-  constructor(
-    cold: ColdReads,
-    clock: Clock,
-    timeoutMs: number,
-    pace: SearchPace = { keysPerTurn: KEYS_PER_TURN, nextTurn: (callback) => clock.endOfTurn(callback) },
-  ) {
+  constructor(cold: ColdReads, clock: Clock, timeoutMs: number, pace: SearchPace = SEARCH_PACE) {
     this.cold = cold;
     this.clock = clock;
     this.timeoutMs = timeoutMs;
@@ -100,7 +97,7 @@ export class Searches {
         first.fail(error);
       }
     }
-    if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.resume());
+    if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.resume(), this.clock);
   }
 
   /** Runs one slice of a search, and then ends it or queues it again. Returns the number of keys visited. */

@@ -13,13 +13,12 @@ import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { limitOf } from "../state/limits.ts";
 import { countChangesAfter } from "../store/change-counts.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { type HistoryReachParts, historyAgeMs, historyReachMs } from "./history-reach.ts";
-
-export type SettingsAnswerParts = AnswerHeaderParts & HistoryReachParts;
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
+import { historyAgeMs, historyReachMs } from "./history-reach.ts";
 
 /** Returns the handler that lists the cluster's settings, with the current usage of each limit. */
-export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "settings"> {
+export function settingsAnswers(parts: HandlerContext): Pick<KvHandlers, "settings"> {
   const { machine } = parts;
   return {
     settings: () => {
@@ -47,7 +46,7 @@ export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "s
   };
 }
 
-function usedOf(parts: HistoryReachParts): Readonly<Record<number, number>> {
+function usedOf(parts: HandlerContext): Readonly<Record<number, number>> {
   const { machine } = parts;
   const { historyBytes, liveBytes, oldestRevision } = machine.store;
   return {

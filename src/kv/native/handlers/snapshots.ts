@@ -8,17 +8,9 @@ import {
 } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { ClientSnapshots } from "../snapshots/for-clients.ts";
-import type { StateMachine } from "../state/state-machine.ts";
 import { BACKGROUND } from "../store/cold/disk-queue.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import type { LateReads } from "./late-reads.ts";
-
-export interface SnapshotAnswerParts extends AnswerHeaderParts {
-  readonly machine: Pick<StateMachine, "revision">;
-  readonly late: LateReads;
-  readonly snapshots: Pick<ClientSnapshots, "openNow" | "seek" | "read" | "history" | "isOpen">;
-}
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 
 const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
 const CLIENT_TOO_OLD = refusal(
@@ -28,7 +20,7 @@ const CLIENT_TOO_OLD = refusal(
 
 /** Returns the handlers with which a client downloads a snapshot of the whole store, piece by piece. */
 export function snapshotAnswers(
-  parts: SnapshotAnswerParts,
+  parts: HandlerContext,
 ): Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> {
   const { machine, snapshots } = parts;
   const read = (args: KvSnapshotReadArgs): KvSnapshotReadRes => {

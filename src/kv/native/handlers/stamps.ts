@@ -13,24 +13,19 @@ import type { KvHandlers } from "../../protocol/handlers.ts";
 import { UNKNOWN_STAMP } from "../../protocol/model/stamps.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
 import { isLeap, leapTimeMs, mayBeLeap } from "../../record-format/leap.ts";
-import type { Stamper } from "../node/stamper.ts";
 import { type Author, EXPIRY, type StampGroup } from "../state/stamps/stamp-page.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
 import { earliestTimeMs } from "./history-reach.ts";
 import { readerOf } from "./late-reads.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";
-
-export interface StampAnswerParts extends AnswerHeaderParts {
-  readonly machine: StateMachine;
-  readonly stamper: Pick<Stamper, "nowMs">;
-}
 
 /** How far a client's clock may be ahead before its "now" counts as the future. */
 const SKEW_MS = 2_000;
 
 /** Returns the handlers that look up the stamps of keys, and the revision for a time. */
-export function stampAnswers(parts: StampAnswerParts): Pick<KvHandlers, "stamps" | "revisionAt"> {
+export function stampAnswers(parts: HandlerContext): Pick<KvHandlers, "stamps" | "revisionAt"> {
   return {
     stamps: ({ keys }) =>
       new LateResult(() => ({ header: answerHeader(parts), result: stampsOf(parts.machine, keys) })),
@@ -69,7 +64,7 @@ function stampsOf(machine: StateMachine, keys: readonly KvKeyAt[]): KvStampsRes[
 
 /** Returns the revision that was current at a time, or the reason why it is unknown. */
 export function revisionAt(
-  { machine, stamper }: Pick<StampAnswerParts, "machine" | "stamper">,
+  { machine, stamper }: Pick<HandlerContext, "machine" | "stamper">,
   timeMs: number,
 ): KvRevisionAtRes["result"] {
   const { store, stamps } = machine;

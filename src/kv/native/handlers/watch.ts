@@ -1,7 +1,6 @@
 import { EncodedResult } from "../../../oncrpc/late-result.ts";
 import { LARGE_REPLY_BYTES } from "../../../oncrpc/policy.ts";
 import { encodeXdr } from "../../../xdr/index.ts";
-import type { WatcherSlots } from "../../front/watcher-slots.ts";
 import {
   KV_WATCH_NO_LOCKS,
   KV_WATCH_PREVIOUS,
@@ -12,43 +11,30 @@ import {
   kvWatchResCodec,
 } from "../../gen/kv.ts";
 import { StoreRecordKind } from "../../gen/store.ts";
-import type { Clock, Random } from "../../platform/ports.ts";
+import type { Clock } from "../../platform/ports.ts";
 import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import { keyOrSpan } from "../../protocol/key-prefix.ts";
 import { isWanted } from "../../protocol/model/events.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { spanMatcher } from "../../protocol/model/span-index.ts";
-import { type KvLimits, PROCEDURES } from "../../protocol/procedures.ts";
+import { PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import { isLeap } from "../../record-format/leap.ts";
-import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
-import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { Found, Interest, Waited } from "../node/change-waiters.ts";
 import { COLD_BATCH_RECORDS, COLD_SMALL_READ_BYTES, WAIT_JITTER } from "../policy.ts";
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { ChangeSearch } from "../store/change-search.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { SpanRecords } from "../store/span-changes.ts";
-import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { type LateReads, readerOf } from "./late-reads.ts";
+import { answerHeader } from "./answer-header.ts";
+import type { HandlerContext } from "./context.ts";
+import { readerOf } from "./late-reads.ts";
 import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE } from "./pairs.ts";
-import { type RouteParts, whyBehind } from "./routes.ts";
-import type { Searches } from "./searches.ts";
+import { whyBehind } from "./routes.ts";
 import { compacted, watchResult } from "./watch-events.ts";
 import { WatchPace } from "./watch-pace.ts";
-
-export interface WatchAnswerParts extends AnswerHeaderParts, Pick<RouteParts, "health"> {
-  readonly machine: StateMachine;
-  readonly limits: KvLimits;
-  readonly searches: Searches;
-  readonly late: LateReads;
-  readonly reads: Pick<ReadBarriers, "pass">;
-  readonly waiters: Pick<ChangeWaiters, "wait">;
-  readonly clock: Clock;
-  readonly random: Pick<Random, "identifier">;
-  readonly watcherSlots: WatcherSlots;
-}
 
 /**
  * How many past changes are scanned before a search is queued. This usually covers all since the client's last call.
@@ -74,7 +60,7 @@ export interface WatchAnswers extends Pick<KvHandlers, "watch"> {
 }
 
 /** Returns the watch handler, a long poll that waits until there are changes. No state is kept between calls. */
-export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
+export function watchAnswers(parts: HandlerContext): WatchAnswers {
   const pace = new WatchPace(parts.clock);
   const finds = new SearchCache(parts.clock);
   const handlerWith =
@@ -84,7 +70,7 @@ export function watchAnswers(parts: WatchAnswerParts): WatchAnswers {
       const refused = (result: Refusal): KvWatchRes => ({ header: answerHeader(parts), result });
       if (args.cluster !== 0 && args.cluster !== parts.membership.clusterId)
         return refused(refusal(KvStatus.KV_OTHER_CLUSTER));
-      const leave = parts.watcherSlots.enter(context);
+      const leave = parts.port.watcherSlots.enter(context);
       if (leave === undefined) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
       try {
         const end =
@@ -135,7 +121,7 @@ class SearchCache {
 type Refusal = Extract<KvWatchRes["result"], { readonly message: string }>;
 
 /** Returns the position at which a watch "from now" starts, which is after all writes acknowledged so far. */
-async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
+async function findPresent(parts: HandlerContext): Promise<Found | Refusal> {
   if (!(await parts.reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   const next = parts.machine.revision + 1;
   return obstacleTo(parts.machine.store, next) ?? { revisions: [], next };
@@ -143,7 +129,7 @@ async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
 
 /** Looks for changes in the past, and waits if there are none. */
 async function changesFrom(
-  parts: WatchAnswerParts,
+  parts: HandlerContext,
   { pace, finds, mayGather }: Watching,
   args: KvWatchArgs,
   context: KvContext,
@@ -257,7 +243,7 @@ const encoded = new WeakMap<Found, Uint8Array>();
 /** The one large result in that cache. Responses that wait for room must not keep theirs. */
 let largeFound: WeakRef<Found> | undefined;
 
-function encodedOnce(parts: WatchAnswerParts, flags: number, found: Found): Uint8Array {
+function encodedOnce(parts: HandlerContext, flags: number, found: Found): Uint8Array {
   const known = encoded.get(found);
   if (known !== undefined) return known;
   const result = watchResult(parts.machine.store, parts.limits.rangeBytes, flags, found);

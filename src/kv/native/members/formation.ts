@@ -1,4 +1,5 @@
 import { RpcError } from "../../../oncrpc/errors.ts";
+import type { Awaited } from "../../events/phrases.ts";
 import type { RaftCommittedConfiguration, RaftHelloArgs, RaftHelloRes } from "../../gen/raft.ts";
 import { failureReason } from "../../platform/liveness/failure-reason.ts";
 import type { Clock } from "../../platform/ports.ts";
@@ -19,13 +20,6 @@ export interface FormationOptions {
   readonly onWaiting: OnWaiting;
   /** Called with the reason why this server is not a member yet, whenever it changes and every ten seconds. */
   readonly onExcluded?: ((message: string) => void) | undefined;
-}
-
-/** A server whose answer is missing. */
-export interface Awaited {
-  readonly address: string;
-  /** A one-line explanation of why the server is still awaited, if the cause is known. */
-  readonly reason: string | undefined;
 }
 
 /** Called when the set of awaited servers changes, and again every ten seconds. */

@@ -1,4 +1,5 @@
 import { logFor } from "../../../base/debug-log.ts";
+import type { OnEvent } from "../../events/events.ts";
 import {
   type RaftCommittedConfiguration,
   type RaftReadmitOk,
@@ -24,8 +25,7 @@ export interface ReadmissionOptions {
   readonly members: readonly string[];
   readonly network: Network;
   readonly clock: Clock;
-  /** Called with the reason why the server cannot be readmitted yet. */
-  readonly onObstacle: (message: string) => void;
+  readonly onEvent: OnEvent;
 }
 
 /**
@@ -117,7 +117,7 @@ export class Readmission {
   private reportObstacle(obstacle: string): void {
     if (this.reportedObstacles.has(obstacle)) return;
     this.reportedObstacles.add(obstacle);
-    this.options.onObstacle(obstacle);
+    this.options.onEvent({ kind: "notReadmitted", message: obstacle });
   }
 }
 

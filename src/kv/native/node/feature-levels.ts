@@ -1,6 +1,8 @@
 import { SOFTWARE } from "../../../base/version.ts";
 import { EntryKind, type Raft } from "../../../raft/index.ts";
 import { encodeXdr, uint32Codec } from "../../../xdr/index.ts";
+import type { OnEvent } from "../../events/events.ts";
+import type { RaisingRequest, RiseCause } from "../../events/phrases.ts";
 import { RaftStanding, type RaftVersionOk } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
@@ -9,17 +11,6 @@ import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-
-/** The write for which the level is raised. */
-export interface RaisingRequest {
-  readonly proc: number;
-  readonly argBytes: Uint8Array;
-  /** The user of the client's certificate, or "". */
-  readonly user: string;
-}
-
-/** Why a leader raises the level: a request, or a description of the cluster's own need. */
-export type RiseCause = RaisingRequest | string;
 
 export interface FeatureLevelsParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "propose">;
@@ -31,9 +22,8 @@ export interface FeatureLevelsParts {
   /** The highest feature level that this server supports. */
   readonly level: number;
   /** Makes this server report only the level of an earlier release. */
-  readonly hold?: LevelHold | undefined;
-  /** Called when the level has risen. Only the leader that has raised it knows the cause. */
-  readonly onRise?: ((level: number, cause: RiseCause | undefined) => void) | undefined;
+  readonly hold: LevelHold | undefined;
+  readonly onEvent: OnEvent;
 }
 
 /** Stands between the software and the release in the version of a server with a hold. Older leaders show that text too. */
@@ -76,16 +66,25 @@ export class FeatureLevels {
    * @throws KvServerError if that is higher than this server supports
    */
   requireKnown(): void {
-    const { machine, level, onRise } = this.parts;
+    const { machine, level, onEvent } = this.parts;
     const { featureLevel } = machine;
     if (featureLevel > level) {
       const problem = `the cluster is at feature level ${featureLevel}, but ${SOFTWARE} supports only level ${level}`;
       throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
     }
     const isNewCluster = featureLevel === STAMP_LEVEL && !machine.hasTime;
-    if (featureLevel > this.reportedLevel && !isNewCluster)
-      onRise?.(featureLevel, this.causes.get(featureLevel));
+    if (featureLevel > this.reportedLevel && !isNewCluster) {
+      onEvent({ kind: "levelRose", level: featureLevel, cause: this.causes.get(featureLevel) });
+      this.checkHold();
+    }
     this.reportedLevel = featureLevel;
+  }
+
+  /** Warns if the level is already higher than the release in `--compatible-with` supports. */
+  checkHold(): void {
+    const { hold, onEvent } = this.parts;
+    if (hold !== undefined && this.reached > hold.level)
+      onEvent({ kind: "holdTooLate", level: this.reached, release: hold.release });
   }
 
   /** The cluster's current feature level, which determines the commands that the log may contain. */

@@ -11,7 +11,7 @@ export interface GrowthGateParts {
   readonly self: ServerId;
   readonly state: StateMemory;
   readonly followers: Pick<FollowerHealth, "voterAtMeasuredLimit" | "askForAlarms">;
-  readonly account: Pick<MemoryAccount, "refusals"> | undefined;
+  readonly account: Pick<MemoryAccount, "refusals">;
   readonly clock: Pick<Clock, "nowMs">;
 }
 
@@ -54,8 +54,7 @@ export class GrowthGate {
 
   /** Returns and counts the refusal of a new session. Sessions expire, so the shortage does not last. */
   refuseSession(): GrowthRefusal {
-    const { account } = this.parts;
-    if (account !== undefined) account.refusals += 1;
+    this.parts.account.refusals += 1;
     return refusal(
       KvStatus.KV_BUSY,
       "the servers' memory for sessions is full; nothing was written, but reads and existing sessions still work; wait up to ten minutes, reuse clients, or give the servers more memory",
@@ -65,7 +64,7 @@ export class GrowthGate {
   /** Returns and counts a refusal. Clients retry through a short peak of memory, but not through a lasting shortage. */
   refuse(server: ServerId): GrowthRefusal {
     const { self, account, clock } = this.parts;
-    if (server === self && account !== undefined) account.refusals += 1;
+    if (server === self) account.refusals += 1;
     this.closedSinceMs ??= clock.nowMs();
     const isLasting = clock.nowMs() - this.closedSinceMs >= MEMORY_FULL_LASTS_AFTER_MS;
     return refusal(

@@ -29,10 +29,10 @@ export interface KeyMemoryParts {
   readonly store: { readonly indexBytes: number; readonly historyIndexBytes: number };
   /** The memory limit for keys and their history. */
   readonly limitBytes: () => number;
-  /** The memory that leases and sessions leave for keys. Default: unlimited. */
-  readonly leftBytes?: () => number;
-  /** Returns the deleted keys that are kept for unreachable members. Default: none. */
-  readonly heldKeys?: (() => HeldKeys | undefined) | undefined;
+  /** The memory that leases and sessions leave for keys. */
+  readonly leftBytes: () => number;
+  /** Returns the deleted keys that are kept for unreachable members. */
+  readonly heldKeys: () => HeldKeys | undefined;
 }
 
 /**
@@ -55,7 +55,7 @@ export class KeyMemory implements CapacityLimit {
   /** The memory up to which keys can be added. */
   get limitBytes(): number {
     const { limitBytes, leftBytes } = this.parts;
-    return leftBytes === undefined ? limitBytes() : Math.min(limitBytes(), leftBytes());
+    return Math.min(limitBytes(), leftBytes());
   }
 
   /** No write of any kind can be accepted. */
@@ -89,7 +89,7 @@ export class KeyMemory implements CapacityLimit {
   /** Names the unreachable members if the deleted keys that are kept for them fill the memory. */
   private adviceOnHeldKeys(): string | undefined {
     const { store, heldKeys } = this.parts;
-    const held = heldKeys?.();
+    const held = heldKeys();
     if (held === undefined || !wouldMakeRoom(held.bytes, store.indexBytes, this.limitBytes)) return undefined;
     const advice = this.isBlocked ? MORE_KEY_MEMORY : heldKeysAdvice(held.members, true);
     return `${heldKeysCause(memberNames(held.members))}; ${advice}`;

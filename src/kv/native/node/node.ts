@@ -19,12 +19,12 @@ import {
   type VoteResponse,
 } from "../../../raft/index.ts";
 import type { Raft } from "../../../raft/raft.ts";
-import type { LogIndex, Term } from "../../../raft/types.ts";
+import type { LogIndex } from "../../../raft/types.ts";
+import type { OnEvent } from "../../events/events.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
-import type { HealthCause } from "../../protocol/health.ts";
 import type { WaitCause } from "../../protocol/write-waits.ts";
 import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
@@ -42,6 +42,7 @@ import type { FeatureLevels } from "./feature-levels.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
 import type { Handover } from "./health/handover.ts";
 import type { ServerHealth } from "./health/server-health.ts";
+import type { LeaderNews } from "./leader-news.ts";
 import type { LogTime } from "./log-time.ts";
 import { withFollowingEntries } from "./look-ahead.ts";
 import { Outbox } from "./outbox.ts";
@@ -57,20 +58,6 @@ import type { DiskRoom } from "./space/disk-room.ts";
 import type { Stamper } from "./stamper.ts";
 import { Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
-
-/** Events to report to the operator. */
-export interface NodeEvents {
-  onRoleChange(role: Role, leader: ServerId, term: Term): void;
-  /** This server has asked another server to lead. The cause is "none" unless its health is the reason. */
-  onHandOver(to: ServerId, cause: HealthCause): void;
-  /** A member does not keep up with this leader. */
-  onLag(message: string): void;
-  /**
-   * Called after a disk failure, data corruption or an internal error. The process must exit at once, without sending
-   * any more messages.
-   */
-  onFailure(error: unknown): void;
-}
 
 /** Gets a snapshot from another server as long as this one needs it, see `SnapshotFetcher`. */
 export interface SnapshotsWanted {
@@ -89,7 +76,7 @@ export interface NodeParts {
   readonly membership: Pick<Membership, "follow" | "retry">;
   readonly changes: Pick<MemberChanges, "check" | "stop">;
   readonly checkpointer: Checkpointer;
-  readonly snapshots: SnapshotsWanted;
+  readonly fetcher: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "poll">;
   readonly health: Pick<ServerHealth, "poll" | "isBacklogFull">;
   readonly followers: Pick<FollowerHealth, "poll">;
@@ -103,7 +90,8 @@ export interface NodeParts {
   readonly peers: Pick<Peers, "send" | "isBlocked" | "longestRoundTripMs" | "areReceivingBulk">;
   readonly detector: FailureDetector;
   readonly clock: Clock;
-  readonly events: NodeEvents;
+  readonly news: Pick<LeaderNews, "changed">;
+  readonly onEvent: OnEvent;
 }
 
 /** A leader's poll waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
@@ -302,11 +290,11 @@ export class Node {
 
   /** Asks a server to take over, unless one has been asked. Returns false when there is none to ask. */
   private tryHandOver(): boolean {
-    const { raft, handover, events } = this.parts;
+    const { raft, handover, onEvent } = this.parts;
     if (raft.role !== "leader" || raft.isTransferring) return true;
     const target = raft.transferLeadership(handover.successor());
     if (target === 0) return false;
-    events.onHandOver(target, "none");
+    onEvent({ kind: "handingOver", to: target, cause: "none" });
     this.wake();
     return true;
   }
@@ -315,7 +303,7 @@ export class Node {
     this.pumpIsDue = false;
     this.ticker.catchUp();
     if (this.isStopped) return;
-    const { raft, log, writes, reads, replicas, membership, changes, checkpointer, snapshots } = this.parts;
+    const { raft, log, writes, reads, replicas, membership, changes, checkpointer, fetcher } = this.parts;
     this.noticeRole();
     writes.flush();
     reads.flush();
@@ -333,7 +321,7 @@ export class Node {
     replicas.check();
     changes.check();
     checkpointer.poll(ready.discardIndex);
-    snapshots.need(ready.snapshotFrom);
+    fetcher.need(ready.snapshotFrom);
     this.noticeRole();
     this.ticker.plan();
   }
@@ -498,14 +486,14 @@ export class Node {
   }
 
   private noticeRole(): void {
-    const { raft, writes, logTime, machine, events } = this.parts;
+    const { raft, writes, logTime, machine, news } = this.parts;
     const { role, leader } = raft;
     if (role === this.seenRole && leader === this.seenLeader) return;
     if (this.seenRole === "leader" && role !== "leader") writes.leadershipLost();
     if (this.seenRole !== "leader" && role === "leader") logTime.lead(machine);
     this.seenRole = role;
     this.seenLeader = leader;
-    events.onRoleChange(role, leader, raft.term);
+    news.changed(role, leader, raft.term);
     this.wake();
   }
 
@@ -556,7 +544,7 @@ export class Node {
   private fail(error: unknown): void {
     if (this.isStopped) return;
     this.stop();
-    this.parts.events.onFailure(error);
+    this.parts.onEvent({ kind: "failed", error });
   }
 
   /** Runs `step`, and stops the server if it throws. An error such as an undecodable entry is not recoverable. */

@@ -1,5 +1,5 @@
 import type { Raft } from "../../../raft/index.ts";
-import type { StoreCorrection } from "../../gen/store.ts";
+import type { OnEvent } from "../../events/events.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import { pruningBudget } from "../state/stamps/stamp-pruner.ts";
@@ -19,8 +19,7 @@ export interface StamperParts {
   readonly clock: Clock;
   /** Wakes the main loop, so that waiting writes are proposed. */
   readonly wake: () => void;
-  /** Called when the times of earlier changes have been corrected. */
-  readonly onTimesCorrected?: ((correction: StoreCorrection) => void) | undefined;
+  readonly onEvent: OnEvent;
 }
 
 /** A server's part in recording times and authors (ADR 44): it supplies the time, and turns recording on in a new cluster. */
@@ -97,6 +96,6 @@ export class Stamper {
     const { lastCorrection } = this.parts.machine.stamps.clock;
     if (lastCorrection === undefined || lastCorrection.revision === this.reportedRevision) return;
     this.reportedRevision = lastCorrection.revision;
-    this.parts.onTimesCorrected?.(lastCorrection);
+    this.parts.onEvent({ kind: "timesCorrected", ...lastCorrection });
   }
 }

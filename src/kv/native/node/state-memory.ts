@@ -10,11 +10,9 @@ import { leaseBytesOf } from "./lease-capacity.ts";
 export interface StateMemoryParts extends Pick<KeyMemoryParts, "heldKeys"> {
   readonly machine: StateMachine;
   readonly clock: Pick<Clock, "nowMs">;
-  /** The server's account. Without it, only the separate limits on keys, leases and sessions apply. */
-  readonly account: MemoryAccount | undefined;
+  readonly account: MemoryAccount;
+  /** The state may use this much even if its share is less, so that the limit on keys can be reached. */
   readonly keyLimitBytes: () => number;
-  /** The state may use this much even if its share is less, so that the limit on keys can be reached. Default: 0. */
-  readonly leastBytes?: (() => number) | undefined;
   /** Whether a backup is open, which holds a copy of the leases and sessions. */
   readonly isCopied: () => boolean;
 }
@@ -60,11 +58,11 @@ export class StateMemory {
       heldKeys,
     });
     const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
-    account?.open("state", () => this.heldBytes(), unallocatedBytes);
+    account.open("state", () => this.heldBytes(), unallocatedBytes);
     this.forKeysBytes = this.limitBytes;
     this.forLeasesBytes = this.limitBytes;
     this.ampleMs = parts.clock.nowMs();
-    account?.onCheck(() => this.update(account));
+    account.onCheck(() => this.update(account));
   }
 
   get isFull(): boolean {
@@ -91,13 +89,13 @@ export class StateMemory {
   /** Whether there is memory for a further copy of the leases and sessions. The first copy is part of their budget. */
   get hasRoomForAnotherCopy(): boolean {
     const { account } = this.parts;
-    return account === undefined || this.copyBytes <= Math.max(account.headroomBytes, STATE_STEP_BYTES);
+    return this.copyBytes <= Math.max(account.headroomBytes, STATE_STEP_BYTES);
   }
 
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
   private get limitBytes(): number {
-    const { account, leastBytes } = this.parts;
-    return Math.max(account?.budgetOf("state") ?? Number.POSITIVE_INFINITY, leastBytes?.() ?? 0);
+    const { account, keyLimitBytes } = this.parts;
+    return Math.max(account.budgetOf("state"), keyLimitBytes());
   }
 
   private get copyBytes(): number {

@@ -74,7 +74,7 @@ export interface WriteQueueOptions {
   /** Returns what the entries in the log wait for. */
   readonly logDelay: () => WaitCause;
   /** Called at each poll while writes wait. */
-  readonly onWait?: WaitObserver | undefined;
+  readonly onWait: WaitObserver;
   /** A client gets an answer within this time, unless bulk data or slow disks delay its write. */
   readonly requestTimeoutMs: number;
   /** The size limit for queued and forwarded commands, above which new writes get KV_BUSY. Default: 64 MiB. */
@@ -272,7 +272,7 @@ export class WriteQueue {
     const [awaitingLevel] = this.awaitingLevel;
     const oldest = this.proposed.oldest ?? this.waiting[0] ?? awaitingLevel;
     if (cause !== undefined && oldest !== undefined)
-      onWait?.(cause, nowMs - (oldest.deadlineMs - requestTimeoutMs));
+      onWait(cause, nowMs - (oldest.deadlineMs - requestTimeoutMs));
   }
 
   private expireOwn(nowMs: number, cause: WaitCause | undefined): void {

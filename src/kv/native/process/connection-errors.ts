@@ -1,5 +1,5 @@
+import type { OnEvent } from "../../events/events.ts";
 import { StoreUnreadableError } from "../store/format/errors.ts";
-import type { ServerEvent } from "./events.ts";
 import { toServerError } from "./to-server-error.ts";
 
 /**
@@ -7,7 +7,7 @@ import { toServerError } from "./to-server-error.ts";
  * Damaged or unreadable data is always fatal, since the other servers have intact copies. Another disk failure is fatal
  * outside of a call. All other errors are only logged.
  */
-export function endingOnDamage(onEvent: (event: ServerEvent) => void): (event: ServerEvent) => void {
+export function endingOnDamage(onEvent: OnEvent): OnEvent {
   return (event) => {
     if (event.kind !== "connectionFailed" && event.kind !== "callFailed") return onEvent(event);
     const { code } = toServerError(event.error, "");

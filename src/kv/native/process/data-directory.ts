@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { memoryLimit } from "../../../base/memory-limit.ts";
 import { errnoOf } from "../../../base/system-error.ts";
+import type { OnEvent } from "../../events/events.ts";
 import { type OnSync, timedDisk } from "../../front/monitor/timed-disk.ts";
 import { nextTurn, realClock, realRandom } from "../../front/real-ports.ts";
 import type { Disk } from "../../platform/ports.ts";
@@ -25,7 +26,6 @@ import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import { LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
-import type { ServerEvent } from "./events.ts";
 import { disableCopyOnWrite, type FileSystem, fileSystemAt, networkRefused } from "./file-system.ts";
 import { proposalOf } from "./leaping.ts";
 import { memoryLimits } from "./memory-limits.ts";
@@ -65,7 +65,7 @@ export interface DataDirectoryOptions {
   readonly acceptNetworkDisk?: boolean;
   /** The memory limit for the index of keys and their history. Default: half of the available memory. */
   readonly keyMemoryBytes?: number;
-  readonly onEvent: (event: ServerEvent) => void;
+  readonly onEvent: OnEvent;
 }
 
 interface OpeningOptions extends DataDirectoryOptions {
@@ -124,9 +124,7 @@ export async function openDataDirectory(
       storeFiles: STORE_FILES,
       openLog,
       openRecords,
-      onBegin: (file, revision) => options.onEvent({ kind: "restoring", file, revision }),
-      onRestoredBefore: (file, isUnchanged) =>
-        options.onEvent({ kind: isUnchanged ? "restoredBefore" : "restoreSourceChanged", file }),
+      onEvent: options.onEvent,
     });
     const identity = acceptLoss ? await acceptEarlierLoss(disk, restored) : restored;
     const renew = async (): Promise<DirectoryIdentity> =>

@@ -1,3 +1,4 @@
+import type { OnEvent } from "../../events/events.ts";
 import type { Clock, Disk, DiskFile } from "../../platform/ports.ts";
 import { DISK_CHECK_MS, HUNG_AFTER_MS } from "../policy.ts";
 
@@ -12,15 +13,15 @@ interface PendingOperation {
 /** Detects disk operations that do not complete. Latency histograms cannot, because they count only finished ones. */
 export class DiskWatchdog {
   private readonly clock: Pick<Clock, "after">;
-  private readonly onChange: (isHung: boolean) => void;
+  private readonly onEvent: OnEvent;
   /** The disk operations in progress, oldest first. */
   private readonly pending = new Set<PendingOperation>();
   private hung = false;
   private cancelCheck: (() => void) | undefined;
 
-  constructor(clock: Pick<Clock, "after">, onChange: (isHung: boolean) => void) {
+  constructor(clock: Pick<Clock, "after">, onEvent: OnEvent) {
     this.clock = clock;
-    this.onChange = onChange;
+    this.onEvent = onEvent;
   }
 
   get isHung(): boolean {
@@ -82,6 +83,6 @@ export class DiskWatchdog {
     const isHung = this.pendingMs >= HUNG_AFTER_MS;
     if (isHung === this.hung) return;
     this.hung = isHung;
-    this.onChange(isHung);
+    this.onEvent(isHung ? { kind: "diskHung", pendingMs: HUNG_AFTER_MS } : { kind: "diskRecovered" });
   }
 }

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { statfs } from "node:fs/promises";
 import { promisify } from "node:util";
+import type { UnusualFileSystem } from "../../events/phrases.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 
 /** The names of network and shared file systems, by their `f_type` in statfs(2). */
@@ -27,7 +28,7 @@ const FUSE = 0x65735546;
 const BTRFS = 0x9123683e;
 
 /** `ofProgram` means FUSE. `copyOnWrite` means btrfs, where a file needs a flag to be overwritten in place. */
-export type FileSystemKind = "plain" | "network" | "ofProgram" | "copyOnWrite";
+export type FileSystemKind = "plain" | UnusualFileSystem;
 
 export interface FileSystem {
   readonly kind: FileSystemKind;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../platform/ports.ts";
+import type { Clock, DiskSpace } from "../../platform/ports.ts";
 import {
   LOW_SPACE_BYTES_MAX,
   LOW_SPACE_BYTES_MIN,
@@ -6,15 +6,17 @@ import {
   LOW_SPACE_SHARE,
   LOW_SPACE_SHARE_MAX,
 } from "../policy.ts";
-import type { RealDisk } from "./real-disk.ts";
 
 /** Returns a function that reports whether the disk is nearly full. It measures in the background, and never waits. */
-export function watchForLowSpace(disk: Pick<RealDisk, "space">, clock: Pick<Clock, "nowMs">): () => boolean {
+export function watchForLowSpace(
+  measureSpace: () => Promise<DiskSpace | undefined>,
+  clock: Pick<Clock, "nowMs">,
+): () => boolean {
   let isLow = false;
   let nextMs = Number.NEGATIVE_INFINITY;
   const measure = async (): Promise<void> => {
     nextMs = Number.POSITIVE_INFINITY;
-    const space = await disk.space();
+    const space = await measureSpace();
     nextMs = clock.nowMs() + LOW_SPACE_MEASURE_MS;
     if (space === undefined) return;
     isLow = space.freeBytes < thresholdFor(space.totalBytes);

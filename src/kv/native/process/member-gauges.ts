@@ -5,6 +5,7 @@ import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import type { LateReads } from "../handlers/late-reads.ts";
 import type { Log } from "../log/log.ts";
 import type { HistoryDebt } from "../node/background/history-debt.ts";
+import type { KeyMemory } from "../node/key-memory.ts";
 import type { LeaseCapacity } from "../node/lease-capacity.ts";
 import type { WriteQueue } from "../node/write-queue.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
@@ -23,8 +24,7 @@ export interface MemberGaugeParts {
   readonly leaseCapacity: LeaseCapacity;
   /** The value of `--key-memory-mib`. */
   readonly keyMemoryBytes: () => number;
-  /** The limit in force, which is lower if leases and sessions need the memory. */
-  readonly keyLimitBytes: () => number;
+  readonly keyMemory: KeyMemory;
   readonly heldKeys: () => HeldKeys | undefined;
   readonly backlogLimitBytes: () => number;
 }
@@ -38,7 +38,7 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
       used: machine.store.indexBytes,
       ...withinMemory(
         { limit: parts.keyMemoryBytes(), limitSource: "key_memory_mib" },
-        parts.keyLimitBytes(),
+        parts.keyMemory.limitBytes,
       ),
     }),
     held_key_memory: () => useOfHeldKeys(parts.heldKeys()),

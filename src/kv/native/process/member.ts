@@ -5,44 +5,37 @@
  */
 
 import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
-import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";
-import { WatcherSlots } from "../../front/watcher-slots.ts";
 import type { KvHeader } from "../../gen/kv.ts";
-import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
-import type { MemoryAccount } from "../../platform/memory-account.ts";
-import type { Clock, Network, Random } from "../../platform/ports.ts";
-import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
+import type { RaftServer } from "../../gen/raft.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { HeldKeys } from "../../protocol/held-keys.ts";
 import type { Access } from "../../protocol/model/access.ts";
-import type { KvLimits } from "../../protocol/procedures.ts";
 import type { Gauges } from "../../protocol/resources.ts";
-import type { WaitObserver } from "../../protocol/write-waits.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
 import { LateReads } from "../handlers/late-reads.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
-import { Searches, type SearchPace } from "../handlers/searches.ts";
+import { Searches } from "../handlers/searches.ts";
 import { MemberSecrets } from "../handlers/secrets.ts";
 import { answerFromHistory } from "../handlers/txn-results.ts";
-import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
-import type { Membership } from "../members/membership.ts";
+import { hasLeft, memberOf } from "../members/cluster.ts";
 import { Checkpointer } from "../node/background/checkpointer.ts";
-import { Housekeeper, type HousekeeperParts } from "../node/background/housekeeper.ts";
-import { ImageKeeper, type ImageKeeperParts } from "../node/background/image-keeper.ts";
-import { type CheckEvents, SelfChecks } from "../node/background/self-checks.ts";
+import { Housekeeper } from "../node/background/housekeeper.ts";
+import { ImageKeeper } from "../node/background/image-keeper.ts";
+import { SelfChecks } from "../node/background/self-checks.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
-import { FeatureLevels, type FeatureLevelsParts } from "../node/feature-levels.ts";
+import { FeatureLevels } from "../node/feature-levels.ts";
 import { GrowthGate } from "../node/growth-gate.ts";
 import { FollowerHealth } from "../node/health/follower-health.ts";
 import { Handover } from "../node/health/handover.ts";
-import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
+import { ServerHealth } from "../node/health/server-health.ts";
+import { LeaderNews } from "../node/leader-news.ts";
 import { LeaseCapacity } from "../node/lease-capacity.ts";
 import { LogTime } from "../node/log-time.ts";
 import { MajorityClock } from "../node/majority-clock.ts";
-import { Node, type NodeEvents } from "../node/node.ts";
+import { Node } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 import { FailureDetector } from "../node/peers/failure-detector.ts";
 import type { PeerEvents } from "../node/peers/peer.ts";
@@ -51,89 +44,21 @@ import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
 import { DiskReserve } from "../node/space/disk-reserve.ts";
-import { DiskRoom, type DiskRoomParts } from "../node/space/disk-room.ts";
-import { Stamper, type StamperParts } from "../node/stamper.ts";
+import { DiskRoom } from "../node/space/disk-room.ts";
+import { Stamper } from "../node/stamper.ts";
 import { startRaft } from "../node/start-raft.ts";
 import { StateMemory } from "../node/state-memory.ts";
 import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
-import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
+import { type FetchedSnapshot, SnapshotFetcher } from "../snapshots/fetcher.ts";
 import { ClientSnapshots } from "../snapshots/for-clients.ts";
 import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
-import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError, StoreUnreadableError } from "../store/format/errors.ts";
 import { DiskWaits } from "./disk-waits.ts";
+import { watchForLowSpace } from "./low-space.ts";
 import { memberGauges } from "./member-gauges.ts";
-
-export interface MemberOptions {
-  readonly membership: Membership;
-  readonly log: Log;
-  readonly machine: StateMachine;
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly heartbeatMs: number;
-  readonly electionTimeoutMs: number;
-  /** Whether a silent member is suspected before the election timeout (ADR 41). Default: false. */
-  readonly suspectsEarly?: boolean;
-  readonly requestTimeoutMs: number;
-  readonly limits: KvLimits;
-  /** Returns the memory limit for the index of keys and their history. */
-  readonly keyMemoryBytes: () => number;
-  /** Returns the memory limit for leases, given the memory that keys and sessions leave. */
-  readonly leaseMemoryBytes: (leftBytes: number) => number;
-  /** The account that keys, leases and sessions are charged to. Default: none. */
-  readonly memory?: MemoryAccount;
-  /** Returns the memory that they may use together even if their share of the account is less. Default: 0. */
-  readonly leastStateBytes?: () => number;
-  /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
-  readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
-  /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
-  readonly logRetainBytes: number;
-  /** The size of the pieces in which snapshots are sent and received. Default: 1 MiB. */
-  readonly snapshotPieceBytes?: number;
-  /** Limits the work that reads of past revisions do at a time. The default suits a production server. */
-  readonly searchPace?: SearchPace;
-  /** Limits the connections that only wait for changes. Default: unlimited. */
-  readonly watcherSlots?: WatcherSlots;
-  /** The KV_ALARM_ flags that concern the server's certificates and resources. Default: none. */
-  readonly portAlarms?: () => number;
-  /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
-  readonly disk?: DiskCondition;
-  /** The disk's free space, and how much of it is kept for deletes. */
-  readonly space: Pick<DiskRoomParts, "freeBytes" | "totalBytes" | "reserveBytes">;
-  /** Returns the limit for changes that no checkpoint has written yet. */
-  readonly backlogLimitBytes: () => number;
-  /** The source of the server's monitoring reports. Default: none. */
-  readonly reports?: Reports;
-  /** Called with the duration of each checkpoint. */
-  readonly onCheckpoint?: (ms: number) => void;
-  /** See `ColdReads.onWait`. */
-  readonly onDiskWait?: (change: number) => void;
-  /** Called periodically while writes wait. */
-  readonly onWriteWait?: WaitObserver;
-  /** Called when leases have expired. */
-  readonly onExpired?: HousekeeperParts["onExpired"];
-  /** Called when the times of earlier changes have been corrected. */
-  readonly onTimesCorrected?: StamperParts["onTimesCorrected"];
-  /** The highest feature level that this server supports. Default: `FEATURE_LEVEL`. */
-  readonly level?: number;
-  /** The earlier release whose feature level this server reports. Default: none. */
-  readonly hold?: FeatureLevelsParts["hold"];
-  readonly onLevelRise?: FeatureLevelsParts["onRise"];
-  readonly events: NodeEvents &
-    SnapshotEvents &
-    CheckEvents & {
-      readonly onHealthChange: ServerHealthParts["onChange"];
-      /** A server refuses to be in one cluster with this one. */
-      onRefused(server: ServerId, message: string): void;
-      /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
-      onSending(to: ServerId, revision: number): void;
-      /** A membership change was committed. It may have removed this server. */
-      onMembersChange(cluster: RaftCommittedConfiguration): void;
-    };
-}
-const PIECE_BYTES = 1 << 20;
+import type { MemberOptions } from "./member-options.ts";
+import { chargeStore } from "./memory-limits.ts";
 
 /** Creates and connects all components of a cluster member. No other class depends on all of them. */
 export class Member implements KnownRights {
@@ -162,7 +87,7 @@ export class Member implements KnownRights {
   private readonly changes: MemberChanges;
   private readonly source: SnapshotSource;
   private readonly checkpointer: Checkpointer;
-  private readonly images: ImageKeeper | undefined;
+  private readonly images: ImageKeeper;
   private readonly snapshots: ClientSnapshots;
   private readonly fetcher: SnapshotFetcher;
   private readonly node: Node;
@@ -171,66 +96,78 @@ export class Member implements KnownRights {
   private readonly searches: Searches;
   private readonly late: LateReads;
   private readonly diskWaits: DiskWaits;
-  /** The log index of the last configuration that was reported to `events.onMembersChange`. */
+  private readonly growth: GrowthGate;
+  private readonly news: LeaderNews;
+  /** Returns the limit for changes that no checkpoint has written yet. */
+  private readonly backlogLimitBytes: () => number;
+  /** The log index of the last configuration that was reported. */
   private reportedIndex: number;
 
   constructor(options: MemberOptions) {
     this.options = options;
-    const { membership, machine, network, clock, random, events } = options;
-    const { requestTimeoutMs, electionTimeoutMs } = options;
+    const { membership, log, machine, clock, disk, port, policy, onEvent, requestTimeoutMs } = options;
     const { store } = machine;
-    const { wake, failed: onFailure, pieceBytes } = this;
+    const { wake, failed: onFailure } = this;
+    const { meters } = port.observation;
+    const pieceBytes = policy.snapshotPieceBytes;
     const raft = startRaft(options);
-    const peers = new Peers(membership, network, clock, this.peerEvents());
-    this.logTime = new LogTime(clock);
+    const peers = new Peers(membership, port.network, clock, this.peerEvents());
+    this.core = raft;
+    this.peers = peers;
+    const base = { ...options, store, raft, peers, pieceBytes, wake, onFailure };
+
+    this.backlogLimitBytes = chargeStore(port.memory, store, policy.backlogBytes);
     this.memory = this.makeStateMemory();
     this.leaseCapacity = this.makeLeaseCapacity();
     this.quota = new Quota(machine);
-    this.room = new DiskRoom({ ...options.space, log: options.log, machine, clock });
-    this.core = raft;
-    this.peers = peers;
-    this.detector = new FailureDetector({ ...options, raft, peers });
-    const { level = FEATURE_LEVEL, hold, onLevelRise: onRise } = options;
-    this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level, hold, onRise });
-    this.stamper = this.makeStamper();
-    this.searches = new Searches(store.cold, clock, requestTimeoutMs, options.searchPace);
+    this.room = new DiskRoom({
+      space: disk.space,
+      reserveBytes: options.diskReserveBytes,
+      log,
+      machine,
+      clock,
+    });
+    this.news = new LeaderNews(clock, meters, onEvent);
+    this.logTime = new LogTime(clock);
+    this.detector = new FailureDetector(base);
+    this.levels = new FeatureLevels({ ...base, level: policy.level });
+    const { memory, room, levels } = this;
+    this.stamper = new Stamper({ ...base, levels, wallClock: new MajorityClock(clock, peers.byServer) });
+    this.searches = new Searches(store.cold, clock, requestTimeoutMs, policy.searchPace);
     this.late = new LateReads({ cold: store.cold, clock, header: () => this.header, requestTimeoutMs });
     this.diskWaits = new DiskWaits(clock);
     store.cold.onWait = (change) => {
       this.diskWaits.add(change);
-      options.onDiskWait?.(change);
+      meters.onDiskWait(change);
     };
     this.health = this.makeHealth();
-    this.followers = this.makeFollowerHealth();
-    this.handover = this.makeHandover();
-    this.writes = this.makeWriteQueue();
-    const { memory, health, room, writes } = this;
+    this.followers = new FollowerHealth({ ...base, peers: peers.byServer });
+    const { health, followers } = this;
     const self = membership.self.server;
-    this.reserve = new DiskReserve({ self, raft, room, peers: peers.byServer, writes, store, clock });
+    const preferredLeaders = (): readonly ServerId[] => machine.settings.preferredLeaders;
+    this.handover = new Handover({ ...base, self, health, followers, preferredLeaders });
+    this.growth = new GrowthGate({ self, state: memory, followers, account: port.memory, clock });
+    this.writes = this.makeWriteQueue();
+    this.reserve = new DiskReserve({ ...base, self, room, peers: peers.byServer, writes: this.writes });
     this.housekeeper = this.makeHousekeeper();
-    this.reads = new ReadBarriers({ raft, peers, clock, wake, machine, requestTimeoutMs });
+    this.reads = new ReadBarriers(base);
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
-    const { rangeBytes: answerBytes } = options.limits;
-    this.waiters = new ChangeWaiters({ store, raft, health, clock, electionTimeoutMs, answerBytes });
-    const successor = (): ServerId => this.handover.successor();
-    this.changes = new MemberChanges({ raft, membership, peers, successor, clock, wake, electionTimeoutMs });
-    const hasRoom = (): boolean => this.memory.hasRoomForCopy;
-    this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, hasRoom, events });
-    const { images } = options;
-    this.images = images && new ImageKeeper({ ...images, store, memory, clock });
+    this.waiters = new ChangeWaiters({ ...base, health, answerBytes: options.limits.rangeBytes });
+    this.changes = new MemberChanges({ ...base, successor: () => this.handover.successor() });
+    this.source = new SnapshotSource({ ...base, memory });
+    this.images = this.makeImageKeeper();
     this.checkpointer = this.makeCheckpointer();
-    this.snapshots = this.makeClientSnapshots();
-    const install = async (snapshot: FetchedSnapshot): Promise<boolean> => {
-      const isInstalled = await this.installer.install(snapshot);
-      if (isInstalled) this.checks.scrubber.start();
-      return isInstalled;
-    };
-    this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, pieceBytes, install, events, onFailure });
-    this.node = this.makeNode();
-    this.installer = this.makeInstaller();
+    this.snapshots = new ClientSnapshots({ ...base, checkpointer: this.checkpointer, memory });
+    this.fetcher = new SnapshotFetcher({ ...base, install: (snapshot) => this.install(snapshot) });
     this.checks = this.makeChecks();
-    this.kv = this.makeKvService();
-    this.raft = this.makeRaftService();
+
+    const context = this.context();
+    const node = new Node(context);
+    this.node = node;
+    this.installer = new SnapshotInstaller({ ...context, node, pieceBytes });
+    this.kv = kvHandlers(context);
+    const { hashCheck } = this.checks;
+    this.raft = raftHandlers({ ...context, node, kv: this.kv, hashCheck, version: levels.ownVersion });
     this.reportedIndex = membership.cluster.index;
     membership.onChange = () => this.membersChanged();
     this.limitEntryCache();
@@ -257,19 +194,9 @@ export class Member implements KnownRights {
   }
 
   get gauges(): Gauges {
-    const { writes, snapshots, leaseCapacity, heldKeys, late, diskWaits } = this;
-    const keyLimitBytes = (): number => this.memory.keys.limitBytes;
-    return memberGauges({
-      ...this.options,
-      keyLimitBytes,
-      debt: this.checkpointer.reclaiming.debt,
-      writes,
-      snapshots,
-      leaseCapacity,
-      heldKeys,
-      late,
-      diskWaits,
-    });
+    const { heldKeys, diskWaits, backlogLimitBytes } = this;
+    const { debt } = this.checkpointer.reclaiming;
+    return memberGauges({ ...this.context(), debt, heldKeys, diskWaits, backlogLimitBytes });
   }
 
   get peerAddresses(): string[] {
@@ -299,6 +226,8 @@ export class Member implements KnownRights {
   }
 
   start(): void {
+    this.news.changed("follower", 0, 0);
+    this.levels.checkHold();
     this.node.start();
     this.peers.keepConnected(() => this.status.leader === 0);
     this.checks.start();
@@ -306,6 +235,7 @@ export class Member implements KnownRights {
 
   /** Prepares to stop: hands over leadership, declines it from now on, and answers waiting watchers. */
   leave(): Promise<void> {
+    this.news.stop();
     this.waiters.stop();
     return this.node.leave(this.options.electionTimeoutMs);
   }
@@ -318,7 +248,7 @@ export class Member implements KnownRights {
     this.peers.close();
     await this.fetcher.stop();
     await this.checkpointer.finish();
-    await this.images?.stop();
+    await this.images.stop();
     this.options.machine.store.cold.stop();
     await this.options.membership.secure();
   }
@@ -328,16 +258,29 @@ export class Member implements KnownRights {
       onResponse: (message) => this.node.receive(message),
       onLost: (server) => this.node.lost(server),
       onGone: (server) => this.node.gone(server),
-      onRefused: (server, message) => this.options.events.onRefused(server, message),
+      onEvent: this.options.onEvent,
     };
   }
 
   private membersChanged(): void {
-    const { cluster } = this.options.membership;
+    const { membership, onEvent } = this.options;
+    const { cluster, self } = membership;
     this.peers.follow();
     if (cluster.index === this.reportedIndex) return;
     this.reportedIndex = cluster.index;
-    this.options.events.onMembersChange(cluster);
+    if (hasLeft(cluster, self.server)) {
+      onEvent({ kind: "removed" });
+      return;
+    }
+    onEvent({ kind: "membersChanged", cluster });
+    const { address } = memberOf(cluster, self.server)!;
+    if (address !== self.address) onEvent({ kind: "expectedAt", address });
+  }
+
+  private async install(snapshot: FetchedSnapshot): Promise<boolean> {
+    const isInstalled = await this.installer.install(snapshot);
+    if (isInstalled) this.checks.scrubber.start();
+    return isInstalled;
   }
 
   private readonly wake = (): void => this.node.wake();
@@ -347,84 +290,90 @@ export class Member implements KnownRights {
   private readonly failed = (error: unknown): void => {
     this.node.stop();
     this.levels.stop();
-    this.options.events.onFailure(error);
+    this.options.onEvent({ kind: "failed", error });
   };
 
-  private get pieceBytes(): number {
-    return this.options.snapshotPieceBytes ?? PIECE_BYTES;
+  /** Returns the components, for the main loop and the handlers. The type of each limits what it may use of them. */
+  private context() {
+    return {
+      ...this.options,
+      raft: this.core,
+      keyMemory: this.memory.keys,
+      writes: this.writes,
+      reads: this.reads,
+      late: this.late,
+      searches: this.searches,
+      waiters: this.waiters,
+      replicas: this.replicas,
+      changes: this.changes,
+      stamper: this.stamper,
+      levels: this.levels,
+      logTime: this.logTime,
+      checkpointer: this.checkpointer,
+      housekeeper: this.housekeeper,
+      checks: this.checks,
+      snapshots: this.snapshots,
+      source: this.source,
+      fetcher: this.fetcher,
+      growth: this.growth,
+      quota: this.quota,
+      leaseCapacity: this.leaseCapacity,
+      room: this.room,
+      reserve: this.reserve,
+      peers: this.peers,
+      detector: this.detector,
+      health: this.health,
+      followers: this.followers,
+      handover: this.handover,
+      news: this.news,
+    };
   }
 
   private makeStateMemory(): StateMemory {
-    const {
-      machine,
-      clock,
-      memory: account,
-      keyMemoryBytes: keyLimitBytes,
-      leastStateBytes: leastBytes,
-    } = this.options;
+    const { machine, clock, port, keyMemoryBytes: keyLimitBytes } = this.options;
+    const { heldKeys } = this;
     const isCopied = (): boolean => this.snapshots.areOpen;
-    return new StateMemory({
-      machine,
-      clock,
-      account,
-      keyLimitBytes,
-      heldKeys: this.heldKeys,
-      leastBytes,
-      isCopied,
-    });
+    return new StateMemory({ machine, clock, account: port.memory, keyLimitBytes, heldKeys, isCopied });
   }
 
   /** While memory is short, the entries that only another server still needs are left to the disk. */
   private limitEntryCache(): void {
-    const { memory: account, log, machine } = this.options;
-    account?.onCheck(() => {
-      if (account.isShort) log.evictThrough(machine.appliedIndex);
+    const { port, log, machine } = this.options;
+    port.memory.onCheck(() => {
+      if (port.memory.isShort) log.evictThrough(machine.appliedIndex);
     });
-  }
-
-  private makeGrowthGate(): GrowthGate {
-    const { membership, memory: account, clock } = this.options;
-    const { memory: state, followers } = this;
-    return new GrowthGate({ self: membership.self.server, state, followers, account, clock });
   }
 
   private makeLeaseCapacity(): LeaseCapacity {
-    const { machine, leaseMemoryBytes } = this.options;
-    return new LeaseCapacity({
-      machine,
-      limitBytes: () => leaseMemoryBytes(this.memory.forLeasesBytes),
-    });
+    const { machine, port, policy } = this.options;
+    const limitBytes = (): number =>
+      policy.leaseBytes(port.memory.plan.totalBytes, machine.store.indexBytes, this.memory.forLeasesBytes);
+    return new LeaseCapacity({ machine, limitBytes });
   }
 
-  private makeStamper(): Stamper {
-    const { core: raft, levels, wake } = this;
-    const { machine, clock, onTimesCorrected } = this.options;
-    const wallClock = new MajorityClock(clock, this.peers.byServer);
-    return new Stamper({ raft, machine, levels, wallClock, clock, wake, onTimesCorrected });
+  private makeImageKeeper(): ImageKeeper {
+    const { disk, machine, clock, policy } = this.options;
+    return new ImageKeeper({
+      disk: disk.directory,
+      freeBytes: async () => (await disk.space())?.freeBytes ?? 0,
+      store: machine.store,
+      memory: this.memory,
+      clock,
+      changesMin: policy.imageChangesMin,
+    });
   }
 
   private makeHousekeeper(): Housekeeper {
     const { core: raft, writes, levels, logTime, stamper, health, followers } = this;
-    const { machine, clock, onExpired } = this.options;
     const needsMemory = (): boolean => health.needsCompaction || followers.needsCompaction;
-    return new Housekeeper({
-      raft,
-      machine,
-      writes,
-      levels,
-      logTime,
-      stamper,
-      needsMemory,
-      clock,
-      onExpired,
-    });
+    return new Housekeeper({ ...this.options, raft, writes, levels, logTime, stamper, needsMemory });
   }
 
   private makeWriteQueue(): WriteQueue {
     const { core: raft, peers, wake, logTime, levels } = this;
-    const { clock, requestTimeoutMs, machine, log } = this.options;
+    const { clock, requestTimeoutMs, machine, log, port, policy } = this.options;
     // A transaction's first attempt always gets its results. The front limits how many of them are being read.
-    const firsts = new Searches(machine.store.cold, clock, Number.POSITIVE_INFINITY, this.options.searchPace);
+    const firsts = new Searches(machine.store.cold, clock, Number.POSITIVE_INFINITY, policy.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated, reader) =>
       answerFromHistory(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated, reader).catch(
         (error: unknown) => {
@@ -446,7 +395,7 @@ export class Member implements KnownRights {
       log,
       replay,
       logDelay: () => this.node.logDelay,
-      onWait: this.options.onWriteWait,
+      onWait: port.observation.meters.writeWaits.ofEngine,
       requestTimeoutMs,
     });
   }
@@ -468,177 +417,42 @@ export class Member implements KnownRights {
   }
 
   private makeCheckpointer(): Checkpointer {
-    const { core: raft, source, images, failed: onFailure } = this;
-    const { log, machine, clock, membership, logRetainBytes, backlogLimitBytes } = this.options;
-    const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
-    const savedElsewhere = (): number => this.checks.hashCheck.savedRevision;
-    const { onCheckpoint: onDone } = this.options;
-    const lacksRoom = (): boolean => this.memory.isFull || this.room.isTight || this.health.shortage !== null;
-    const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
+    const { source } = this;
     return new Checkpointer({
-      raft,
-      log,
-      machine,
-      clock,
-      membership,
-      backlogLimitBytes,
+      ...this.options,
+      raft: this.core,
+      source,
+      images: this.images,
       room: this.room,
-      ...keeping,
+      backlogLimitBytes: this.backlogLimitBytes,
+      isBeingRead: () => this.snapshots.areOpen || !source.makeWay(),
+      savedElsewhere: () => this.checks.hashCheck.savedRevision,
+      lacksRoom: () => this.memory.isFull || this.room.isTight || this.health.shortage !== null,
       readCount: () => this.late.count,
-      wake: this.wake,
       closeIdleSnapshots: () => {
         source.closeIdle();
         this.snapshots.closeIdle();
       },
-      onFailure,
-    });
-  }
-
-  private makeClientSnapshots(): ClientSnapshots {
-    const { checkpointer, pieceBytes } = this;
-    const { machine, clock, random, requestTimeoutMs } = this.options;
-    return new ClientSnapshots({
-      machine,
-      checkpointer,
-      clock,
-      random,
-      pieceBytes,
-      hasRoom: () => this.memory.hasRoomForCopy,
-      hasRoomForAnother: () => this.memory.hasRoomForAnotherCopy,
-      requestTimeoutMs,
+      wake: this.wake,
+      onDone: this.options.port.observation.meters.checkpoints.observe,
+      onFailure: this.failed,
     });
   }
 
   private makeHealth(): ServerHealth {
-    const { log, machine, disk, backlogLimitBytes, electionTimeoutMs, events } = this.options;
+    const { machine, disk, clock } = this.options;
     return new ServerHealth({
+      ...this.options,
       raft: this.core,
-      log,
-      machine,
       memory: this.memory,
-      isReclaiming: () => !machine.store.isClean || this.checkpointer.reclaiming.hasWork,
       peers: this.peers,
-      disk,
       room: this.room,
+      disk: { ...disk, isLow: watchForLowSpace(disk.space, clock) },
+      backlogLimitBytes: this.backlogLimitBytes,
+      isReclaiming: () => !machine.store.isClean || this.checkpointer.reclaiming.hasWork,
       storeShortage: () => this.checkpointer.shortage ?? this.fetcher.shortage,
       isFetchingSnapshot: () => this.fetcher.isRunning,
-      backlogLimitBytes,
       historyRoomBytes: () => this.checkpointer.reclaiming.writableBytes,
-      electionTimeoutMs,
-      onChange: events.onHealthChange,
-    });
-  }
-
-  private makeFollowerHealth(): FollowerHealth {
-    const { clock, events } = this.options;
-    const peers = this.peers.byServer;
-    return new FollowerHealth({ raft: this.core, peers, clock, warn: (message) => events.onLag(message) });
-  }
-
-  private makeHandover(): Handover {
-    const { membership, machine, clock, electionTimeoutMs, events } = this.options;
-    return new Handover({
-      self: membership.self.server,
-      raft: this.core,
-      health: this.health,
-      followers: this.followers,
-      peers: this.peers,
-      preferredLeaders: () => machine.settings.preferredLeaders,
-      clock,
-      electionTimeoutMs,
-      onHandOver: (to, cause) => events.onHandOver(to, cause),
-    });
-  }
-
-  private makeNode(): Node {
-    return new Node({
-      health: this.health,
-      followers: this.followers,
-      room: this.room,
-      reserve: this.reserve,
-      handover: this.handover,
-      raft: this.core,
-      log: this.options.log,
-      machine: this.options.machine,
-      writes: this.writes,
-      reads: this.reads,
-      replicas: this.replicas,
-      waiters: this.waiters,
-      membership: this.options.membership,
-      changes: this.changes,
-      checkpointer: this.checkpointer,
-      snapshots: this.fetcher,
-      housekeeper: this.housekeeper,
-      logTime: this.logTime,
-      stamper: this.stamper,
-      levels: this.levels,
-      peers: this.peers,
-      detector: this.detector,
-      clock: this.options.clock,
-      events: this.options.events,
-    });
-  }
-
-  private makeInstaller(): SnapshotInstaller {
-    const { core: raft, checkpointer, node, pieceBytes } = this;
-    const { log, machine, membership, clock } = this.options;
-    return new SnapshotInstaller({ raft, log, machine, membership, checkpointer, node, clock, pieceBytes });
-  }
-
-  private makeKvService(): KvHandlers {
-    const { machine, membership, clock, limits, requestTimeoutMs } = this.options;
-    return kvHandlers({
-      raft: this.core,
-      machine,
-      membership,
-      writes: this.writes,
-      reads: this.reads,
-      replicas: this.replicas,
-      waiters: this.waiters,
-      random: this.options.random,
-      watcherSlots: this.options.watcherSlots ?? new WatcherSlots(Number.POSITIVE_INFINITY),
-      changes: this.changes,
-      peers: this.peers,
-      detector: this.detector,
-      levels: this.levels,
-      memory: this.memory.keys,
-      growth: this.makeGrowthGate(),
-      quota: this.quota,
-      leaseCapacity: this.leaseCapacity,
-      reserve: this.reserve,
-      housekeeper: this.housekeeper,
-      reports: this.options.reports,
-      searches: this.searches,
-      late: this.late,
-      stamper: this.stamper,
-      checks: this.checks,
-      followers: this.followers,
-      snapshots: this.snapshots,
-      health: this.health,
-      portAlarms: this.options.portAlarms,
-      clock,
-      limits,
-      requestTimeoutMs,
-    });
-  }
-
-  private makeRaftService(): RaftHandlers {
-    return raftHandlers({
-      membership: this.options.membership,
-      raft: this.core,
-      node: this.node,
-      reads: this.reads,
-      kv: this.kv,
-      peers: this.peers,
-      health: this.health,
-      room: this.room,
-      log: this.options.log,
-      snapshots: this.source,
-      machine: this.options.machine,
-      hashCheck: this.checks.hashCheck,
-      changes: this.changes,
-      clock: this.options.clock,
-      version: this.levels.ownVersion,
     });
   }
 }

@@ -50,11 +50,7 @@ export function followDefaultKeyBytes(account: ProcessAccount): () => number {
  * everything else. A minimum remains for a server whose key index was allowed more than the default.
  * @param leftBytes  the memory that keys and sessions leave on the server's account
  */
-export function leaseLimitBytes(
-  totalBytes: number,
-  keyIndexBytes: number,
-  leftBytes: number = Number.POSITIVE_INFINITY,
-): number {
+export function leaseLimitBytes(totalBytes: number, keyIndexBytes: number, leftBytes: number): number {
   const otherBytes = 64 * MIB + totalBytes / 4;
   return Math.floor(Math.max(Math.min(totalBytes - otherBytes - keyIndexBytes, leftBytes), totalBytes / 16));
 }
@@ -66,6 +62,7 @@ export function leaseLimitBytes(
 export function chargeStore(
   account: MemoryAccount,
   store: { readonly uncheckpointedBytes: number; readonly reclaimer: { readonly memoryBytes: number } },
+  backlogBytesOf: (totalBytes: number) => number,
 ): () => number {
   const { cacheBytes } = memoryLimits(account.plan.totalBytes);
   account.open("recordCache", () => cacheBytes);
@@ -74,10 +71,7 @@ export function chargeStore(
     () => BACKLOG_COPIES * store.uncheckpointedBytes + store.reclaimer.memoryBytes,
   );
   const currentLimit = (): number =>
-    Math.min(
-      Math.floor(share.limitBytes / BACKLOG_COPIES),
-      memoryLimits(account.plan.totalBytes).backlogBytes,
-    );
+    Math.min(Math.floor(share.limitBytes / BACKLOG_COPIES), backlogBytesOf(account.plan.totalBytes));
   let limitBytes = currentLimit();
   account.onCheck(() => {
     limitBytes = currentLimit();

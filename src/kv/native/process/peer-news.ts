@@ -1,8 +1,8 @@
 import { logFor } from "../../../base/debug-log.ts";
+import type { OnEvent } from "../../events/events.ts";
 import type { Monitor } from "../../front/monitor/monitor.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { PEER_AWAY_MS } from "../policy.ts";
-import type { ServerEvent } from "./events.ts";
 
 const debug = logFor("kv:server");
 
@@ -17,11 +17,11 @@ interface Absence {
 export class PeerNews {
   private readonly monitor: Pick<Monitor, "seats">;
   private readonly clock: Clock;
-  private readonly onEvent: (event: ServerEvent) => void;
+  private readonly onEvent: OnEvent;
   private readonly absences = new Map<number, Absence>();
   private cancel: () => void = () => {};
 
-  constructor(monitor: Pick<Monitor, "seats">, clock: Clock, onEvent: (event: ServerEvent) => void) {
+  constructor(monitor: Pick<Monitor, "seats">, clock: Clock, onEvent: OnEvent) {
     this.monitor = monitor;
     this.clock = clock;
     this.onEvent = onEvent;

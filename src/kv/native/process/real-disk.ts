@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
 import { syncDirectory, syncOpenDirectory } from "../../../base/os/sync.ts";
-import type { Disk, DiskFile } from "../../platform/ports.ts";
+import type { Disk, DiskFile, DiskSpace } from "../../platform/ports.ts";
 
 /**
  * Writes up to this size are done on the calling thread: they only copy into the kernel's memory, which takes
@@ -89,7 +89,7 @@ export class RealDisk implements Disk {
   }
 
   /** Returns the size and free space of the file system, or undefined if it does not report them. */
-  async space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number } | undefined> {
+  async space(): Promise<DiskSpace | undefined> {
     const stats = await fs.promises.statfs(this.path).catch(() => undefined);
     if (stats === undefined || stats.blocks === 0) return undefined;
     return { totalBytes: stats.blocks * stats.bsize, freeBytes: stats.bavail * stats.bsize };

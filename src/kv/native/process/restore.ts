@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { stepByStep } from "../../../base/steps.ts";
+import type { OnEvent } from "../../events/events.ts";
 import { nextTurn } from "../../front/real-ports.ts";
 import type { Disk } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
@@ -51,10 +52,7 @@ export interface RestoreParts {
   readonly storeFiles: readonly string[];
   readonly openLog: () => Promise<Log>;
   readonly openRecords: () => Promise<RecordStore>;
-  /** Called when the restore begins, with the revision from the backup's header. */
-  readonly onBegin: (file: string, revision: number) => void;
-  /** The directory was restored from this source before. The source may have been deleted or overwritten since. */
-  readonly onRestoredBefore: (file: string, isUnchanged: boolean) => void;
+  readonly onEvent: OnEvent;
 }
 
 /**
@@ -139,7 +137,7 @@ async function keepRestored(source: RestoreSource, parts: RestoreParts): Promise
   const isPathUnrecorded = identity.beganWith !== undefined && identity.restoredFrom === undefined;
   const isLeftOver = isUnchanged || identity.restoredFrom === path || (isPathUnrecorded && "error" in source);
   if (!isLeftOver) throw "error" in source ? source.error : otherClusterError(disk, source);
-  parts.onRestoredBefore(source.path, isUnchanged);
+  parts.onEvent({ kind: isUnchanged ? "restoredBefore" : "restoreSourceChanged", file: source.path });
   if (!isUnchanged || identity.restoredFrom === path) return identity;
   const updated = { ...identity, restoredFrom: path };
   await saveIdentity(disk, updated);
@@ -211,10 +209,10 @@ async function clear({
 /** Loads a snapshot file into the empty store, and returns the file's revision. */
 async function fill(
   file: StoredSnapshotFile,
-  { openLog, openRecords, onBegin }: RestoreParts,
+  { openLog, openRecords, onEvent }: RestoreParts,
 ): Promise<number> {
   const reader = await SnapshotFileReader.open(file);
-  onBegin(file.path, reader.about.revision);
+  onEvent({ kind: "restoring", file: file.path, revision: reader.about.revision });
   const log = await openLog();
   const { id: logId, durableSequence: logSequence } = log;
   await log.close();

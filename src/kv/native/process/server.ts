@@ -6,9 +6,10 @@
  * Tested in `test/kv/native/process/server-stop.test.ts` and `test/system/e2e/start-refusals.test.ts`.
  */
 
-import type { Shortage } from "../../../base/shortage.ts";
 import { RpcServer } from "../../../oncrpc/index.ts";
 import type { RpcService } from "../../../oncrpc/procedure.ts";
+import type { OnEvent } from "../../events/events.ts";
+import type { Awaited } from "../../events/phrases.ts";
 import { ClientPort, type PortOptions } from "../../front/client-port.ts";
 import { following } from "../../front/guard.ts";
 import { realClock, realRandom } from "../../front/real-ports.ts";
@@ -20,20 +21,18 @@ import {
   type RaftHelloRes,
 } from "../../gen/raft.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
-import type { Health } from "../../protocol/health.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
 import { forServers } from "../handlers/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../handlers/unformed.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
-import { hasLeft, memberOf } from "../members/cluster.ts";
+import { hasLeft } from "../members/cluster.ts";
 import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
-import type { Awaited } from "../members/formation.ts";
 import { type DirectoryIdentity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
 import { memberAt } from "../members/own-member.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
-import { DEFAULT_SEGMENT_BYTES, HUNG_AFTER_MS, LOG_GROWTH } from "../policy.ts";
+import { DEFAULT_SEGMENT_BYTES, LOG_GROWTH } from "../policy.ts";
 import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
@@ -44,21 +43,19 @@ import {
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
 import { DiskWatchdog } from "./disk-watchdog.ts";
-import type { ServerEvent } from "./events.ts";
 import { watchForLackOfFiles } from "./lack-of-files.ts";
-import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
-import { watchForLowSpace } from "./low-space.ts";
-import { Member, type MemberOptions } from "./member.ts";
-import { chargeStore, followDefaultKeyBytes, leaseLimitBytes } from "./memory-limits.ts";
+import { Member } from "./member.ts";
+import { MEMBER_POLICY } from "./member-options.ts";
+import { followDefaultKeyBytes } from "./memory-limits.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
 export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, PortOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** Whether a silent member is suspected before the election timeout (ADR 41). Default: false. */
-  readonly suspectsEarly?: boolean;
+  /** Whether a silent member is suspected before the election timeout (ADR 41). */
+  readonly suspectsEarly: boolean;
   /** How much of the log is kept for servers that lack it. A server that lacks more gets a snapshot. */
   readonly logRetainBytes: number;
   /** Memory for keys and their history. Default: half of what the machine, or the container, has. */
@@ -67,7 +64,7 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
   readonly diskReserveBytes?: number;
   /** The earlier release with which the cluster's data must stay compatible. */
   readonly hold?: LevelHold;
-  readonly onEvent: (event: ServerEvent) => void;
+  readonly onEvent: OnEvent;
 }
 
 /** A server: its data directory, its port, and its part in a cluster once there is one. */
@@ -75,11 +72,9 @@ export class KvServer {
   readonly port: ClientPort;
   private readonly defaultKeyBytes: () => number;
   private readonly options: KvServerOptions;
-  private readonly news: LeaderNews;
   private readonly watchdog: DiskWatchdog;
   /** Why the cluster has not admitted this server, as of the last attempt; empty if no reason is known. */
   private obstacle = "";
-  private reportedShortage: Shortage | null = null;
   private opened!: DataDirectory;
   private isOpen = false;
   private identity!: DirectoryIdentity;
@@ -111,10 +106,7 @@ export class KvServer {
 
   private constructor(options: KvServerOptions) {
     this.options = options;
-    this.news = new LeaderNews(realClock, options.onEvent);
-    this.watchdog = new DiskWatchdog(realClock, (isHung) =>
-      options.onEvent(isHung ? { kind: "diskHung", pendingMs: HUNG_AFTER_MS } : { kind: "diskRecovered" }),
-    );
+    this.watchdog = new DiskWatchdog(realClock, options.onEvent);
     const raft = following(() => this.raft);
     this.port = new ClientPort(
       { ...options, onEvent: endingOnDamage(options.onEvent) },
@@ -259,8 +251,8 @@ export class KvServer {
     );
     options.onEvent({ kind: "returning", addresses: members });
     const returning = { ...identity, cluster: cluster!, former: former! };
-    const onObstacle = (message: string): void => options.onEvent({ kind: "notReadmitted", message });
-    const parts = { identity: returning, members, network: port.network, clock: realClock, onObstacle };
+    const { onEvent } = options;
+    const parts = { identity: returning, members, network: port.network, clock: realClock, onEvent };
     const readmission = new Readmission(parts);
     this.search = readmission;
     const found = await readmission.run();
@@ -326,8 +318,7 @@ export class KvServer {
   private join(cluster: RaftCommittedConfiguration): void {
     this.obstacle = "";
     const { options, opened, port } = this;
-    const { onEvent } = options;
-    const { log, machine } = opened;
+    const { log, machine, disk } = opened;
     const membership = new Membership(this.identity, cluster, (changed, versions) =>
       this.save(changed, versions),
     );
@@ -336,104 +327,27 @@ export class KvServer {
       membership,
       log,
       machine,
-      network: port.network,
       clock: realClock,
       random: realRandom,
-      keyMemoryBytes: this.keyMemoryBytes,
-      leaseMemoryBytes: (leftBytes) =>
-        leaseLimitBytes(port.memory.plan.totalBytes, machine.store.indexBytes, leftBytes),
-      memory: port.memory,
-      leastStateBytes: this.keyMemoryBytes,
-      images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
-      space: {
-        freeBytes: async () => (await opened.disk.space())?.freeBytes,
-        totalBytes: async () => (await opened.disk.space())?.totalBytes,
-        reserveBytes: options.diskReserveBytes,
-      },
-      backlogLimitBytes: chargeStore(port.memory, machine.store),
       disk: {
+        directory: disk,
+        space: () => disk.space(),
         isHung: () => this.watchdog.isHung,
-        isLow: watchForLowSpace(opened.disk, realClock),
         lacksFiles: watchForLackOfFiles(realClock),
       },
-      reports: port.monitor,
-      onCheckpoint: port.observation.meters.checkpoints.observe,
-      onDiskWait: port.observation.meters.onDiskWait,
-      onWriteWait: port.observation.meters.writeWaits.ofEngine,
-      onLevelRise: (level, cause) => {
-        onEvent({ kind: "levelRose", level, cause });
-        this.checkHold();
-      },
-      onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
-      onTimesCorrected: ({ revision, timeMs }) =>
-        onEvent({
-          kind: "finding",
-          message: `the clock came back from more than a day ahead: later times of changes up to revision ${revision} were corrected to ${new Date(timeMs).toISOString()}`,
-        }),
-      watcherSlots: port.watcherSlots,
-      portAlarms: () => port.alarms,
-      events: this.memberEvents(),
+      port,
+      keyMemoryBytes: this.keyMemoryBytes,
+      diskReserveBytes: options.diskReserveBytes,
+      hold: options.hold,
+      policy: MEMBER_POLICY,
     });
     this.serve(this.member.kv);
     this.raft = raftService(this.member.raft);
-    this.news.changed("follower", 0, 0);
-    this.checkHold();
     this.member.start();
-  }
-
-  private memberEvents(): MemberOptions["events"] {
-    const { port } = this;
-    const { onEvent } = this.options;
-    return {
-      onRoleChange: (role, leader, term) => {
-        port.observation.meters.follows(leader);
-        this.news.changed(role, leader, term);
-      },
-      onHealthChange: (health, shortage) => this.reportHealth(health, shortage),
-      onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
-      onFailure: (error) => onEvent({ kind: "failed", error }),
-      onLag: (message) => onEvent({ kind: "finding", message }),
-      onFinding: (message) => onEvent({ kind: "finding", message }),
-      onFault: (error, procedure, index) =>
-        onEvent({ kind: "callFailed", procedure, peer: `entry ${index} of the log`, error }),
-      onRefused: (by, message) => onEvent({ kind: "refused", by, message }),
-      onReceiving: (from, percent) => onEvent({ kind: "receivingSnapshot", from, percent }),
-      onReceived: (from, revision) => onEvent({ kind: "receivedSnapshot", from, revision }),
-      onSnapshotRefused: (from, problem) => onEvent({ kind: "snapshotRefused", from, problem }),
-      onSending: (to, revision) => onEvent({ kind: "sendingSnapshot", to, revision }),
-      onMembersChange: (changed) => this.membersChanged(changed),
-    };
-  }
-
-  private checkHold(): void {
-    const { hold, onEvent } = this.options;
-    const level = this.opened.machine.featureLevel;
-    if (hold !== undefined && level > hold.level)
-      onEvent({ kind: "holdTooLate", level, release: hold.release });
-  }
-
-  private reportHealth(health: Health, shortage: Shortage | null): void {
-    const { onEvent } = this.options;
-    if (shortage !== this.reportedShortage)
-      onEvent({ kind: "shortage", of: shortage, previous: this.reportedShortage });
-    this.reportedShortage = shortage;
-    onEvent({ kind: "health", ...health });
   }
 
   private save(cluster: RaftCommittedConfiguration, versions = this.identity.versions ?? {}): Promise<void> {
     return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster, versions });
-  }
-
-  private membersChanged(cluster: RaftCommittedConfiguration): void {
-    const { onEvent, advertise } = this.options;
-    const { server: id } = this.identity;
-    if (hasLeft(cluster, id)) {
-      onEvent({ kind: "removed" });
-      return;
-    }
-    onEvent({ kind: "membersChanged", cluster });
-    const { address } = memberOf(cluster, id)!;
-    if (address !== advertise) onEvent({ kind: "expectedAt", address });
   }
 
   private comparePeers(cluster: RaftCommittedConfiguration): void {
@@ -445,7 +359,6 @@ export class KvServer {
   }
 
   private async shutDown(): Promise<void> {
-    this.news.stop();
     this.search?.stop();
     await this.member?.leave();
     await this.close();

@@ -7,6 +7,7 @@ import { logFor } from "../../../base/debug-log.ts";
 import type { Shortage } from "../../../base/shortage.ts";
 import type { Raft, ServerId } from "../../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../../xdr/index.ts";
+import type { OnEvent } from "../../events/events.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
@@ -65,17 +66,9 @@ export interface SnapshotFetcherParts {
   readonly pieceBytes: number;
   /** Replaces this server's state with the snapshot. Resolves with false if the snapshot is no longer needed. */
   readonly install: (snapshot: FetchedSnapshot) => Promise<boolean>;
-  readonly events: SnapshotEvents;
+  readonly onEvent: OnEvent;
   /** Called when the server cannot go on. */
   readonly onFailure: (error: unknown) => void;
-}
-
-/** The progress of a snapshot transfer, to report to the operator. */
-export interface SnapshotEvents {
-  /** @param percent  the percentage of the missing records that has arrived */
-  onReceiving(from: ServerId, percent: number): void;
-  onReceived(from: ServerId, revision: number): void;
-  onSnapshotRefused(from: ServerId, problem: string): void;
 }
 
 /** The fetch was cancelled, because the leader has changed or this server is stopping. */
@@ -165,12 +158,12 @@ export class SnapshotFetcher {
 
   /** @returns how long to wait before the next try */
   private failed(from: ServerId, error: unknown): number {
-    const { onFailure, events } = this.parts;
+    const { onFailure, onEvent } = this.parts;
     this.lack = error instanceof CheckpointError && error.code === "ENOSPC" ? "space" : null;
     if (this.lack !== null) return FETCH_FULL_RETRY_MS;
     if (error instanceof SnapshotError) {
       this.incoming = null;
-      events.onSnapshotRefused(from, error.message);
+      onEvent({ kind: "snapshotRefused", from, problem: error.message });
       return FETCH_REFUSED_RETRY_MS;
     }
     if (error instanceof AbandonedError) return 0;
@@ -195,7 +188,7 @@ export class SnapshotFetcher {
     incoming.verifyStateItems(offer);
     if (this.isStopped || !(await this.parts.install({ from, offer, incoming, stateItems }))) return;
     this.incoming = null;
-    this.parts.events.onReceived(from, offer.revision);
+    this.parts.onEvent({ kind: "receivedSnapshot", from, revision: offer.revision });
   }
 
   /**
@@ -313,7 +306,7 @@ export class SnapshotFetcher {
     const nowMs = this.parts.clock.nowMs();
     if (nowMs - this.reportedMs < REPORT_MS) return;
     this.reportedMs = nowMs;
-    this.parts.events.onReceiving(from, this.percent);
+    this.parts.onEvent({ kind: "receivingSnapshot", from, percent: this.percent });
   }
 
   private unlessAbandoned<T>(answer: Promise<T>): Promise<T> {

@@ -10,6 +10,7 @@ import type { ResourceUse } from "../../protocol/resources.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
 import { revisionOf } from "../../record-format/record-codec.ts";
 import type { Checkpointer } from "../node/background/checkpointer.ts";
+import type { StateMemory } from "../node/state-memory.ts";
 import { OPEN_SNAPSHOTS_MAX } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
@@ -21,10 +22,7 @@ export interface ClientSnapshotsParts {
   readonly random: Random;
   /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
-  /** Whether there is memory for the state items of a first snapshot. Default: there is. */
-  readonly hasRoom?: () => boolean;
-  /** Whether there is memory for the state items of a further snapshot. Default: there is. */
-  readonly hasRoomForAnother?: () => boolean;
+  readonly memory: Pick<StateMemory, "hasRoomForCopy" | "hasRoomForAnotherCopy">;
   /** How long an answer may wait for a checkpoint. */
   readonly requestTimeoutMs: number;
 }
@@ -181,7 +179,7 @@ export class ClientSnapshots {
   private shortage(): NoSnapshot | undefined {
     const count = this.open.size + this.opening;
     if (count >= OPEN_SNAPSHOTS_MAX) return TOO_MANY;
-    if (this.parts.hasRoom?.() === false) return TOO_MANY_SESSIONS;
-    return count > 0 && this.parts.hasRoomForAnother?.() === false ? NO_MEMORY : undefined;
+    if (!this.parts.memory.hasRoomForCopy) return TOO_MANY_SESSIONS;
+    return count > 0 && !this.parts.memory.hasRoomForAnotherCopy ? NO_MEMORY : undefined;
   }
 }

@@ -1,9 +1,11 @@
 import { logFor } from "../../../base/debug-log.ts";
 import type { LogIndex, Raft, ServerId } from "../../../raft/index.ts";
+import type { OnEvent } from "../../events/events.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
 import type { Membership } from "../members/membership.ts";
+import type { StateMemory } from "../node/state-memory.ts";
 import { SNAPSHOT_STUCK_MS } from "../policy.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
@@ -18,14 +20,8 @@ export interface SnapshotSourceParts {
   readonly random: Random;
   /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
-  /** Whether there is memory for the state items of a snapshot. Default: there is. */
-  readonly hasRoom?: () => boolean;
-  readonly events: {
-    /** A server begins to fetch a snapshot up to this revision. */
-    onSending(to: ServerId, revision: number): void;
-    /** A server cannot catch up, for the reason in the message. */
-    onLag(message: string): void;
-  };
+  readonly memory: Pick<StateMemory, "hasRoomForCopy">;
+  readonly onEvent: OnEvent;
 }
 
 /**
@@ -53,8 +49,8 @@ export class SnapshotSource {
    * checkpoint, or no memory for it. Rejects with StoreDamagedError if the store is damaged.
    */
   async openFor(server: ServerId): Promise<RaftSnapshotOpenOk | null> {
-    const { store, raft, membership, random, events, hasRoom } = this.parts;
-    if (hasRoom?.() === false) {
+    const { store, raft, membership, random, memory, onEvent } = this.parts;
+    if (!memory.hasRoomForCopy) {
       this.warnOfWait(server);
       return null;
     }
@@ -64,7 +60,8 @@ export class SnapshotSource {
       this.opening -= 1;
     });
     if (snapshot === null) return null;
-    if (!this.open.has(server)) events.onSending(server, snapshot.position.revision);
+    if (!this.open.has(server))
+      onEvent({ kind: "sendingSnapshot", to: server, revision: snapshot.position.revision });
     const id = random.identifier();
     this.open.set(server, id, snapshot);
     this.noteProgress(server, 0);
@@ -117,10 +114,7 @@ export class SnapshotSource {
   private warnOfWait(server: ServerId): void {
     if (this.waiting.has(server)) return;
     this.waiting.add(server);
-    this.parts.events.onLag(
-      `server ${server} needs a snapshot, but there is no memory for a copy of the sessions; ` +
-        "it waits until enough sessions have expired, which takes up to ten minutes, or until this server gets more memory",
-    );
+    this.parts.onEvent({ kind: "snapshotWaits", server });
   }
 
   /** @param asked  the requested position, which grows as long as the receiver makes progress */

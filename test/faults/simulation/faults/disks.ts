@@ -42,11 +42,11 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
   fullMemory(victim, { dice }) {
     if (!victim.isUp) return undefined;
     const { memory, machine } = victim;
-    if (memory !== undefined) {
+    if (dice.oneIn(3)) {
       const { plan } = memory;
       const commonBytes = Math.max(0, machine.store.indexBytes - dice.pick([1, 200, 5_000]));
       memory.replan({ ...plan, commonBytes, sessionReserveBytes: dice.pick([0, 1 << 20]) });
-      return () => memory.replan(victim.memoryPlan!);
+      return () => memory.replan(victim.memoryPlan);
     }
     victim.keyMemoryBytes = victim.machine.store.indexBytes / dice.pick([1.1, 1.4, 1.5]);
     return () => {

@@ -1,9 +1,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MemoryLimitReader } from "../../../../src/base/memory-limit.ts";
-import { describeEvent, severityOf } from "../../../../src/cli/kv-server/event-text.ts";
+import type { LoggedEvent } from "../../../../src/kv/events/events.ts";
+import { lineOf } from "../../../../src/kv/events/events.ts";
 import { ClientPort, type PortOptions } from "../../../../src/kv/front/client-port.ts";
-import type { PortEvent } from "../../../../src/kv/front/events.ts";
 import { warnOfMemory } from "../../../../src/kv/front/monitor/memory-warnings.ts";
 import { ProcessAccount } from "../../../../src/kv/front/process-account.ts";
 import { KvSeverity } from "../../../../src/kv/gen/kv.ts";
@@ -76,7 +76,7 @@ test("a server that stays near its limit reports exhausted memory again after te
 
 test("a listening port logs a warning with the figure, the limit and advice", async () => {
   let usedMib = 400;
-  const events: PortEvent[] = [];
+  const events: LoggedEvent[] = [];
   const options: Partial<PortOptions> = {
     host: "127.0.0.1",
     port: 0,
@@ -90,18 +90,18 @@ test("a listening port logs a warning with the figure, the limit and advice", as
       ),
       () => usedMib * MIB,
     ),
-    onEvent: (event) => events.push(event),
+    onEvent: (event) => events.push(event as LoggedEvent),
   };
   const port = new ClientPort(options as PortOptions, { engine: "native", dataFiles: 0, forServers: [] });
   await port.listen();
   try {
-    assert.is(describeEvent(events[1]!), "memory limit: 512 MiB (the machine's memory)");
+    assert.is(lineOf(events[1]!).text, "memory limit: 512 MiB (the machine's memory)");
     usedMib = 420;
     const event = await eventually("the warning", () =>
       events.find(({ kind }) => kind === "memoryNearLimit"),
     );
-    assert.is(severityOf(event), KvSeverity.KV_WARNING);
-    assert.match(describeEvent(event), "near the limit on the server's memory (420 MiB of 512 MiB); give");
+    assert.is(lineOf(event).severity, KvSeverity.KV_WARNING);
+    assert.match(lineOf(event).text, "near the limit on the server's memory (420 MiB of 512 MiB); give");
   } finally {
     await port.close();
   }

@@ -107,10 +107,15 @@ test("a server that was down when it was removed is told when it comes back", as
 test("the leader hands leadership over before it is removed (checklist 25)", async () => {
   const cluster = await start();
   const former = cluster.leader!;
-  const rolesBefore = former.roles.length;
+  const eventsBefore = former.events.length;
   await cluster.remove(former);
   await cluster.until(() => former.isRemoved, "it has ended by itself");
-  assert.is(former.roles[rolesBefore], "follower", "it followed before it went");
+  const kinds = former.events.slice(eventsBefore).map(({ kind }) => kind);
+  assert.is(
+    kinds.find((kind) => kind === "following" || kind === "membersChanged"),
+    "following",
+    "it followed before it went",
+  );
   await cluster.elect();
   const rest = [1, 2, 3].filter((id) => id !== former.id);
   await untilVoting(cluster, ...rest);
@@ -164,7 +169,7 @@ test("every server is replaced, and one that was away all the time finds the oth
   await cluster.startServer(away);
   await cluster.converge();
   assert.is(away.machine.store.hash, cluster.leader!.machine.store.hash);
-  assert.ok(away.snapshotLines.some((line) => line.startsWith("received")));
+  assert.ok(away.eventsOf("receivedSnapshot").length > 0);
   assert.equal(votersOf(away), [away.id, 6, 7, 8, 9].sort());
   cluster.witness.requireHarmony();
 });

@@ -18,7 +18,7 @@ test("a full store has a reserve for new sessions, and then refuses them until o
     { ...memoryPlan(512 << 20, "native"), commonBytes: 200_000, sessionReserveBytes: 20_000 },
     () => 0,
   );
-  server.memory = memory;
+  server.newAccount = () => memory;
   await cluster.startServer(server);
   await cluster.elect();
   const stub = new KvV1Client(cluster.network.host("stub").link(server.address));
@@ -56,7 +56,7 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   assert.is(await remove(sessions), KV_NOT_FOUND);
   await cluster.startServer(learner);
   await cluster.converge();
-  assert.ok(learner.snapshotLines.some((line) => line.startsWith("received")));
+  assert.ok(learner.eventsOf("receivedSnapshot").length > 0);
 });
 
 test("puts that each open a session leave the end of the archive to new clients' deletes and locks", async () => {

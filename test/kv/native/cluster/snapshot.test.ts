@@ -64,7 +64,7 @@ class Bench {
   async leaveBehind(server: SimulatedServer, kind: "power" | "process" = "power"): Promise<void> {
     const { cluster } = this;
     server.crash(kind);
-    server.snapshotLines.length = 0;
+    server.events.length = 0;
     const missed = cluster.running[0]!.log.lastIndex + 1;
     await this.fill();
     const isDiscarded = (): boolean => cluster.running.every(({ log }) => log.firstIndex > missed);
@@ -87,7 +87,11 @@ class Bench {
   async beginTransfer(server: SimulatedServer): Promise<void> {
     await this.cluster.startServer(server);
     // Where a message is lost, the next try comes after as long as a piece of a snapshot may take.
-    await this.cluster.until(() => server.snapshotLines.length > 0, "it is being sent a snapshot", 120_000);
+    await this.cluster.until(
+      () => server.eventsOf("receivingSnapshot").length > 0,
+      "it is being sent a snapshot",
+      120_000,
+    );
   }
 
   /** All servers run and agree, and the history is explained by what they have. */
@@ -122,7 +126,7 @@ function lastRecordOf({ records }: SimulatedServer): number {
 }
 
 function received(server: SimulatedServer): number {
-  return server.snapshotLines.filter((line) => line.startsWith("received")).length;
+  return server.eventsOf("receivedSnapshot").length;
 }
 
 test("a follower that was down while the log was cut gets a snapshot, and then what comes behind it", async () => {
@@ -132,7 +136,7 @@ test("a follower that was down while the log was cut gets a snapshot, and then w
   await bench.leaveBehind(follower);
   await cluster.startServer(follower);
   await cluster.converge();
-  assert.is(received(follower), 1, follower.snapshotLines.join("; "));
+  assert.is(received(follower), 1, JSON.stringify(follower.events));
   await bench.fill();
   await bench.requireAgreement();
   assert.is(received(follower), 1, "it follows like any other");
@@ -152,7 +156,7 @@ test("a follower comes back when the others have compacted what it lacks, and al
   await bench.compact();
   await cluster.startServer(follower);
   await cluster.converge();
-  assert.is(received(follower), 1, follower.snapshotLines.join("; "));
+  assert.is(received(follower), 1, JSON.stringify(follower.events));
   assert.is(follower.machine.store.get(Buffer.from("gone")), undefined);
   await bench.requireAgreement();
   await cluster.until(() => !follower.machine.store.reclaimer.isToBeCleaned, "it has cleaned up, too");
@@ -336,7 +340,7 @@ test("a leader that is cut off in the middle of a snapshot: the follower goes on
   const sender = cluster.leader!;
   cluster.isolate(sender);
   await cluster.until(() => received(follower) > 0, "it has a snapshot");
-  assert.not.match(follower.snapshotLines.at(-1)!, new RegExp(`from ${sender.id}:`));
+  assert.is.not(follower.eventsOf("receivedSnapshot").at(-1)!.from, sender.id);
   cluster.network.heal();
   await bench.requireAgreement();
 });

@@ -132,7 +132,10 @@ test("a single server that starts a year ahead corrects its times when its clock
   const times = await bench.timesAt(server);
   assert.is(times[0], first);
   assert.ok(first < times[1]! && times[1]! <= bench.nowMs);
-  assert.equal(server.correctedRevisions, [2]);
+  assert.equal(
+    server.eventsOf("timesCorrected").map(({ revision }) => revision),
+    [2],
+  );
   await bench.putAtRightTime();
 });
 
@@ -150,7 +153,7 @@ test("a server that catches up from a snapshot has the original times", async ()
   );
   await bench.restart(late!);
   await cluster.converge();
-  assert.ok(late!.snapshotLines.some((line) => line.startsWith("received")));
+  assert.ok(late!.eventsOf("receivedSnapshot").length > 0);
   const times = await bench.timesAt(cluster.leader!);
   assert.is(new Set(times).size, 80);
   assert.equal(await bench.timesAt(late!), times);

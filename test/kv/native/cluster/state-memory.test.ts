@@ -14,7 +14,7 @@ const MIB = 1 << 20;
 async function clusterWith(memory: MemoryAccount) {
   const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL });
   const server = cluster.servers[0]!;
-  server.memory = memory;
+  server.newAccount = () => memory;
   await cluster.startServer(server);
   await cluster.elect();
   const kv = cluster.kvClient(cluster.random, { servers: [server.address] });
@@ -27,7 +27,7 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
   const plan = { ...memoryPlan(512 * MIB, "native"), commonBytes: 3 * MIB };
   const { cluster, server, kv, put } = await clusterWith(new MemoryAccount(plan, () => 0));
   await cluster.complete(kv.put("expiring", "v", { ttlMs: 3_600_000 }), "a key with a lease");
-  server.memory!.check();
+  server.memory.check();
   const { key_memory, lease_memory } = server.node.gauges;
   assert.is(key_memory!()!.limit, 3 * MIB - lease_memory!()!.used);
   assert.is(lease_memory!()!.limit, 3 * MIB - key_memory!()!.used);
@@ -50,7 +50,7 @@ test("a leader that is short of memory caches no entries for a stopped server, w
   const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL });
   let measuredMib = 0;
   for (const server of cluster.servers)
-    server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), () => measuredMib * MIB);
+    server.newAccount = () => new MemoryAccount(memoryPlan(512 * MIB, "native"), () => measuredMib * MIB);
   await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
   const leader = await cluster.elect();
   const stopped = cluster.followers()[0]!;
@@ -60,7 +60,7 @@ test("a leader that is short of memory caches no entries for a stopped server, w
   const { appliedIndex, store } = leader.machine;
   const areCached = [430, 450].map((mib) => {
     measuredMib = mib;
-    leader.memory!.check();
+    leader.memory.check();
     return leader.log.isCached(appliedIndex);
   });
   assert.equal(areCached, [true, false]);
@@ -78,14 +78,14 @@ for (const role of ["leader", "follower"])
     let exhaustedId = 0;
     for (const server of cluster.servers) {
       const measure = () => (server.id === exhaustedId ? 450 * MIB + server.machine.store.indexBytes : 0);
-      server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
+      server.newAccount = () => new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
     }
     await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
     const leader = await cluster.elect();
     const kv = cluster.kvClient(cluster.random, { servers: [leader.address] });
     const exhaust = async (id: number) => {
       exhaustedId = id;
-      for (const { memory } of cluster.servers) memory!.check();
+      for (const { memory } of cluster.servers) memory.check();
       await cluster.advance(1_500);
     };
     const put = async () =>
@@ -121,12 +121,12 @@ async function filledByQueue(role: string, limit: "measured limit" | "limit on k
   const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL, log: { segmentBytes: 1 << 22 } });
   const pressure = { server: 0, mostBytes: 0 };
   for (const server of cluster.servers) {
-    server.memory = new MemoryAccount(memoryPlan(512 * MIB, "native"), () => {
-      if (server.id !== pressure.server) return 0;
-      pressure.mostBytes = Math.max(pressure.mostBytes, server.machine.store.indexBytes);
-      return 450 * MIB + pressure.mostBytes;
-    });
-    server.memory.start({ after: (_, check) => cluster.clock.after(100, check) });
+    server.newAccount = () =>
+      new MemoryAccount(memoryPlan(512 * MIB, "native"), () => {
+        if (server.id !== pressure.server) return 0;
+        pressure.mostBytes = Math.max(pressure.mostBytes, server.machine.store.indexBytes);
+        return 450 * MIB + pressure.mostBytes;
+      });
   }
   await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
   const leader = await cluster.elect();

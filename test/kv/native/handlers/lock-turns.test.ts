@@ -43,7 +43,7 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
   const clock = new ProcessClock(new SimulatedClock(), 0);
   const { store, leases } = new LogOfWrites().machine;
   await waitForTurn(handlers, {
-    health: { current: FIT, isBehind: false },
+    health: { current: FIT, isBehind: false, alarms: 0 },
     clock,
     machine: { access, store, leases },
     limitedQueues: NO_LIMITS,
@@ -77,7 +77,7 @@ async function afterWait(meanwhile: (log: LogOfWrites, places: Buffer[]) => void
   } as unknown as Pick<KvHandlers, "lockWait" | "watch">;
   const clock = new ProcessClock(new SimulatedClock(), 0);
   const wait = waitForTurn(handlers, {
-    health: { current: FIT, isBehind: false },
+    health: { current: FIT, isBehind: false, alarms: 0 },
     clock,
     machine: log.machine,
     limitedQueues: NO_LIMITS,

@@ -8,8 +8,8 @@ import { StoreDamagedError } from "../../../../src/kv/native/store/format/errors
 import { openReply, type Reply } from "../../../../src/oncrpc/late-result.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { failureOfClass } from "../../../support/failure.ts";
+import { readingContext } from "../support/defaults.ts";
 import { DEFAULTS, LogBench } from "../support/log-bench.ts";
-import { warmReads } from "../support/warm-reads.ts";
 
 const RECORDS = 20;
 const WATCHED = 7;
@@ -26,14 +26,17 @@ async function server() {
     if (revision === WATCHED) reads.count += 1;
     return view.call(records, revision);
   };
-  const { log } = logAnswers({
-    machine,
-    limits: { valueBytes: 1 << 20, rangeBytes: 1 << 20 },
-    late: warmReads(machine),
-    searches: new Searches(machine.store.cold, { nowMs: () => 0, endOfTurn: setImmediate } as never, 60_000),
-    membership: { clusterId: 1, self: { server: 1 } } as never,
-    raft: { term: 1 },
-  });
+  const { log } = logAnswers(
+    readingContext({
+      machine,
+      limits: { valueBytes: 1 << 20, rangeBytes: 1 << 20 },
+      searches: new Searches(
+        machine.store.cold,
+        { nowMs: () => 0, endOfTurn: setImmediate } as never,
+        60_000,
+      ),
+    }),
+  );
   const search = async () => (await log(DEFAULTS, callContext())) as Reply<KvLogRes>;
   const damage = () => {
     const item = records.record(WATCHED)!;

@@ -58,6 +58,8 @@ class Bench {
       clock: new ProcessClock(this.clock, 0),
       wake: () => {},
       level,
+      hold: undefined,
+      onEvent: () => {},
     });
   }
 

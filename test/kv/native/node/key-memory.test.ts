@@ -2,6 +2,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KeyMemory } from "../../../../src/kv/native/node/key-memory.ts";
 import { ARENA_LIMIT_BYTES, REFS_MAX, UNIT_BYTES } from "../../../../src/kv/native/store/index/ref.ts";
+import { KEY_MEMORY_DEFAULTS } from "../support/defaults.ts";
 
 const NEEDS = { put: { adds: true }, delete: { adds: false }, compact: { adds: false, frees: true } };
 
@@ -10,7 +11,11 @@ for (const limit of [2 ** 24, 0.92 * ARENA_LIMIT_BYTES, ARENA_LIMIT_BYTES])
     const stages = new Set<string>();
     const end = Math.min(1.5 * limit, REFS_MAX * UNIT_BYTES);
     for (let indexBytes = 0; indexBytes < end; indexBytes += limit / 100) {
-      const memory = new KeyMemory({ store: { indexBytes, historyIndexBytes: 0 }, limitBytes: () => limit });
+      const memory = new KeyMemory({
+        ...KEY_MEMORY_DEFAULTS,
+        store: { indexBytes, historyIndexBytes: 0 },
+        limitBytes: () => limit,
+      });
       const taken = Object.entries(NEEDS).filter(([, need]) => memory.obstacleTo(need) === undefined);
       stages.add(taken.map(([name]) => name).join());
     }

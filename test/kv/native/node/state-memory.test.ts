@@ -21,8 +21,8 @@ function bench(leastMib = 0) {
     machine: machine as unknown as StateMemoryParts["machine"],
     clock: { nowMs: () => time.nowMs },
     account,
-    keyLimitBytes: () => 400 * MIB,
-    leastBytes: () => leastMib * MIB,
+    keyLimitBytes: () => Math.max(leastMib * MIB, PLAN.commonBytes),
+    heldKeys: () => undefined,
     isCopied: () => false,
   });
   return { machine, time, process, account, state, keys: state.keys };

@@ -9,7 +9,7 @@ function setUp() {
   const clock = new SimulatedClock();
   const server = new SimulatedProcess(clock, 0);
   const changes: boolean[] = [];
-  const watchdog = new DiskWatchdog(server, (isHung) => changes.push(isHung));
+  const watchdog = new DiskWatchdog(server, ({ kind }) => changes.push(kind === "diskHung"));
   const sync = (durationMs: number) =>
     watchdog.watch(new Promise<void>((resolve) => server.after(durationMs, resolve)));
   return { clock, server, changes, watchdog, sync };

@@ -15,7 +15,7 @@ test("space is low below a tenth of the disk, within 48 MiB and 1 GiB, but never
   ] as const) {
     const space = { totalBytes: totalMib * MIB, freeBytes: 0 };
     let nowMs = 0;
-    const isLow = watchForLowSpace({ space: async () => space }, { nowMs: () => nowMs });
+    const isLow = watchForLowSpace(async () => space, { nowMs: () => nowMs });
     for (const freeMib of [lowMib - 1, lowMib + 1]) {
       space.freeBytes = freeMib * MIB;
       nowMs += 10_000;
@@ -32,7 +32,7 @@ test("a hung disk is asked only once", () => {
     calls += 1;
     return new Promise(() => {});
   };
-  const isLow = watchForLowSpace({ space }, { nowMs: () => calls * 10_000 });
+  const isLow = watchForLowSpace(space, { nowMs: () => calls * 10_000 });
   assert.equal([isLow(), isLow(), calls], [false, false, 1]);
 });
 

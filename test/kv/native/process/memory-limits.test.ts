@@ -28,11 +28,13 @@ test("a decimal container limit gives a size that the cache accepts", () => {
 });
 
 test("a million expiring keys of 100 bytes fit into 512 MiB", () => {
-  assert.ok(leaseLimitBytes(512 * MIB, 1e6 * 150) > 1e6 * (LEASE_MEMORY_BYTES + ATTACHED_KEY_MEMORY_BYTES));
+  assert.ok(
+    leaseLimitBytes(512 * MIB, 1e6 * 150, Infinity) > 1e6 * (LEASE_MEMORY_BYTES + ATTACHED_KEY_MEMORY_BYTES),
+  );
 });
 
 test("leases get the memory that keys leave, but at least a sixteenth", () => {
-  const limitsMib = [0, 256, 400].map((keysMib) => leaseLimitBytes(512 * MIB, keysMib * MIB) / MIB);
+  const limitsMib = [0, 256, 400].map((keysMib) => leaseLimitBytes(512 * MIB, keysMib * MIB, Infinity) / MIB);
   assert.equal(limitsMib, [320, 64, 32]);
 });
 

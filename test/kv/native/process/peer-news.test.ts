@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import type { ServerEvent } from "../../../../src/kv/events/events.ts";
 import { PEER_AWAY_MS } from "../../../../src/kv/native/policy.ts";
-import type { ServerEvent } from "../../../../src/kv/native/process/events.ts";
 import { PeerNews } from "../../../../src/kv/native/process/peer-news.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 

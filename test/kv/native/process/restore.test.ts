@@ -91,8 +91,7 @@ class Directory {
       storeFiles: [STORE_FILE],
       openLog,
       openRecords,
-      onBegin: () => {},
-      onRestoredBefore: () => {},
+      onEvent: () => {},
     });
     const renew = (): Promise<DirectoryIdentity> => renewIdentity(disk, random, identity);
     return openState({ identity, renew, openLog, openRecords, dataDir: disk.path });

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { ServerEvent } from "../../../../src/kv/native/process/events.ts";
+import type { ServerEvent } from "../../../../src/kv/events/events.ts";
 import { KvServer } from "../../../../src/kv/native/process/server.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
@@ -21,6 +21,7 @@ test("a server that is stopped while it writes down its cluster does that to the
       peers: { addresses: [], ids: new Map() },
       dataDir,
       heartbeatMs: 100,
+      suspectsEarly: false,
       electionTimeoutMs: 1000,
       requestTimeoutMs: 1000,
       connectionsLimit: 10,

@@ -3,6 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import type { ServerEvent } from "../../../../src/kv/events/events.ts";
 import { KV_VALUE_MAX } from "../../../../src/kv/gen/kv.ts";
 import { KvClient, KvUncertainError } from "../../../../src/kv/index.ts";
 import {
@@ -11,7 +12,6 @@ import {
   saveIdentity,
 } from "../../../../src/kv/native/members/identity.ts";
 import { STORE_FILE } from "../../../../src/kv/native/process/directory-copy.ts";
-import type { ServerEvent } from "../../../../src/kv/native/process/events.ts";
 import { RealDisk } from "../../../../src/kv/native/process/real-disk.ts";
 import { KvServer, type KvServerOptions } from "../../../../src/kv/native/process/server.ts";
 import { TxnResults } from "../../../../src/kv/native/state/txn-results.ts";
@@ -47,6 +47,7 @@ class Bench {
       peers: { addresses: [], ids: new Map() },
       dataDir: this.dataDir,
       heartbeatMs: 100,
+      suspectsEarly: false,
       electionTimeoutMs: 1_000,
       requestTimeoutMs: 30_000,
       connectionsLimit: 10,

@@ -139,10 +139,11 @@ class Bench {
         if (this.installs) this.installed.push(snapshot);
         return this.installs;
       },
-      events: {
-        onReceiving: (from, percent) => this.lines.push(`from ${from}: ${percent} %`),
-        onReceived: (from, revision) => this.lines.push(`from ${from}: all up to ${revision}`),
-        onSnapshotRefused: (from, problem) => this.lines.push(`from ${from}: ${problem}`),
+      onEvent: (event) => {
+        if (event.kind === "receivingSnapshot") this.lines.push(`from ${event.from}: ${event.percent} %`);
+        if (event.kind === "receivedSnapshot")
+          this.lines.push(`from ${event.from}: all up to ${event.revision}`);
+        if (event.kind === "snapshotRefused") this.lines.push(`from ${event.from}: ${event.problem}`);
       },
       onFailure: (error) => this.failures.push(error),
     });

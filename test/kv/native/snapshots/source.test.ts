@@ -1,6 +1,7 @@
 /** What a server gives of its checkpoints to those that need a snapshot, and for how long (§7 of the paper). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { lineOf } from "../../../../src/kv/events/events.ts";
 import type { RaftSnapshotOpenOk } from "../../../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import { SnapshotSource } from "../../../../src/kv/native/snapshots/source.ts";
@@ -10,6 +11,7 @@ import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 import { randomPort } from "../../../support/simulated/server.ts";
+import { AMPLE_MEMORY } from "../support/defaults.ts";
 
 const IDLE_LIMIT_MS = 30_000;
 const CLUSTER = foundingCluster(5, [{ server: 1, incarnation: 11, address: "a:1" }]);
@@ -22,7 +24,7 @@ class Bench {
   readonly matches = new Map<number, number>();
   readonly warnings: string[] = [];
   readonly source: SnapshotSource;
-  hasRoom = true;
+  readonly memory = { ...AMPLE_MEMORY };
 
   constructor() {
     this.source = new SnapshotSource({
@@ -32,10 +34,10 @@ class Bench {
       clock: new ProcessClock(this.clock, 55),
       random: randomPort(seededRandom(1)),
       pieceBytes: 1000,
-      hasRoom: () => this.hasRoom,
-      events: {
-        onSending: (to, revision) => this.sent.push(`${to}: ${revision}`),
-        onLag: (message) => this.warnings.push(message),
+      memory: this.memory,
+      onEvent: (event) => {
+        if (event.kind === "sendingSnapshot") this.sent.push(`${event.to}: ${event.revision}`);
+        if (event.kind === "snapshotWaits") this.warnings.push(lineOf(event).text);
       },
     });
   }
@@ -157,10 +159,10 @@ test("each wait for memory causes one warning", async () => {
   const bench = new Bench();
   await bench.checkpoint(40, 5);
   for (const waits of [1, 2]) {
-    bench.hasRoom = false;
+    bench.memory.hasRoomForCopy = false;
     for (let attempt = 0; attempt < 3; attempt++) assert.is(await bench.source.openFor(2), null);
     assert.is(bench.warnings.length, waits);
-    bench.hasRoom = true;
+    bench.memory.hasRoomForCopy = true;
     await bench.open(2);
   }
   assert.match(bench.warnings[0]!, /^server 2 needs a snapshot, but there is no memory/);

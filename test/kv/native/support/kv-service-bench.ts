@@ -1,4 +1,5 @@
 import { realRandom } from "../../../../src/kv/front/real-ports.ts";
+import { NO_REPORTS } from "../../../../src/kv/front/reports.ts";
 import { WatcherSlots } from "../../../../src/kv/front/watcher-slots.ts";
 import {
   KV_ALARM_DISK_FULL,
@@ -43,6 +44,7 @@ import { callContext } from "../../../support/call-context.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 import { refused } from "../../../support/write-results.ts";
+import { AMPLE_MEMORY, KEY_MEMORY_DEFAULTS } from "./defaults.ts";
 import { StubLine } from "./stub-line.ts";
 import { warmReads } from "./warm-reads.ts";
 
@@ -132,7 +134,12 @@ export class KvServiceBench {
       clock: new ProcessClock(this.clock, 0),
       changes: { change: notAsked, moveLeader: notAsked },
       levels: { isWaiting: false, reached: 1, obstacleTo: () => undefined, holdAgainst: () => undefined },
-      memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
+      growth: { findFullVoter: () => 0, hasRoomForSessions: true, refuse: notAsked, refuseSession: notAsked },
+      keyMemory: new KeyMemory({
+        ...KEY_MEMORY_DEFAULTS,
+        store: this.machine.store,
+        limitBytes: () => this.keyMemoryBytes,
+      }),
       leaseCapacity: new LeaseCapacity({ machine: this.machine, limitBytes: () => this.leaseMemoryBytes }),
       quota: new Quota(this.machine),
       reserve: { isReached: () => false, obstacleTo: notAsked, admitted: () => {} },
@@ -146,8 +153,9 @@ export class KvServiceBench {
       limits,
       waiters: this.waiters,
       random: { identifier: () => 2 ** 52 },
-      watcherSlots: new WatcherSlots(3),
+      port: { watcherSlots: new WatcherSlots(3), monitor: NO_REPORTS, alarms: 0 },
       snapshots: new ClientSnapshots({
+        memory: AMPLE_MEMORY,
         machine: this.machine,
         checkpointer: { reach: () => this.reachCheckpoint() },
         clock: new ProcessClock(this.clock, 0),

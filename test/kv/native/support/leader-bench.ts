@@ -51,6 +51,7 @@ export class LeaderBench {
     this.logTime.lead(machine);
     this.logTime.follow(machine, 1);
     this.housekeeper = new Housekeeper({
+      onEvent: () => {},
       raft: { term: 1, role: "leader" },
       stamper: { isCorrectionDue: false },
       needsMemory: () => this.memory.isFull,

@@ -18,7 +18,7 @@ import { encodeResult } from "../../../../src/oncrpc/late-result.ts";
 import { decodeXdr } from "../../../../src/xdr/index.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { LogOfWrites } from "../../../support/log-of-writes.ts";
-import { warmReads } from "./warm-reads.ts";
+import { readingContext } from "./defaults.ts";
 
 const NONE = new Uint8Array(0);
 const ZEROS = new Uint8Array(8);
@@ -83,19 +83,18 @@ export class LogBench extends LogOfWrites {
     const turns: (() => void)[] = [];
     this.turns = 0;
     const pace = { keysPerTurn: this.keysPerTurn, nextTurn: (turn: () => void) => turns.push(turn) };
-    const { log } = logAnswers({
-      machine: this.machine,
-      limits: { valueBytes: 1 << 20, rangeBytes: this.rangeBytes },
-      late: warmReads(this.machine),
-      searches: new Searches(
-        this.machine.store.cold,
-        { nowMs: () => this.turns } as never,
-        this.turnsMax,
-        pace,
-      ),
-      membership: { clusterId: 1, self: { server: 1 } } as never,
-      raft: { term: 1 },
-    });
+    const { log } = logAnswers(
+      readingContext({
+        machine: this.machine,
+        limits: { valueBytes: 1 << 20, rangeBytes: this.rangeBytes },
+        searches: new Searches(
+          this.machine.store.cold,
+          { nowMs: () => this.turns } as never,
+          this.turnsMax,
+          pace,
+        ),
+      }),
+    );
     const rights = { access: this.access, catchUp: async () => true, header: HEADER };
     const service = withRights(kvService(handlersFrom(() => log as never)), () => rights);
     let isSettled = false;

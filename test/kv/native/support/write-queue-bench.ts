@@ -70,6 +70,7 @@ export class WriteQueueBench {
         lackFor: () => this.lack,
         writeRoom: { bytes: Number.POSITIVE_INFINITY, cause: "checkpoint" },
       },
+      onWait: () => {},
       logDelay: () => "replication",
       followers: { quorumRefusal: undefined },
       log: this.log,

@@ -37,13 +37,13 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   /** Reports the index after which members that are fetching a snapshot will need the log. */
   readonly source: { retainedIndex(): LogIndex };
   /** Frees unused snapshots, each of which holds a copy of all sessions and leases. */
-  readonly closeIdleSnapshots?: () => void;
-  /** Reports whether disk space will soon run out. By default, it never does. */
-  readonly room?: Pick<DiskRoom, "isTight">;
+  readonly closeIdleSnapshots: () => void;
+  /** Reports whether disk space will soon run out. */
+  readonly room: Pick<DiskRoom, "isTight">;
   /** Called with the duration of each completed checkpoint. */
-  readonly onDone?: ((ms: number) => void) | undefined;
+  readonly onDone: (ms: number) => void;
   /** Keeps the key index on the disk, so that a start is quick. */
-  readonly images?: Pick<ImageKeeper, "poll" | "savedRevision"> | undefined;
+  readonly images: Pick<ImageKeeper, "poll" | "savedRevision">;
 }
 
 /** A caller that is waiting for a checkpoint that includes the entry at `index`. */
@@ -107,8 +107,8 @@ export class Checkpointer {
   poll(discardIndex: LogIndex): void {
     if (this.isSuspended) return;
     this.discard(discardIndex);
-    this.parts.closeIdleSnapshots?.();
-    this.parts.images?.poll();
+    this.parts.closeIdleSnapshots();
+    this.parts.images.poll();
     this.reclaiming.updateDebt();
     this.logWait.poll();
     if (this.running !== null || this.reclaiming.isCleaning) return;
@@ -214,7 +214,7 @@ export class Checkpointer {
       const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
       await machine.store.checkpoint(position, machine.sections.takeChanges());
       debug("checkpoint at entry %d", appliedIndex);
-      onDone?.(clock.nowMs() - beganMs);
+      onDone(clock.nowMs() - beganMs);
       this.checkpointIndex = appliedIndex;
       this.isFromSnapshot = false;
       this.lack = null;
@@ -239,7 +239,7 @@ export class Checkpointer {
     const limit = Math.min(this.checkpointIndex, membership.retainedIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    const isTight = log.full || this.lack !== null || room?.isTight === true;
+    const isTight = log.full || this.lack !== null || room.isTight;
     // A segment is freed early so that its file can be reused. A complete log is not trimmed for that reason, because a
     // salvage can rebuild a lost store from it.
     const freesFile = log.firstIndex > 1 && log.hasSegmentThrough(unneeded);

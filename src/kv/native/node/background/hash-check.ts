@@ -1,4 +1,5 @@
 import { majorityOf } from "../../../../raft/quorum.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import type { RaftHashesOk } from "../../../gen/raft.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { KvServerError } from "../../../platform/server-error.ts";
@@ -18,8 +19,7 @@ export interface HashCheckParts {
   readonly membership: Pick<Membership, "members" | "peers" | "self">;
   readonly peers: ReadonlyMap<number, AskedPeer>;
   readonly clock: Clock;
-  /** Logs a warning that stores differ, when this server is not known to be the damaged one. */
-  readonly tell: (message: string) => void;
+  readonly onEvent: OnEvent;
   /** Called when a majority shows that this server's store is damaged. */
   readonly onFailure: (error: KvServerError) => void;
 }
@@ -256,7 +256,10 @@ export class HashCheck {
       const problem = `the store of this server differs from that of ${named(servers)}: ${subject.difference(at, own, hashes)}`;
       if (servers.length >= this.majority) return this.fail(problem);
       if (!subject.differing.has(server))
-        this.parts.tell(`${problem}; see "STORE DIFFERS" in docs/operations/troubleshooting.md`);
+        this.parts.onEvent({
+          kind: "finding",
+          message: `${problem}; see "STORE DIFFERS" in docs/operations/troubleshooting.md`,
+        });
       subject.differing.set(server, agreeing.length + 1 >= this.majority);
     }
     return agreeing.length === said.length || agreeing.length + 1 >= this.majority;

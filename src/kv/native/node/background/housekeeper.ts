@@ -1,5 +1,6 @@
 import type { Raft } from "../../../../raft/index.ts";
 import { encodeXdr } from "../../../../xdr/index.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -24,7 +25,7 @@ import type { LogTime } from "../log-time.ts";
 import type { Stamper } from "../stamper.ts";
 import type { WriteQueue } from "../write-queue.ts";
 import { HistoryBudget } from "./history-budget.ts";
-import { LeaseExpirer, type LeaseExpirerParts } from "./lease-expirer.ts";
+import { LeaseExpirer } from "./lease-expirer.ts";
 
 /** The initial interval at which a new leader records the log time. */
 const FIRST_STEP_MS = 100;
@@ -36,7 +37,7 @@ const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, chang
  */
 const EXPIRE_SESSIONS = { ...NO_CHANGE, session: new Uint8Array(KV_SESSION_SIZE).fill(0xff) };
 
-export interface HousekeeperParts extends Pick<LeaseExpirerParts, "onExpired"> {
+export interface HousekeeperParts {
   readonly raft: Pick<Raft, "role" | "term">;
   readonly machine: StateMachine;
   readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
@@ -46,6 +47,7 @@ export interface HousekeeperParts extends Pick<LeaseExpirerParts, "onExpired"> {
   /** Whether the memory of this or another voter needs a compaction. */
   readonly needsMemory: () => boolean;
   readonly clock: Clock;
+  readonly onEvent: OnEvent;
 }
 
 /**

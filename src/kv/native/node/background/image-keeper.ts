@@ -1,7 +1,7 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import type { Clock, Disk, DiskFile } from "../../../platform/ports.ts";
 import { sleep } from "../../../platform/sleep.ts";
-import { IMAGE_CHANGES_MIN, IMAGE_CHANGES_SHARE, IMAGE_RETRY_MS } from "../../policy.ts";
+import { IMAGE_CHANGES_SHARE, IMAGE_RETRY_MS } from "../../policy.ts";
 import type { HashKey } from "../../store/index/key-hash.ts";
 import { type KeyImage, readKeyImage } from "../../store/index/key-image.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
@@ -36,10 +36,8 @@ export interface ImageKeeperParts {
   >;
   readonly memory: Pick<StateMemory, "isFull">;
   readonly clock: Clock;
-  /**
-   * The minimum number of changes between images. Default: as many as can be replayed in under two seconds.
-   */
-  readonly changesMin?: number | undefined;
+  /** The minimum number of changes between images. */
+  readonly changesMin: number;
 }
 
 /**
@@ -104,7 +102,7 @@ export class ImageKeeper {
 
   /** The number of changes from the start of one image until the next is due. */
   private get intervalChanges(): number {
-    const { store, changesMin = IMAGE_CHANGES_MIN } = this.parts;
+    const { store, changesMin } = this.parts;
     return Math.max(changesMin, IMAGE_CHANGES_SHARE * store.keysEver);
   }
 

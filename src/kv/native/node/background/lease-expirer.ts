@@ -1,5 +1,6 @@
 import type { Raft } from "../../../../raft/index.ts";
 import { encodeXdr } from "../../../../xdr/index.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import {
   KV_LEASE_REVOKE,
   KV_OPS_MAX,
@@ -15,22 +16,13 @@ import type { LogTime } from "../log-time.ts";
 import type { WriteAnswer } from "../pending-write.ts";
 import type { WriteQueue } from "../write-queue.ts";
 
-export interface ExpiredLeases {
-  /** The ids of the overdue leases. A lease that was renewed at the last moment is listed, but has not ended. */
-  readonly leases: readonly Uint8Array[];
-  /** The number of keys deleted with the leases. `revision` is the store's revision afterwards. */
-  readonly deleted: number;
-  readonly revision: number;
-}
-
 export interface LeaseExpirerParts {
   readonly raft: Pick<Raft, "role">;
   readonly machine: Pick<StateMachine, "leases" | "access" | "revision" | "featureLevel">;
   readonly levels: Pick<FeatureLevels, "obstacleTo">;
   readonly writes: Pick<WriteQueue, "submitFor">;
   readonly logTime: Pick<LogTime, "nowMs">;
-  /** Called after expired leases have been revoked. */
-  readonly onExpired?: ((expired: ExpiredLeases) => void) | undefined;
+  readonly onEvent: OnEvent;
 }
 
 /** The leases that one log entry revokes, and the number of their keys. */
@@ -94,7 +86,12 @@ export class LeaseExpirer {
     const told = (answer: WriteAnswer): WriteAnswer => {
       const here = answer instanceof Uint8Array ? undefined : (answer as KvLeaseRevokeRes["result"]);
       if (here?.status === KvStatus.KV_OK && here.ok.ended > 0)
-        this.parts.onExpired?.({ leases, deleted: here.ok.deleted, revision: machine.revision });
+        this.parts.onEvent({
+          kind: "leasesExpired",
+          leases,
+          deleted: here.ok.deleted,
+          revision: machine.revision,
+        });
       return answer;
     };
     const answer = await writes.submitFor(

@@ -24,17 +24,17 @@ export interface ReclaimScheduleParts {
   readonly machine: StateMachine;
   readonly clock: Clock;
   /** The image of the key index from which this server would start. */
-  readonly images?: { readonly savedRevision: ImageKeeper["savedRevision"] } | undefined;
-  /** Returns the highest revision that all other members have checkpointed. Default: 0. */
-  readonly savedElsewhere?: () => number;
-  /** Whether the memory or the disk is full. Default: false. */
-  readonly lacksRoom?: () => boolean;
-  /** Returns the number of reads that clients have made. Default: 0. */
-  readonly readCount?: () => number;
+  readonly images: Pick<ImageKeeper, "savedRevision">;
+  /** Returns the highest revision that all other members have checkpointed. */
+  readonly savedElsewhere: () => number;
+  /** Whether the memory or the disk is full. */
+  readonly lacksRoom: () => boolean;
+  /** Returns the number of reads that clients have made. */
+  readonly readCount: () => number;
   /** Whether a snapshot is being read, in which case no record may be removed. */
   readonly isBeingRead: () => boolean;
   /** Called when throttled writes may be able to continue. */
-  readonly wake?: () => void;
+  readonly wake: () => void;
   /** The disk failed for another reason than being full. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -131,8 +131,8 @@ export class ReclaimSchedule {
    * server's saved key index.
    */
   private get knownRevision(): number {
-    const { savedElsewhere = () => 0, images } = this.parts;
-    return Math.min(savedElsewhere(), images?.savedRevision ?? Number.POSITIVE_INFINITY);
+    const { savedElsewhere, images } = this.parts;
+    return Math.min(savedElsewhere(), images.savedRevision);
   }
 
   /** Whether cleaning may run now. All other work has priority over it. */
@@ -178,13 +178,13 @@ export class ReclaimSchedule {
   private mustRest(): boolean {
     const { machine, clock, readCount, lacksRoom } = this.parts;
     const nowMs = clock.nowMs();
-    const useCount = machine.revision + (readCount?.() ?? 0);
+    const useCount = machine.revision + readCount();
     if (useCount !== this.useCount) this.usedMs = nowMs;
     this.useCount = useCount;
     const { endMs, tookMs } = this.lastStep;
     const restMs = tookMs / this.debt.timeShare - tookMs;
     const restsUntilMs = Math.min(endMs + restMs, endMs + REST_MS_MAX, this.usedMs + REST_MS_MAX);
-    return nowMs < restsUntilMs && lacksRoom?.() !== true;
+    return nowMs < restsUntilMs && !lacksRoom();
   }
 
   /** Cleans or purges. They take turns by passes, so that a continuous cleaning cannot keep deleted keys in memory. */
@@ -204,7 +204,7 @@ export class ReclaimSchedule {
     debt.noteStep(removedBytes);
     // A step that has only planned may not have yielded to the event loop.
     if (removedBytes === 0) await endOfTurn(clock);
-    wake?.();
+    wake();
   }
 
   private async clean(): Promise<void> {

@@ -11,15 +11,7 @@ import type { Housekeeper } from "./housekeeper.ts";
 import { Scrubber } from "./scrubber.ts";
 import { type Job, StallWatch } from "./stall-watch.ts";
 
-/** Results of the self-checks to report to the operator. */
-export interface CheckEvents {
-  /** Called when a problem is found or has cleared. The server keeps running. */
-  onFinding(message: string): void;
-  /** Called when a write was refused because of an internal error. */
-  onFault(error: unknown, procedure: string, index: number): void;
-}
-
-export interface SelfCheckParts extends Omit<HashCheckParts, "tell"> {
+export interface SelfCheckParts extends HashCheckParts {
   readonly raft: Pick<Raft, "role" | "leader" | "commitIndex">;
   readonly machine: StateMachine;
   readonly checkpointer: Pick<Checkpointer, "savedIndex" | "reclaiming" | "reach">;
@@ -27,7 +19,6 @@ export interface SelfCheckParts extends Omit<HashCheckParts, "tell"> {
   readonly logTime: Pick<LogTime, "nowMs">;
   /** Whether another alarm already explains a lack of progress: the disk is full, or a snapshot is being received. */
   readonly isExcused: () => boolean;
-  readonly events: CheckEvents;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -45,11 +36,10 @@ export class SelfChecks {
 
   constructor(parts: SelfCheckParts) {
     this.parts = parts;
-    const { machine, clock, events, onFailure } = parts;
-    const tell = (message: string): void => events.onFinding(message);
-    this.hashCheck = new HashCheck({ ...parts, tell });
+    const { machine, clock, onEvent, onFailure } = parts;
+    this.hashCheck = new HashCheck(parts);
     this.scrubber = new Scrubber({ store: machine.store, hashCheck: this.hashCheck, clock, onFailure });
-    this.stalls = new StallWatch(this.jobs(), tell);
+    this.stalls = new StallWatch(this.jobs(), onEvent);
     machine.onFault = (error, name) => this.faulted(error, name);
   }
 
@@ -123,26 +113,28 @@ export class SelfChecks {
 
   /** Logs when the removal of history has fallen behind, and when it has caught up. */
   private reportDebt(): void {
-    const { checkpointer, events } = this.parts;
+    const { checkpointer, onEvent } = this.parts;
     const { bytes, limitBytes } = checkpointer.reclaiming.debt;
     const isBehind = bytes > (this.hasReportedDebt ? 1 - WARNING_SHARE : WARNING_SHARE) * limitBytes;
     if (isBehind === this.hasReportedDebt) return;
     this.hasReportedDebt = isBehind;
-    events.onFinding(
-      isBehind
+    onEvent({
+      kind: "finding",
+      message: isBehind
         ? `the removal of compacted history is ${sizeText(Math.round(bytes))} behind; ${RESOURCES.history_debt.advice}`
         : "the removal of compacted history has caught up",
-    );
+    });
   }
 
   private reportStrays(): void {
-    const { machine, events } = this.parts;
+    const { machine, onEvent } = this.parts;
     const count = machine.store.reclaimer.straysRemoved - this.reportedStrays;
     if (count === 0) return;
     this.reportedStrays += count;
-    events.onFinding(
-      `removed from the disk ${count} of the records that compaction had left there by mistake`,
-    );
+    onEvent({
+      kind: "finding",
+      message: `removed from the disk ${count} of the records that compaction had left there by mistake`,
+    });
   }
 
   /**
@@ -150,13 +142,13 @@ export class SelfChecks {
    * here after an upgrade. So the refusal is checkpointed at once, and hashes are compared soon (ADR 28).
    */
   private faulted(error: unknown, procedure: string): void {
-    const { machine, checkpointer, clock, events } = this.parts;
+    const { machine, checkpointer, clock, onEvent } = this.parts;
     this.faultMs = clock.nowMs();
     void checkpointer.reach(machine.appliedIndex, SELF_CHECK_MS);
     // Limit the rate of reports, because the client keeps retrying the write.
     if (this.faultMs < this.reportedFaultMs + SELF_CHECK_MS) return;
     this.reportedFaultMs = this.faultMs;
-    events.onFault(error, procedure, machine.appliedIndex);
+    onEvent({ kind: "callFailed", procedure, peer: `entry ${machine.appliedIndex} of the log`, error });
     this.hashCheck.start();
   }
 }

@@ -1,3 +1,5 @@
+import type { OnEvent } from "../../../events/events.ts";
+
 /** A background task whose progress is monitored. */
 export interface Job {
   /** The task's name in log messages, such as "compacting history". */
@@ -11,12 +13,12 @@ export interface Job {
 /** Detects background tasks that have work to do but make no progress. */
 export class StallWatch {
   private readonly jobs: readonly Job[];
-  private readonly tell: (message: string) => void;
+  private readonly onEvent: OnEvent;
   private readonly seen = new Map<Job, { readonly position: unknown; stillMs: number }>();
 
-  constructor(jobs: readonly Job[], tell: (message: string) => void) {
+  constructor(jobs: readonly Job[], onEvent: OnEvent) {
     this.jobs = jobs;
-    this.tell = tell;
+    this.onEvent = onEvent;
   }
 
   get isAnyStalled(): boolean {
@@ -36,7 +38,7 @@ export class StallWatch {
       else this.seen.set(job, { position, stillMs: 0 });
       if (this.isStalled(job) === wasStalled) continue;
       const stalled = `has made no progress for ${job.patienceMs / 1000} s; see "makes no progress" in docs/operations/troubleshooting.md`;
-      this.tell(`${job.name} ${wasStalled ? "continues" : stalled}`);
+      this.onEvent({ kind: "finding", message: `${job.name} ${wasStalled ? "continues" : stalled}` });
     }
   }
 

@@ -1,4 +1,5 @@
 import type { LogIndex, Raft, ServerId, Term } from "../../../../raft/index.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import {
   KV_ALARM_AT_LIMIT,
   KV_ALARM_BEHIND,
@@ -27,7 +28,7 @@ export interface FollowerHealthParts {
   readonly raft: Pick<Raft, "role" | "term" | "configuration" | "status">;
   readonly peers: ReadonlyMap<ServerId, Pick<Peer, "reachable" | "spaceRefusal" | "healthAlarms">>;
   readonly clock: Clock;
-  readonly warn: (message: string) => void;
+  readonly onEvent: OnEvent;
 }
 
 interface Voter {
@@ -126,7 +127,7 @@ export class FollowerHealth {
   }
 
   private check(): void {
-    const { raft, peers, warn } = this.parts;
+    const { raft, peers, onEvent } = this.parts;
     const { voters, commitIndex } = raft.status();
     const previous = this.voters;
     this.voters = new Map();
@@ -142,10 +143,7 @@ export class FollowerHealth {
       this.voters.set(server, voter);
       voter.lag.sample(commitIndex);
       const isLagging = voter.lag.isLate(this.matchIndexOf(server));
-      if (isLagging && !voter.wasLagging)
-        warn(
-          `server ${server} responds, but does not keep up with the log; check its disk and the network to it`,
-        );
+      if (isLagging && !voter.wasLagging) onEvent({ kind: "followerLags", server });
       voter.wasLagging = isLagging;
     }
     this.voterAtMeasuredLimit = this.voterWith(AT_MEASURED_LIMIT);

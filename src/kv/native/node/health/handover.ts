@@ -1,5 +1,6 @@
 import type { Raft, ServerId } from "../../../../raft/index.ts";
 import { majorityOf } from "../../../../raft/quorum.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import type { Health, HealthCause } from "../../../protocol/health.ts";
 import {
@@ -38,7 +39,7 @@ export interface HandoverParts {
   readonly preferredLeaders: () => readonly ServerId[];
   readonly clock: Pick<Clock, "nowMs">;
   readonly electionTimeoutMs: number;
-  readonly onHandOver: (to: ServerId, cause: HealthCause) => void;
+  readonly onEvent: OnEvent;
 }
 
 /**
@@ -63,7 +64,7 @@ export class Handover {
   }
 
   poll(): void {
-    const { raft, health, clock, onHandOver } = this.parts;
+    const { raft, health, clock, onEvent } = this.parts;
     if (raft.role !== "leader") {
       this.betterSinceMs.clear();
       this.attempts.clear();
@@ -80,7 +81,7 @@ export class Handover {
     const target = isUrgent ? this.takeUrgentTarget(candidates, nowMs) : this.takePatientTarget(nowMs);
     if (target === undefined) return;
     raft.transferLeadership(target);
-    onHandOver(target, own.state === "fit" ? "none" : own.cause);
+    onEvent({ kind: "handingOver", to: target, cause: own.state === "fit" ? "none" : own.cause });
   }
 
   /** Returns the voters that would be better leaders than this server, best first. */

@@ -5,6 +5,7 @@
 import type { Shortage } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
 import { majorityOf } from "../../../../raft/quorum.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import {
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
@@ -60,7 +61,7 @@ export interface ServerHealthParts {
   /** Whether the history of an earlier compaction is still being removed. */
   readonly isReclaiming: () => boolean;
   readonly peers: Pick<Peers, "isOneWay">;
-  readonly disk: DiskCondition | undefined;
+  readonly disk: DiskCondition;
   readonly room: Pick<DiskRoom, "isUsedUp">;
   /** Returns the shortage that made the last checkpoint or incoming snapshot fail, or null if there is none. */
   readonly storeShortage: () => Shortage | null;
@@ -69,8 +70,7 @@ export interface ServerHealthParts {
   /** Returns the size of the writes that the removal of history can keep up with. */
   readonly historyRoomBytes: () => number;
   readonly electionTimeoutMs: number;
-  /** Called for the operator's log. Reactions must not depend on it, because they have to be continuous. */
-  readonly onChange: (health: Health, shortage: Shortage | null) => void;
+  readonly onEvent: OnEvent;
 }
 
 /** Combines everything that can keep this server from storing writes into one state with a cause. */
@@ -83,6 +83,7 @@ export class ServerHealth {
   /** Whether entries were refused during the current shortage. */
   private hasRefused = false;
   private reported: Health = FIT;
+  private reportedShortage: Shortage | null = null;
 
   constructor(parts: ServerHealthParts) {
     this.parts = parts;
@@ -125,7 +126,7 @@ export class ServerHealth {
   /** The resource that this server lacks, or null if there is no shortage. */
   get shortage(): Shortage | null {
     const { log, storeShortage, disk } = this.parts;
-    return log.shortage ?? storeShortage() ?? (disk?.lacksFiles() === true ? "files" : null);
+    return log.shortage ?? storeShortage() ?? (disk.lacksFiles() ? "files" : null);
   }
 
   /** Whether this follower has not applied the entries that the leader had committed an election timeout ago. */
@@ -173,7 +174,7 @@ export class ServerHealth {
   }
 
   poll(): void {
-    const { raft, log, onChange } = this.parts;
+    const { raft, log, onEvent } = this.parts;
     this.backlog.poll();
     this.syncs.poll({
       durableIndex: log.durableIndex,
@@ -185,7 +186,10 @@ export class ServerHealth {
     const { current } = this;
     if (current === this.reported) return;
     this.reported = current;
-    onChange(current, this.shortage);
+    const { shortage, reportedShortage: previous } = this;
+    if (shortage !== previous) onEvent({ kind: "shortage", of: shortage, previous });
+    this.reportedShortage = shortage;
+    onEvent({ kind: "health", ...current });
   }
 
   /**
@@ -196,7 +200,7 @@ export class ServerHealth {
     const { memory, disk, isFetchingSnapshot } = this.parts;
     const { shortage } = this;
     return (
-      (disk?.isHung() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
+      (disk.isHung() ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
       (this.isUnreachable() ? KV_ALARM_UNREACHABLE : 0) |
       (shortage === "space" ? KV_ALARM_DISK_FULL : 0) |
       (shortage === "files" ? KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL : 0) |
@@ -208,7 +212,7 @@ export class ServerHealth {
   private lowSpaceAlarms(): number {
     const { room, disk } = this.parts;
     if (room.isUsedUp) return KV_ALARM_DISK_RESERVE | KV_ALARM_DISK_LOW;
-    return disk?.isLow() === true ? KV_ALARM_DISK_LOW : 0;
+    return disk.isLow() ? KV_ALARM_DISK_LOW : 0;
   }
 
   /**

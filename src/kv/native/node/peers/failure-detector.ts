@@ -12,7 +12,7 @@ export interface FailureDetectorParts extends HeartbeatTimes {
   readonly peers: Pick<Peers, "isReachable">;
   readonly clock: Pick<Clock, "nowMs">;
   /** Whether a silent member is suspected before the election timeout. If not, the detector suspects nobody. */
-  readonly suspectsEarly?: boolean;
+  readonly suspectsEarly: boolean;
 }
 
 /** The time since a member's last Raft message. */
@@ -56,7 +56,7 @@ export class FailureDetector {
 
   /** Call this after the consensus core has received a message from `server`. */
   noteMessage(server: ServerId): void {
-    if (this.parts.suspectsEarly !== true) return;
+    if (!this.parts.suspectsEarly) return;
     const nowMs = this.parts.clock.nowMs();
     const { term } = this.parts.raft;
     const silence = this.silenceOf(server);

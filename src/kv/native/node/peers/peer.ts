@@ -1,6 +1,7 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import { RpcError } from "../../../../oncrpc/errors.ts";
 import { type AppendRequest, EntryRun, type Message, type VoteRequest } from "../../../../raft/index.ts";
+import type { OnEvent } from "../../../events/events.ts";
 import { KV_ALARM_BLOCKED, KV_ALARM_DISK_HUNG } from "../../../gen/kv.ts";
 import {
   type RaftAppendRes,
@@ -45,8 +46,7 @@ export interface PeerEvents {
   onLost(server: number): void;
   /** The connection broke and cannot be made again: the server is probably down. */
   onGone(server: number): void;
-  /** The server answers, but refuses to be part of a cluster with this one. */
-  onRefused(server: number, message: string): void;
+  readonly onEvent: OnEvent;
 }
 
 /**
@@ -447,7 +447,7 @@ export class Peer {
   private reportRefusal(message: string): void {
     if (message === this.lastRefusal) return;
     this.lastRefusal = message;
-    this.events.onRefused(this.member.server, message);
+    this.events.onEvent({ kind: "refused", by: this.member.server, message });
   }
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { logFor } from "../../../../base/debug-log.ts";
-import type { Clock } from "../../../platform/ports.ts";
+import type { Clock, DiskSpace } from "../../../platform/ports.ts";
 import type { Log } from "../../log/log.ts";
 import {
   DELETION_RESERVE_BYTES_MAX,
@@ -19,12 +19,10 @@ import type { StateMachine } from "../../state/state-machine.ts";
 const debug = logFor("kv:checkpointer");
 
 export interface DiskRoomParts {
-  /** Returns the disk's free space, or undefined if it is unknown. */
-  readonly freeBytes: () => Promise<number | undefined>;
-  /** Returns the size of the volume, or undefined if it is unknown. By default, it is unknown. */
-  readonly totalBytes?: () => Promise<number | undefined>;
-  /** The size of the reserve. 0 turns it off. By default, it depends on the number of keys and on the volume. */
-  readonly reserveBytes?: number | undefined;
+  /** Measures the disk. The result is undefined if it is unknown. */
+  readonly space: () => Promise<DiskSpace | undefined>;
+  /** The size of the reserve. 0 turns it off. If it is undefined, it depends on the number of keys and on the volume. */
+  readonly reserveBytes: number | undefined;
   readonly log: Pick<
     Log,
     "sizeBytes" | "preallocatedBytes" | "capacityWith" | "lastIndex" | "dataBytesAfter"
@@ -96,22 +94,22 @@ export class DiskRoom {
       withPadding(store.uncheckpointedBytes, store.revision - store.savedRevision) +
       withPadding(log.dataBytesAfter(machine.appliedIndex), log.lastIndex - machine.appliedIndex);
     const ownedBytes = store.reusableBytes + log.preallocatedBytes;
-    const freeBytes = await this.parts.freeBytes();
-    if (freeBytes === undefined) {
+    const space = await this.parts.space();
+    if (space === undefined) {
       this.lastBytes = undefined;
       this.isTight = false;
       return;
     }
+    const { freeBytes, totalBytes } = space;
     const logBytes = log.capacityWith(freeBytes);
-    const reserveBytes =
-      this.parts.reserveBytes ?? defaultReserve(store.indexBytes, await this.parts.totalBytes?.());
+    const reserveBytes = this.parts.reserveBytes ?? defaultReserve(store.indexBytes, totalBytes);
     const logRoomBytes = logBytes - Math.min(LOG_RESERVE_BYTES, reserveBytes);
     this.lastBytes = Math.min(freeBytes + ownedBytes - owedBytes - reserveBytes, logRoomBytes);
     this.isTight = freeBytes - owedBytes < reserveBytes + log.sizeBytes;
   }
 }
 
-function defaultReserve(indexBytes: number, totalBytes: number = Number.POSITIVE_INFINITY): number {
+function defaultReserve(indexBytes: number, totalBytes: number): number {
   // The record of a deletion is about as large as the key's entry in the index.
   const wantedBytes = RESERVE_BYTES_MIN + Math.min(indexBytes, DELETION_RESERVE_BYTES_MAX);
   return Math.min(wantedBytes, Math.floor(RESERVE_SHARE_MAX * totalBytes));

@@ -18,6 +18,7 @@ import { seededRandom } from "../../../../support/seeded-random.ts";
 import { ProcessClock, SimulatedClock } from "../../../../support/simulated/clock.ts";
 import { SimulatedDisk } from "../../../../support/simulated/disk.ts";
 import { randomPort } from "../../../../support/simulated/server.ts";
+import { CHECKPOINTER_DEFAULTS } from "../../support/defaults.ts";
 
 const DUE_MS = 10_000;
 const CHECKPOINT_MS = 20;
@@ -93,6 +94,7 @@ class Bench {
     this.records = new MemoryRecordStore((callback) => clock.after(CHECKPOINT_MS, callback));
     this.machine = openStateMachine(this.records);
     this.checkpointer = new Checkpointer({
+      ...CHECKPOINTER_DEFAULTS,
       backlogLimitBytes: () => 256 << 20,
       raft: { discardThrough: (index) => this.discarded.push(index) },
       log,

@@ -6,6 +6,7 @@ import { openStateMachine } from "../../../../../src/kv/native/state/open-state-
 import { sleep } from "../../../../../src/kv/platform/sleep.ts";
 import { MemoryRecordStore } from "../../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../../support/simulated/clock.ts";
+import { CHECKPOINTER_DEFAULTS } from "../../support/defaults.ts";
 
 const GIB = 2 ** 30;
 const never = (): boolean => false;
@@ -19,9 +20,9 @@ for (const name of ["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "EIO"] as const) {
     records.beginCopy = () => Promise.reject(error);
     const failures: unknown[] = [];
     const parts = {
+      ...CHECKPOINTER_DEFAULTS,
       machine: openStateMachine(records),
       clock: new ProcessClock(new SimulatedClock(), 0),
-      isBeingRead: never,
       onFailure: (failure: unknown) => failures.push(failure),
     };
     const schedule = new ReclaimSchedule(parts, never, never);
@@ -60,7 +61,7 @@ function withEndlessCopy() {
     }
   };
   const onFailure = (error: unknown) => assert.unreachable(String(error));
-  const parts = { machine, clock: new ProcessClock(time, 0), isBeingRead: never, onFailure };
+  const parts = { ...CHECKPOINTER_DEFAULTS, machine, clock: new ProcessClock(time, 0), onFailure };
   const schedule = new ReclaimSchedule(parts, never, never);
   const pollAndWait = (waitMs: number) => {
     schedule.updateDebt();
@@ -112,7 +113,7 @@ for (const [name, parts, expectedShare] of [
     };
     const onFailure = (error: unknown) => assert.unreachable(String(error));
     const schedule = new ReclaimSchedule(
-      { ...parts, machine, clock, isBeingRead: never, onFailure },
+      { ...CHECKPOINTER_DEFAULTS, ...parts, machine, clock, onFailure },
       never,
       never,
     );

@@ -2,6 +2,7 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import type { ServerEvent } from "../../../../../src/kv/events/events.ts";
 import {
   type RaftAppendRes,
   type RaftCommittedConfiguration,
@@ -79,7 +80,8 @@ class Bench {
       onResponse: (message: Message) => this.responses.push(message),
       onLost: (server: number) => this.events.push(`lost ${server}`),
       onGone: (server: number) => this.events.push(`gone ${server}`),
-      onRefused: (server: number, message: string) => this.events.push(`refused ${server}: ${message}`),
+      onEvent: (event: ServerEvent) =>
+        event.kind === "refused" && this.events.push(`refused ${event.by}: ${event.message}`),
     };
     this.peer = new Peer(MEMBERS[1]!, membership, this.network.host("s1:9").peers, events);
     this.host = this.start();

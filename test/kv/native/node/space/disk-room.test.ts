@@ -14,10 +14,14 @@ function roomOf(freeBytes: () => Promise<number | undefined>, reserveBytes?: num
     capacityWith: (bytes: number) => bytes + log.preallocatedBytes,
   };
   const machine = { appliedIndex: 0, store };
+  const space = async () => {
+    const bytes = await freeBytes();
+    return bytes === undefined ? undefined : { freeBytes: bytes, totalBytes: Infinity };
+  };
   return {
     store,
     log,
-    room: new DiskRoom({ freeBytes, reserveBytes, log, machine, clock: { nowMs: () => 0 } }),
+    room: new DiskRoom({ space, reserveBytes, log, machine, clock: { nowMs: () => 0 } }),
   };
 }
 
@@ -89,8 +93,7 @@ test("the reserve is at most 60% of the volume, unless its size is given", async
     [30, 25, 25],
   ] as const) {
     const room = new DiskRoom({
-      freeBytes: async () => 28 * MIB,
-      totalBytes: async () => totalMib && totalMib * MIB,
+      space: async () => ({ freeBytes: 28 * MIB, totalBytes: (totalMib ?? Infinity) * MIB }),
       reserveBytes: givenMib && givenMib * MIB,
       log,
       machine: { appliedIndex: 0, store },

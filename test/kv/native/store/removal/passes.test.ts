@@ -12,6 +12,7 @@ import { failureOfClass } from "../../../../support/failure.ts";
 import { MemoryRecordStore } from "../../../../support/memory-record-store.ts";
 import { removalViolation } from "../../../../support/removal-rules.ts";
 import { SimulatedDisk } from "../../../../support/simulated/disk.ts";
+import { AMPLE_MEMORY } from "../../support/defaults.ts";
 import { install, open, transfer } from "../snapshot-transfer.ts";
 import { bytes } from "../store-model.ts";
 import {
@@ -51,6 +52,7 @@ function observedStore() {
 /** Reads a backup as a client does, and returns the number of keys that the client counts. */
 async function keysInBackup(store: MvccStore) {
   const snapshots = new ClientSnapshots({
+    memory: AMPLE_MEMORY,
     machine: { appliedIndex: 0, store },
     checkpointer: { reach: async () => "reached" },
     clock: { nowMs: () => 0, endOfTurn: setImmediate } as never,

@@ -1,13 +1,17 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { ServerEvent } from "../../../../src/kv/native/process/events.ts";
-import { LeaderNews } from "../../../../src/kv/native/process/leader-news.ts";
+import type { ServerEvent } from "../../../../src/kv/events/events.ts";
+import { LeaderNews } from "../../../../src/kv/native/node/leader-news.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 
 function makeNews(): { clock: SimulatedClock; news: LeaderNews; events: ServerEvent[] } {
   const clock = new SimulatedClock();
   const events: ServerEvent[] = [];
-  return { clock, events, news: new LeaderNews(new ProcessClock(clock, 0), (event) => events.push(event)) };
+  return {
+    clock,
+    events,
+    news: new LeaderNews(new ProcessClock(clock, 0), { follows() {} }, (event) => events.push(event)),
+  };
 }
 
 test("an election is told by its result alone", async () => {
