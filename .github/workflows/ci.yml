@@ -17,6 +17,11 @@ concurrency:
 
 jobs:
   linux:
+    name: linux (${{ matrix.stage }})
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [checks, quick, rest, released]
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
     container:
@@ -35,7 +40,14 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }}
+      - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }} ${{ matrix.stage }}
+      - name: Keep the time of each test file
+        if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v6
+        with:
+          name: test-times-${{ matrix.stage }}
+          path: test/times.json
+          if-no-files-found: ignore
 
   audit:
     if: github.event_name == 'schedule'

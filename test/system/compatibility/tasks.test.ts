@@ -1,10 +1,11 @@
-// test-budget-s: 240
+// test-budget-s: 120
 // test-limit-ms: 1500000
 
 /** One script of user tasks gives the same results with the release and with today's build. */
+import { readFileSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
+import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
@@ -19,17 +20,6 @@ const missing = ["curl", "jq"].filter((name) => !isInstalled(name, ["--version"]
 const lack = enterNamespaces() ?? lackOf([...missing, ...CERTIFICATE_TOOLS_MISSING]);
 const SHOWN_CHARACTERS = 2_000;
 
-function invalidCertificates(): Record<string, string> {
-  const authority = new Authority();
-  const folder = (valid: "formerly" | "later") =>
-    certificateFolder(
-      "server",
-      authority.issue({ altNames: "DNS:localhost", keyUsages: "serverAuth,clientAuth", valid }),
-      authority.cert,
-    );
-  return { EXPIRED_CERTS: folder("formerly"), FUTURE_CERTS: folder("later") };
-}
-
 /** The release's result, with the allowed changes made to it. */
 function expectedResult({ step, result }: StepResult): string {
   if (RELEASE !== BASELINE) return result;
@@ -42,22 +32,28 @@ function expectedResult({ step, result }: StepResult): string {
   );
 }
 
-async function compareOn(engine: Engine): Promise<void> {
-  const env = invalidCertificates();
-  const builds = [await RELEASE.package(), BUILD];
-  const [released, today] = await Promise.all(builds.map((build) => runTasks(build, engine, env)));
-  if (process.env["SUNDIAL_SHOW_TASKS"] === "1")
-    for (const { step, result } of today!) console.log(`$ ${step}\n${result}`);
-  assert.is(released![3]!.result, "Hello World\n\n[exit 0]", "the script reaches a working store");
-  const differences = released!.flatMap((before, at) => {
-    const expected = expectedResult(before);
-    const { result } = today![at]!;
+function differencesOf(released: readonly StepResult[], today: readonly StepResult[]): string[] {
+  assert.is(released[3]!.result, "Hello World\n\n[exit 0]", "the script reaches a working store");
+  return today.flatMap(({ step, result }, at) => {
+    const before = released[at];
+    const expected = before?.step === step ? expectedResult(before) : "";
     if (isSameResult(expected, result)) return [];
     const shown = (text: string) => text.slice(-SHOWN_CHARACTERS);
-    return `$ ${before.step}\n--- ${RELEASE.version}\n${shown(expected)}\n--- today\n${shown(result)}\n`;
+    return `$ ${step}\n--- ${RELEASE.version}\n${shown(expected)}\n--- today\n${shown(result)}\n`;
   });
+}
+
+async function compareOn(engine: Engine): Promise<void> {
+  const today = await runTasks(BUILD, engine);
+  if (process.env["SUNDIAL_SHOW_TASKS"] === "1")
+    for (const { step, result } of today) console.log(`$ ${step}\n${result}`);
+  const recorded = RELEASE.has("tasks.json") && JSON.parse(readFileSync(RELEASE.tasksFile, "utf8"))[engine];
+  if (recorded && differencesOf(recorded, today).length === 0) return;
+  // The script or the machine's tools may have changed since the recording, so the release itself decides.
+  const differences = differencesOf(await runTasks(await RELEASE.package(), engine), today);
   if (differences.length > 0) console.log(differences.join("\n"));
   assert.is(differences.length, 0, "the number of steps that differ");
+  if (recorded) console.log(`warning: ${RELEASE.tasksFile} is out of date for the ${engine} engine`);
 }
 
 for (const engine of ["native", "etcd"] as const)

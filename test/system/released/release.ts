@@ -81,6 +81,11 @@ export class Release {
     return join(this.kept, "http.json");
   }
 
+  /** The results of the compatibility check's tasks, for each engine. */
+  get tasksFile(): string {
+    return join(this.kept, "tasks.json");
+  }
+
   /** What its `kv_client` said to its own servers. */
   get transcriptFile(): string {
     return join(this.kept, "kv_client.json");

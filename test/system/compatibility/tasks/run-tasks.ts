@@ -1,6 +1,7 @@
 /** Runs `tasks.sh` with one build on one engine. */
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Authority, certificateFolder } from "../../../support/certificates.ts";
 import { ROOT, run } from "../../../support/child-programs.ts";
 import { EtcdServer } from "../../../support/etcd-server.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
@@ -33,15 +34,22 @@ function etcdFunction(): string {
   return `exec_etcd() { exec ${command.map((word) => `"${word}"`).join(" ")}; }`;
 }
 
+function invalidCertificates(): Record<string, string> {
+  const authority = new Authority();
+  const folder = (valid: "formerly" | "later") =>
+    certificateFolder(
+      "server",
+      authority.issue({ altNames: "DNS:localhost", keyUsages: "serverAuth,clientAuth", valid }),
+      authority.cert,
+    );
+  return { EXPIRED_CERTS: folder("formerly"), FUTURE_CERTS: folder("later") };
+}
+
 /**
  * The caller must be root, or root of a user namespace.
  * @param build  a package, or a built checkout
  */
-export async function runTasks(
-  build: string,
-  engine: Engine,
-  env: Record<string, string>,
-): Promise<StepResult[]> {
+export async function runTasks(build: string, engine: Engine): Promise<StepResult[]> {
   const cwd = scratchDirectory();
   cpSync(TASKS, cwd, { recursive: true });
   writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
@@ -60,7 +68,7 @@ export async function runTasks(
   const { stdout, stderr } = await run([...OWN_NAMESPACES, "bash", "-c", script.join("\n")], {
     cwd,
     env: {
-      ...env,
+      ...invalidCertificates(),
       ENGINE: engine,
       LC_ALL: "C.UTF-8",
       PATH: `${join(build, "bin")}:${process.env["PATH"]}`,

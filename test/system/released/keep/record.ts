@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { enterNamespaces } from "../../../support/namespaces.ts";
 import { seatsFrom9001, withCluster } from "../../../support/real-cluster.ts";
 import { isolateEnvironment } from "../../../support/user-settings.ts";
+import { runTasks } from "../../compatibility/tasks/run-tasks.ts";
 import { Release } from "../release.ts";
 import { converse } from "../transcript.ts";
 import { COMMANDS } from "./commands.ts";
@@ -26,11 +27,18 @@ async function recordTranscript(release: Release): Promise<void> {
   });
 }
 
+async function recordTasks(release: Release): Promise<void> {
+  const build = await release.package();
+  const [native, etcd] = await Promise.all([runTasks(build, "native"), runTasks(build, "etcd")]);
+  writeFileSync(release.tasksFile, JSON.stringify({ native, etcd }));
+}
+
 async function record(release: Release): Promise<void> {
   const data = join(release.kept, "data");
   rmSync(data, { recursive: true, force: true });
   mkdirSync(data);
   await recordTranscript(release);
+  await recordTasks(release);
   await recordHttp(release);
   await recordFiles(release);
   await recordGateway(release);
