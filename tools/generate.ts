@@ -9,7 +9,6 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { makeDirectory } from "../src/base/make-directory.ts";
 import { type CompileOptions, compile, RpcgenError, Source } from "../src/rpcgen/index.ts";
-import { COMMAND_PAGE, withCommandList } from "./command-list.ts";
 import { protoCodecs } from "./proto-codecs.ts";
 
 function optionsFor(idl: string, output: string): CompileOptions {
@@ -87,13 +86,20 @@ export function generate(root: string, contracts: Contracts, check: boolean): st
   return problems;
 }
 
-function generateCommandList(root: string, check: boolean): string[] {
+async function generateCommandList(root: string, check: boolean): Promise<string[]> {
+  // This loads the product, which may already use the code that has just been generated.
+  const { COMMAND_PAGE, withCommandList } = await import("./command-list.ts");
   const path = join(root, COMMAND_PAGE);
   const generated = withCommandList(readFileSync(path, "utf8"));
   if (isCurrent(path, generated)) return [];
   if (check) return [`the command list in ${COMMAND_PAGE} is out of date: run "npm run generate"`];
   writeGenerated(path, generated);
   return [];
+}
+
+function notLoaded(error: Error): string[] {
+  const advice = 'if a procedure is new, declare it in idl/kv.x and run "npm run generate" again';
+  return [`cannot update the command list, because kv_client does not load: ${error.message}; ${advice}`];
 }
 
 function isCurrent(path: string, generated: string): boolean {
@@ -113,7 +119,8 @@ function writeGenerated(path: string, generated: string): void {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const root = join(dirname(fileURLToPath(import.meta.url)), "..");
   const check = process.argv.includes("--check");
-  const problems = [...generate(root, CONTRACTS, check), ...generateCommandList(root, check)];
+  const problems = generate(root, CONTRACTS, check);
+  if (problems.length === 0) problems.push(...(await generateCommandList(root, check).catch(notLoaded)));
   for (const problem of problems) console.error(problem);
   process.exitCode = problems.length > 0 ? 1 : 0;
 }

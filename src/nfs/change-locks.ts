@@ -1,3 +1,4 @@
+import { KeyedMutex } from "../base/task-chain.ts";
 import type { Interceptor } from "../oncrpc/index.ts";
 import { requireName } from "./checks.ts";
 import type { FileInfo, FileSystem } from "./file-system.ts";
@@ -61,8 +62,7 @@ export function exportLock(): Interceptor {
 /** Runs the changes to each file or directory one at a time, in arrival order. Reads take no lock. */
 export class ChangeLocks {
   private readonly files: FileSystem;
-  /** For each locked key, a promise for the end of its last task. */
-  private readonly ends = new Map<string, Promise<unknown>>();
+  private readonly mutex = new KeyedMutex();
 
   constructor(files: FileSystem) {
     this.files = files;
@@ -73,7 +73,7 @@ export class ChangeLocks {
     const subject = SUBJECTS.get(procedure)!(args as never);
     const keys = subject.handles.map(keyOf);
     return subject.removed === undefined
-      ? this.holding(keys, work)
+      ? this.mutex.take(keys, work)
       : this.holdingEntries(subject, keys, work);
   }
 
@@ -85,7 +85,7 @@ export class ChangeLocks {
     // The entries can be examined only while their directories are locked. If they need more keys, start again with
     // all keys, because waiting for one key while holding another could deadlock.
     for (;;) {
-      const done = await this.holding(keys, async () => {
+      const done = await this.mutex.take(keys, async () => {
         const missing = (await this.entryKeysOf(subject)).filter((key) => !keys.includes(key));
         if (missing.length === 0) return { result: await work() };
         keys.push(...missing);
@@ -93,17 +93,6 @@ export class ChangeLocks {
       });
       if (done !== undefined) return done.result;
     }
-  }
-
-  private holding<Result>(keys: readonly string[], work: () => Promise<Result>): Promise<Result> {
-    const earlier = keys.map((key) => this.ends.get(key)).filter((end) => end !== undefined);
-    const result = earlier.length === 0 ? work() : Promise.all(earlier).then(work);
-    const release = (): void => {
-      for (const key of keys) if (this.ends.get(key) === end) this.ends.delete(key);
-    };
-    const end = result.then(release, release);
-    for (const key of keys) this.ends.set(key, end);
-    return result;
   }
 
   private async entryKeysOf({ removed, moved }: Subject): Promise<string[]> {

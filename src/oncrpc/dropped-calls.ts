@@ -1,3 +1,4 @@
+import { LogLimiter } from "../base/log-limiter.ts";
 import { contain, warn } from "./contain.ts";
 import { STALLED_PEER_MS } from "./policy.ts";
 
@@ -84,11 +85,9 @@ function warnOfDroppedCall({ peer, message }: DroppedCall): void {
  * port scanner's invalid records do not hide a real client's invalid arguments.
  */
 export function droppedCallReporter(hook: OnDroppedCall = warnOfDroppedCall): OnDroppedCall {
-  const reportedAtMs = new Map<DroppedCall["cause"], number>();
+  const limiter = new LogLimiter(REPORT_INTERVAL_MS);
   return (call) => {
-    const nowMs = performance.now();
-    if (nowMs - (reportedAtMs.get(call.cause) ?? -Infinity) < REPORT_INTERVAL_MS) return;
-    reportedAtMs.set(call.cause, nowMs);
+    if (!limiter.allows(performance.now(), call.cause)) return;
     contain(
       () => hook(call),
       (fault) => warn(fault, call.peer),

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
+import { TaskChain } from "../base/task-chain.ts";
 
 /*
  * The kernel knows the user at the other end of a Unix-domain socket (SO_PEERCRED, unix(7)), but Node.js has no API for
@@ -26,7 +27,7 @@ const TIMEOUT_MS = 5_000;
 export class PeerCredentials {
   private readonly helper: Helper | undefined;
   private readonly known = new WeakMap<Socket, Promise<number | undefined>>();
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly lookups = new TaskChain();
 
   constructor(helpers: readonly Helper[] = HELPERS) {
     this.helper = process.platform === "linux" ? helpers.find(([path]) => existsSync(path)) : undefined;
@@ -41,9 +42,8 @@ export class PeerCredentials {
   uidOf(socket: Socket): Promise<number | undefined> {
     const known = this.known.get(socket);
     if (known !== undefined) return known;
-    const asked = this.last.then(() => this.ask(socket));
+    const asked = this.lookups.run(() => this.ask(socket));
     this.known.set(socket, asked);
-    this.last = asked;
     return asked;
   }
 

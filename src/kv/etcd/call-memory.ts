@@ -1,6 +1,4 @@
-import { KV_WATCH_PREVIOUS, KvField, KvOpKind, type KvTxnArgs, type KvWatchArgs } from "../gen/kv.ts";
 import { type MemoryAccount, type MemoryShare, UNLIMITED_SHARE } from "../platform/memory-account.ts";
-import type { KvName } from "../protocol/procedures.ts";
 import type { Gauges } from "../protocol/resources.ts";
 import type { EtcdClient } from "./client.ts";
 import { IN_FLIGHT_MAX, LARGE_ARGUMENTS_BYTES, UNREAD_MAX_BYTES } from "./policy.ts";
@@ -13,22 +11,6 @@ const CALL_BYTES = 4 << 10;
 const ARGUMENT_COPIES = 2;
 /** The part of the share that unread results may take. */
 const UNREAD_SHARE = 1 / 4;
-
-const READS: ReadonlySet<KvName> = new Set(["get", "range", "list", "listData", "entries", "history", "log"]);
-
-/** Whether a call reads data, and so waits for room. Plain writes, deletes, locks, leases and reports never wait. */
-export function readsData(name: KvName, args: unknown): boolean {
-  if (name === "watch") return ((args as KvWatchArgs).flags & KV_WATCH_PREVIOUS) !== 0;
-  if (name !== "txn") return READS.has(name);
-  return (args as KvTxnArgs).branches.some(
-    ({ checks, ops }) =>
-      checks.some(({ field }) => field === KvField.KV_VALUE || field === KvField.KV_NUMBER) ||
-      ops.some(
-        ({ kind }) =>
-          kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_RANGE || kind === KvOpKind.KV_OP_ADD,
-      ),
-  );
-}
 
 /** Divides the share `etcdCalls` between the arguments of calls, their results, and the results that wait for a client. */
 export class CallMemory {

@@ -2,9 +2,9 @@ import type { Done__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../platform/ports.ts";
 import { dial, type EtcdTls } from "./dial.ts";
-import { EtcdError, etcdErrorOf, isFromLearner, strayText, unreachable } from "./errors.ts";
-import { GrpcFailure, MessageSplitter } from "./grpc-messages.ts";
-import { DEADLINE_EXCEEDED, type GrpcCall, GrpcSession } from "./grpc-session.ts";
+import { EtcdError, etcdErrorOf, isFromLearner, responseTooLarge, strayText, unreachable } from "./errors.ts";
+import { deadlineExceeded, GrpcFailure, MessageSplitter } from "./grpc-messages.ts";
+import { type GrpcCall, GrpcSession } from "./grpc-session.ts";
 import { CONNECT_BACKOFF_MS, DEAD_AFTER_MS, SEEK_INTERVAL_MS } from "./policy.ts";
 import { type Method, WATCH } from "./protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
@@ -94,10 +94,11 @@ export class EtcdConnection {
       this.responses += 1;
       return this.responseIn(message, method, envelope);
     } catch (error) {
-      const isTimeout = error instanceof GrpcFailure && error.message === DEADLINE_EXCEEDED;
+      const isTimeout = error instanceof GrpcFailure && error.limit === "time";
       if (!isTimeout) this.responses += 1;
       // Reconnect if the connection was silent for the whole request, because a firewall may have dropped it.
-      else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses) session?.retire(DEADLINE_EXCEEDED);
+      else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses)
+        session?.retire(deadlineExceeded(false));
       failure = this.noteFailure(error, envelope);
       throw failure;
     } finally {
@@ -200,6 +201,7 @@ export class EtcdConnection {
   private noteFailure(failure: unknown, { cluster }: Envelope): EtcdError {
     if (failure instanceof EtcdError) return failure;
     if (!(failure instanceof GrpcFailure)) throw failure;
+    if (failure.limit === "size") return responseTooLarge();
     const error = (failure.wasSent ? etcdErrorOf : unreachable)(this.url, failure.message);
     // Reconnect to find a better member, except during a status probe, which must finish on the connection where it
     // started.

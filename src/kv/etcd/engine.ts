@@ -6,6 +6,7 @@
  * `call-memory.ts` and `change-memory.ts` keep all of this within the server's memory.
  */
 
+import { KeyedMutex } from "../../base/task-chain.ts";
 import type { OnEvent } from "../events/events.ts";
 import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
 import type { Reports } from "../front/reports.ts";
@@ -22,7 +23,7 @@ import { refusal } from "../protocol/refusal.ts";
 import type { Gauges } from "../protocol/resources.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
-import { CallMemory, readsData } from "./call-memory.ts";
+import { CallMemory } from "./call-memory.ts";
 import { EtcdClient, type EtcdOptions } from "./client.ts";
 import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
 import { Refused } from "./errors.ts";
@@ -30,7 +31,6 @@ import type { EtcdCall } from "./etcd-call.ts";
 import { GatheredReads } from "./gathered-reads.ts";
 import { EtcdHealth } from "./health.ts";
 import { KeyLeases } from "./key-leases.ts";
-import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
 import { lockHolderAnswers } from "./lock-limits.ts";
 import { LockValidity } from "./lock-validity.ts";
@@ -189,7 +189,7 @@ export class EtcdEngine implements KnownRights {
       if (isCounted && !memory.tryToEnter(argumentBytes))
         return { header: this.header, result: refusal(KvStatus.KV_BUSY) };
       const call = etcd.newCall();
-      if (readsData(name, args)) call.claim = memory.results.claimFor(call, context);
+      if (PROCEDURES[name].readsData?.(args as never)) call.claim = memory.results.claimFor(call, context);
       let result: unknown;
       try {
         result = await answers[name](args, call, context);

@@ -1,5 +1,6 @@
 import { KvStatus } from "../gen/kv.ts";
-import { compactedWatchText, ETCD_DENIED, HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
+import { ETCD_DENIED, HISTORY_COMPACTED } from "../protocol/frozen-texts.ts";
+import { compactedWatchText, statusText } from "../protocol/refusal.ts";
 
 export type EtcdErrorCode =
   /** The etcd member cannot serve requests now. A retry may succeed later, or on another member. */
@@ -76,10 +77,18 @@ export const ETCD_CORRUPT =
 export const PROXY_CANNOT_RENEW =
   "with password authentication, etcd grpc-proxy cannot renew leases or locks on this version of etcd; add etcd's members to the gateway's --etcd";
 
-const ETCD_LEARNER = "this etcd member is a learner; list only voting members in --etcd";
+class LearnerError extends EtcdError {
+  constructor() {
+    super(
+      "UNREACHABLE",
+      KvStatus.KV_UNAVAILABLE,
+      "this etcd member is a learner; list only voting members in --etcd",
+    );
+  }
+}
 
 export function isFromLearner(error: unknown): boolean {
-  return error instanceof EtcdError && error.message === ETCD_LEARNER;
+  return error instanceof LearnerError;
 }
 
 export function strayText(url: string): string {
@@ -90,10 +99,12 @@ export function timedOut(url: string): EtcdError {
   return etcdErrorOf(url, "deadline exceeded");
 }
 
-const TOO_LARGE = "the response from etcd is too large; request fewer keys";
-
 export function responseTooLarge(): EtcdError {
-  return new EtcdError("RESPONSE_TOO_LARGE", KvStatus.KV_TOO_LARGE, TOO_LARGE);
+  return new EtcdError(
+    "RESPONSE_TOO_LARGE",
+    KvStatus.KV_TOO_LARGE,
+    "the response from etcd is too large; request fewer keys",
+  );
 }
 
 const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
@@ -106,7 +117,6 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     KV_UNAVAILABLE,
     "etcd has no leader: is a majority of its members up?",
   ],
-  [/not supported for learner/, "UNREACHABLE", KV_UNAVAILABLE, ETCD_LEARNER],
   [/too many requests/, "BUSY", KvStatus.KV_BUSY, "etcd is overloaded; retry later"],
   [
     /invalid auth token|revision (of auth store|in header) is old/,
@@ -147,7 +157,6 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     KV_TOO_LARGE,
     "the request is larger than etcd allows (its --max-request-bytes, 1.5 MiB by default)",
   ],
-  [/^the response has \d+ bytes/, "RESPONSE_TOO_LARGE", KV_TOO_LARGE, TOO_LARGE],
   [/revision has been compacted/, "COMPACTED", KvStatus.KV_COMPACTED],
   [/is a future revision/, "FUTURE_REVISION", KvStatus.KV_FUTURE_REVISION],
   [/lease not found/, "NO_LEASE", KvStatus.KV_GONE],
@@ -159,6 +168,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
  * @param details  the message of a gRPC status, the reason why etcd cancelled a watch, or a network error
  */
 export function etcdErrorOf(url: string, details: string): EtcdError {
+  if (details.includes("not supported for learner")) return new LearnerError();
   const known = KNOWN.find(([pattern]) => pattern.test(details));
   if (known !== undefined) return new EtcdError(known[1], known[2], known[3]);
   return new EtcdError("NO_ANSWER", KV_UNAVAILABLE, `etcd at ${url}: ${commonReasonIn(details) ?? details}`);

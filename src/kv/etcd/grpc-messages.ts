@@ -6,15 +6,22 @@ export class GrpcFailure {
   readonly message: string;
   /** False if the server has certainly not processed the request. */
   readonly wasSent: boolean;
+  /** Set if one of the gateway's own limits has ended the call. */
+  readonly limit: "time" | "size" | undefined;
 
-  constructor(message: string, wasSent: boolean) {
+  constructor(message: string, wasSent: boolean, limit?: GrpcFailure["limit"]) {
+    this.limit = limit;
     this.message = message;
     this.wasSent = wasSent;
   }
 }
 
 export function tooLarge(bytes: number): GrpcFailure {
-  return new GrpcFailure(`the response has ${bytes} bytes, which is above the limit`, true);
+  return new GrpcFailure(`the response has ${bytes} bytes, which is above the limit`, true, "size");
+}
+
+export function deadlineExceeded(wasSent: boolean): GrpcFailure {
+  return new GrpcFailure("deadline exceeded", wasSent, "time");
 }
 
 /**

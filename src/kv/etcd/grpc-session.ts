@@ -9,7 +9,7 @@ import {
 import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import type { Clock } from "../platform/ports.ts";
-import { GrpcFailure, MessageSplitter, type Splitter } from "./grpc-messages.ts";
+import { deadlineExceeded, GrpcFailure, MessageSplitter, type Splitter } from "./grpc-messages.ts";
 import { PING_INTERVAL_MS, SILENCE_MAX_MS } from "./policy.ts";
 
 /** The method and options of a gRPC call. */
@@ -21,8 +21,6 @@ export interface GrpcCall {
   /** Receives the size of each response message before its body. If it returns false, the call is cancelled. */
   readonly accepts?: ((bytes: number) => boolean) | undefined;
 }
-
-export const DEADLINE_EXCEEDED = "deadline exceeded";
 
 /** The flow control window: the most data that etcd sends on a stream before the gateway reads it. */
 export const WINDOW_BYTES: number = 4 << 20;
@@ -63,7 +61,7 @@ export class GrpcSession {
       // The gateway limits its calls in flight. Node's own limit, in megabytes, would fail them at random.
       maxSessionMemory: 1 << 20,
     });
-    this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(DEADLINE_EXCEEDED));
+    this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(deadlineExceeded(false)));
     this.session.once("remoteSettings", () => this.becomeReady());
     this.session.on("goaway", () => this.retire("the server is closing the connection"));
     this.session.on("error", (error: Error) => this.fail(textOf(error)));
@@ -80,9 +78,7 @@ export class GrpcSession {
         stream?.close(constants.NGHTTP2_CANCEL);
         reject(failure);
       };
-      const cancelTimer = this.clock.after(timeoutMs, () =>
-        abandon(new GrpcFailure(DEADLINE_EXCEEDED, stream !== undefined)),
-      );
+      const cancelTimer = this.clock.after(timeoutMs, () => abandon(deadlineExceeded(stream !== undefined)));
       const send = (): void => {
         const opened = this.open(call);
         if (opened instanceof GrpcFailure) {
@@ -151,9 +147,9 @@ export class GrpcSession {
   }
 
   /** Stops taking new calls. Calls in flight continue. */
-  retire(reason: string): void {
+  retire(reason: string | GrpcFailure): void {
     if (this.refusal === undefined) {
-      this.refusal = new GrpcFailure(reason, false);
+      this.refusal = typeof reason === "string" ? new GrpcFailure(reason, false) : reason;
       this.onRetired(this.refusal);
       this.releaseWaiting();
     }
@@ -216,14 +212,14 @@ export class GrpcSession {
     this.cancelTimer();
     this.cancelTimer = clock.after(PING_INTERVAL_MS, () => {
       if (this.openStreams === 0 || session.destroyed) return this.pingLater();
-      this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(DEADLINE_EXCEEDED));
+      this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(deadlineExceeded(false)));
       session.ping((error) => {
         if (error === null) this.pingLater();
       });
     });
   }
 
-  private fail(reason: string): void {
+  private fail(reason: string | GrpcFailure): void {
     this.retire(reason);
     this.destroy();
   }

@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import type { KeyedMutex } from "../../base/task-chain.ts";
 import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import type { TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
@@ -6,14 +7,15 @@ import { type KvRight, KvStatus } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
 import { sleep } from "../platform/sleep.ts";
 import { hasSession } from "../protocol/arguments.ts";
+import { OTHER_CALL } from "../protocol/frozen-texts.ts";
 import type { KvContext } from "../protocol/handlers.ts";
-import { OTHER_CALL, refusal } from "../protocol/refusal.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { requireRights } from "./access.ts";
 import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import type { KeyLeases } from "./key-leases.ts";
-import type { KeyedMutex } from "./keyed-mutex.ts";
 import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
@@ -98,7 +100,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     try {
       return await (contended.length === 0
         ? this.commitWithRetries()
-        : this.parts.mutex.take(contended, () => this.commitWithRetries()));
+        : this.parts.mutex.take(contended.map(toLatin1), () => this.commitWithRetries()));
     } catch (error) {
       if (!hasCode(error, "NO_SPACE")) throw error;
       if (this.write.isReadOnly === true) {

@@ -5,6 +5,7 @@
  */
 
 import type { X509Certificate } from "node:crypto";
+import { LogLimiter } from "../../base/log-limiter.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import { type HostPort, parseAddress } from "../../oncrpc/address.ts";
 import { RpcError, RpcTransportError } from "../../oncrpc/errors.ts";
@@ -52,7 +53,6 @@ const REVOKED = "its certificate, or a CA above it, was revoked";
 const DAY_MS = 86_400_000;
 /** The same message is logged at most once in this time. */
 const LOG_REPEAT_MS = 600_000;
-const LOGGED_MESSAGES_MAX = 1_000;
 /** The timeout for each round trip of fetching another server's certificate. */
 const FETCH_STEP_TIMEOUT_MS = 1_000;
 
@@ -85,8 +85,7 @@ export class ServerCertificates implements CertificateChecks {
   private hasUnusableFiles = false;
   private warnAtMs = 0;
   private retryAtMs = Number.POSITIVE_INFINITY;
-  /** When each message was last logged. */
-  private readonly loggedAtMs = new Map<string, number>();
+  private readonly logLimiter = new LogLimiter(LOG_REPEAT_MS);
   private cancel: (() => void) | undefined;
 
   /** @throws CertificateError */
@@ -370,13 +369,8 @@ export class ServerCertificates implements CertificateChecks {
   private logUnlessRepeated(
     event: ServerEvent & { readonly message: string; readonly address?: string },
   ): void {
-    const { loggedAtMs } = this;
-    const nowMs = this.clock.nowMs();
-    const key = `${event.address} ${event.message.replace(/\d/g, "")}`;
-    if (nowMs - (loggedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) < LOG_REPEAT_MS) return;
-    if (loggedAtMs.size >= LOGGED_MESSAGES_MAX) loggedAtMs.clear();
-    loggedAtMs.set(key, nowMs);
-    this.onEvent(event);
+    const topic = `${event.address} ${event.message.replace(/\d/g, "")}`;
+    if (this.logLimiter.allows(this.clock.nowMs(), topic)) this.onEvent(event);
   }
 }
 

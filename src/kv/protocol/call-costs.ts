@@ -85,6 +85,15 @@ export function returnsValues({ branches }: KvTxnArgs): boolean {
   return branches.some(({ ops }) => ops.some(isRead));
 }
 
+/** Whether a transaction returns, compares or adds to stored values. */
+export function readsValues({ branches }: KvTxnArgs): boolean {
+  return branches.some(
+    ({ checks, ops }) =>
+      checks.some(({ field }) => field === KvField.KV_VALUE || field === KvField.KV_NUMBER) ||
+      ops.some((op) => isRead(op) || op.kind === KvOpKind.KV_OP_ADD),
+  );
+}
+
 function isRead({ kind }: KvOp): boolean {
   return kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_RANGE;
 }

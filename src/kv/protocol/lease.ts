@@ -115,7 +115,7 @@ function unfitTtl(ttlMs: number): Problem | undefined {
 
 export function notAPlaceMessage(queue: Uint8Array, key: Uint8Array): string {
   const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
-  // Sessions store this message, so it must never be reworded (see `refusal.ts`).
+  // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
   return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }
 
@@ -161,6 +161,3 @@ export function insideQueue(place: Uint8Array): Problem {
     `this lock's name begins like an entry of the lock ${name}, and would block its queue; use another name`,
   );
 }
-
-/** The message for a lock that is held. Sessions store it and clients match on it, so it must never be reworded. */
-export const LOCK_HELD = "somebody else holds the lock";

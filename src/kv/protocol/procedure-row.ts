@@ -80,10 +80,16 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
    */
   readonly cost: (args: Args, isEager: boolean) => number;
   /**
-   * Whether the engine loads stored values for the call before its reply is written. The arguments do not show how
-   * large these are, so the size is estimated from the connection's earlier results.
+   * Whether the gateway fetches stored keys or values from etcd for the call, which then waits for room in its memory.
+   * Every row with the route "read" must have this column.
    */
-  readonly holdsData?: (args: Args, isEager: boolean) => boolean;
+  readonly readsData?: (args: Args) => boolean;
+  /**
+   * Whether both engines load stored values for the call before its reply is written. The gateway also does so for a read
+   * with `readsData`. The arguments do not show how large the values are, so their size is estimated from the
+   * connection's earlier results.
+   */
+  readonly holdsData?: (args: Args) => boolean;
   /** Lets the call overtake others. Default: it waits for its turn. */
   readonly priority?: Priority;
   /** False if the result has no status, so that an overloaded server can delay the call but not refuse it. */
@@ -103,3 +109,6 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   /** What a waiting call counts as in KV_CLIENTS. Default: nothing. */
   readonly waiters?: (args: Args) => Waiters;
 }
+
+/** Makes the compiler reject a read whose row lacks `readsData`. */
+export type DeclaresReads = { readonly route: Exclude<Route, "read"> } | { readonly readsData: unknown };

@@ -58,6 +58,7 @@ import {
   KV_TXN,
   KV_WAIT_MAX_MS,
   KV_WATCH,
+  KV_WATCH_PREVIOUS,
   KV_WHOAMI,
   KV_WITH_LEASE_NAMES,
   KvStatus,
@@ -89,7 +90,7 @@ import {
 } from "./feature-level.ts";
 import { keyAfter, keyOrSpan } from "./key-prefix.ts";
 import { placesOf, queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
-import type { KvProcedure, Reading, Touched } from "./procedure-row.ts";
+import type { DeclaresReads, KvProcedure, Reading, Touched } from "./procedure-row.ts";
 import { refusal } from "./refusal.ts";
 import { addsToStore, levelOfTransaction, touchedByTransaction, unfitTransaction } from "./transaction.ts";
 import { rightsForTransaction } from "./transaction-rights.ts";
@@ -147,23 +148,25 @@ const forWriters = (): Touched => ({ forWriters: true });
 const cluster = (): Touched => ({ cluster: true });
 const deniedToClients = (): Touched => ({});
 
-const ifEager = (_args: unknown, isEager: boolean): boolean => isEager;
+const always = (): boolean => true;
+const never = (): boolean => false;
 const waitMs = ({ waitMs }: { readonly waitMs: number }): number => Math.min(waitMs, KV_WAIT_MAX_MS);
 
 const LEASE_DEFAULTS = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 
-const LIST: KvProcedure<ArgsOf<"list">, ResOf<"list">, "read"> = {
+const LIST: KvProcedure<ArgsOf<"list">, ResOf<"list">, "read"> & DeclaresReads = {
   call: KV_LIST,
   route: "read",
   touches: ({ span }) => ({ reads: [span] }),
   again: "nothing",
   cost: costs.listing,
-  holdsData: ifEager,
+  readsData: always,
   problem: unfitList,
 };
 
 export const PROCEDURES: {
-  readonly [N in KvName]: KvProcedure<ArgsOf<N>, ResOf<N>, N extends WriteName ? "log" : Reading>;
+  readonly [N in KvName]: KvProcedure<ArgsOf<N>, ResOf<N>, N extends WriteName ? "log" : Reading> &
+    DeclaresReads;
 } = {
   null: {
     call: KV_NULL,
@@ -180,7 +183,7 @@ export const PROCEDURES: {
     touches: writesKey,
     again: "inSession",
     cost: costs.none,
-    adds: () => true,
+    adds: always,
     problem: unfitPair,
   },
   get: {
@@ -189,7 +192,7 @@ export const PROCEDURES: {
     touches: readsKey,
     again: "nothing",
     cost: costs.none,
-    holdsData: ifEager,
+    readsData: always,
     problem: emptyKey,
   },
   delete: {
@@ -206,7 +209,7 @@ export const PROCEDURES: {
     touches: (args) => ({ reads: [args] }),
     again: "nothing",
     cost: costs.listing,
-    holdsData: ifEager,
+    readsData: always,
   },
   status: {
     call: KV_STATUS,
@@ -230,6 +233,7 @@ export const PROCEDURES: {
     touches: readsAll,
     again: "nothing",
     cost: costs.none,
+    readsData: never,
   },
   snapshotRead: {
     call: KV_SNAPSHOT_READ,
@@ -265,7 +269,14 @@ export const PROCEDURES: {
     again: "nothing",
     cost: costs.none,
   },
-  settings: { call: KV_SETTINGS, route: "read", touches: nothing, again: "nothing", cost: costs.none },
+  settings: {
+    call: KV_SETTINGS,
+    route: "read",
+    touches: nothing,
+    again: "nothing",
+    cost: costs.none,
+    readsData: never,
+  },
   changeSettings: {
     call: KV_CHANGE_SETTINGS,
     frees: true,
@@ -288,7 +299,7 @@ export const PROCEDURES: {
     touches: ({ span }) => ({ reads: [keyOrSpan(span)] }),
     again: "nothing",
     cost: costs.listing,
-    holdsData: ifEager,
+    readsData: always,
     withoutAdmin: (args) => ({ ...args, flags: args.flags & ~KV_WITH_LEASE_NAMES }),
     problem: (args) => unknownFlags(args.flags & ~ENTRY_FLAGS) ?? unfitList(args),
   },
@@ -298,7 +309,7 @@ export const PROCEDURES: {
     touches: readsKey,
     again: "nothing",
     cost: costs.listing,
-    holdsData: ifEager,
+    readsData: always,
     problem: emptyKey,
   },
   stamps: {
@@ -307,9 +318,17 @@ export const PROCEDURES: {
     touches: ({ keys }) => ({ reads: keys.map(oneKey) }),
     again: "nothing",
     cost: costs.stamps,
+    readsData: never,
     problem: ({ keys }) => keys.map(emptyKey).find((problem) => problem !== undefined),
   },
-  revisionAt: { call: KV_REVISION_AT, route: "read", touches: nothing, again: "nothing", cost: costs.none },
+  revisionAt: {
+    call: KV_REVISION_AT,
+    route: "read",
+    touches: nothing,
+    again: "nothing",
+    cost: costs.none,
+    readsData: never,
+  },
   log: {
     call: KV_LOG,
     route: "read",
@@ -317,7 +336,7 @@ export const PROCEDURES: {
     narrowedTo: (args, spans) => (args.flags & KV_LOG_COMPLETE ? args : { ...args, spans }),
     again: "nothing",
     cost: costs.listing,
-    holdsData: ifEager,
+    readsData: always,
     problem: unfitLog,
   },
   watch: {
@@ -326,6 +345,7 @@ export const PROCEDURES: {
     touches: ({ spans }) => ({ reads: spans.map(keyOrSpan) }),
     again: "nothing",
     cost: costs.watch,
+    readsData: ({ flags }) => (flags & KV_WATCH_PREVIOUS) !== 0,
     problem: unfitWatch,
     waitMs,
     waiters: ({ spans }) => ({ watches: spans.length }),
@@ -336,6 +356,7 @@ export const PROCEDURES: {
     touches: touchedByTransaction,
     again: "inSession",
     cost: costs.transaction,
+    readsData: costs.readsValues,
     holdsData: costs.returnsValues,
     permissions: rightsForTransaction,
     since: TRANSACTION_LEVEL,
@@ -360,7 +381,14 @@ export const PROCEDURES: {
     problem: unfitLeases,
   },
   leaseRevoke: { call: KV_LEASE_REVOKE, ...LEASE_DEFAULTS, cost: costs.revocation, problem: unfitLeases },
-  leases: { call: KV_LEASES, route: "read", touches: cluster, again: "nothing", cost: costs.largeResult },
+  leases: {
+    call: KV_LEASES,
+    route: "read",
+    touches: cluster,
+    again: "nothing",
+    cost: costs.largeResult,
+    readsData: never,
+  },
   lock: {
     call: KV_LOCK,
     route: "log",
@@ -368,7 +396,7 @@ export const PROCEDURES: {
     again: "inSession",
     cost: costs.lock,
     since: LEASE_LEVEL,
-    adds: () => true,
+    adds: always,
     problem: unfitLock,
   },
   lockWithLimit: {
@@ -378,7 +406,7 @@ export const PROCEDURES: {
     again: "inSession",
     cost: costs.lock,
     since: LOCK_LIMIT_LEVEL,
-    adds: () => true,
+    adds: always,
     problem: unfitLock,
   },
   lockHolders: {
@@ -387,6 +415,7 @@ export const PROCEDURES: {
     touches: ({ name }) => ({ reads: [placesOf(name)] }),
     again: "nothing",
     cost: costs.lockHolders,
+    readsData: never,
   },
   lockWait: {
     call: KV_LOCK_WAIT,
@@ -400,7 +429,14 @@ export const PROCEDURES: {
     waitMs,
     waiters: () => ({ lockWaiters: 1 }),
   },
-  access: { call: KV_ACCESS, route: "read", touches: cluster, again: "nothing", cost: costs.none },
+  access: {
+    call: KV_ACCESS,
+    route: "read",
+    touches: cluster,
+    again: "nothing",
+    cost: costs.none,
+    readsData: never,
+  },
   changeAccess: {
     call: KV_CHANGE_ACCESS,
     route: "log",
@@ -429,6 +465,7 @@ export const PROCEDURES: {
     touches: nothing,
     again: "nothing",
     cost: costs.none,
+    readsData: never,
     accessControl: "reportsCaller",
   },
   identity: {
@@ -437,6 +474,7 @@ export const PROCEDURES: {
     touches: nothing,
     again: "nothing",
     cost: costs.none,
+    readsData: never,
     accessControl: "reportsIdentity",
   },
   metrics: {

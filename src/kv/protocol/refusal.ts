@@ -1,29 +1,5 @@
 import { KV_TEXT_MAX, KvStatus } from "../gen/kv.ts";
-
-/*
- * Two kinds of message must never be reworded. `test/kv/protocol/refusal.test.ts` pins both.
- *
- * 1. The five constants below. Released clients and servers recognize them by their text.
- * 2. Messages that `Write.decide` returns while a log entry is applied. The session stores the message, so its
- *    length determines when the session archive is full, and therefore whether a later write is applied. Servers
- *    with different wording could diverge.
- */
-
-/** Begins the message for a compacted revision. Older procedures return KV_INVALID, so clients match on this. */
-export const HISTORY_COMPACTED = "history was compacted";
-
-/** Part of the message for an increment of a value that is not an integer. `kv_client incr` matches on this. */
-export const NOT_A_WHOLE_NUMBER = "not a whole number";
-
-/** The message of a server that has never been in a cluster. `kv_client` matches on this. */
-export const NOT_FORMED = "the cluster is not formed yet: the servers have not all found each other";
-
-/** The message for a reused sequence number. The HTTP API matches on this, also in a reply from the leader. */
-export const OTHER_CALL =
-  "the session has used this sequence for another call: each new call needs the next sequence";
-
-/** Begins a gateway's message for a request that etcd has denied. Its status is KV_INVALID, so clients match on this. */
-export const ETCD_DENIED = "etcd denied permission to the gateway's user";
+import { HISTORY_COMPACTED } from "./frozen-texts.ts";
 
 /** Returns the default one-line error message for a status. */
 export function statusText(status: KvStatus): string {

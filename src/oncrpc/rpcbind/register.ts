@@ -1,3 +1,4 @@
+import { TaskChain } from "../../base/task-chain.ts";
 import { RpcAddressError, RpcBindingError } from "../errors.ts";
 import { REGISTRATION_TIMEOUT_MS } from "../policy.ts";
 import { connectRpcbind, type RpcbindAddress } from "./connect-rpcbind.ts";
@@ -36,8 +37,8 @@ const newest = new Map<string, RpcbindRegistration>();
 /** The programs that this process has registered, and has not begun to unregister. */
 const live = new Map<RpcbindRegistration, readonly ServedProgram[]>();
 
-/** Settles when the latest call of `replaceRegistrations` has finished. */
-let latestReplacement: Promise<unknown> = Promise.resolve();
+/** Replacements take turns, so that none removes the entries that another is adding. */
+const replacements = new TaskChain();
 
 /**
  * Registers programs with an rpcbind, by default the local one, so that clients can find them by number.
@@ -90,15 +91,12 @@ export function replaceRegistrations(
   programs: readonly ServedProgram[],
   rpcbind: RpcbindAddress,
 ): Promise<RpcbindRegistration> {
-  // Replacements take turns, so that none removes the entries that another is adding.
-  const replacement = latestReplacement.then(async () => {
+  return replacements.run(async () => {
     await withRpcbind(rpcbind, async (client) => {
       for (const program of programs) await unsetPredecessors(program, client);
     });
     return registerWithRpcbind(programs, rpcbind);
   });
-  latestReplacement = replacement.catch(() => {});
-  return replacement;
 }
 
 async function unsetPredecessors({ prog, vers, netid }: BoundProgram, rpcbind: RpcbindClient): Promise<void> {

@@ -8,7 +8,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { heldLocksVariable } from "../../../src/cli/kv-client/job/held-locks.ts";
 import { KvRole, KvStatus, type KvV1Handlers, kvV1Service } from "../../../src/kv/gen/kv.ts";
-import { NOT_A_WHOLE_NUMBER } from "../../../src/kv/protocol/refusal.ts";
+import { NOT_A_WHOLE_NUMBER } from "../../../src/kv/protocol/frozen-texts.ts";
 import { RpcServer } from "../../../src/oncrpc/index.ts";
 import { listenUnix } from "../../../src/oncrpc/stream/unix-listener.ts";
 import { withEnvironment } from "../../support/environment.ts";

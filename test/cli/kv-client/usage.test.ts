@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/index.ts";
-import { NOT_FORMED } from "../../../src/kv/protocol/refusal.ts";
+import { NOT_FORMED } from "../../../src/kv/protocol/frozen-texts.ts";
 import { answering, FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 

@@ -5,7 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { dial } from "../../../src/kv/etcd/dial.ts";
 import { GrpcFailure } from "../../../src/kv/etcd/grpc-messages.ts";
-import { DEADLINE_EXCEEDED, GrpcSession } from "../../../src/kv/etcd/grpc-session.ts";
+import { GrpcSession } from "../../../src/kv/etcd/grpc-session.ts";
 import { PING_INTERVAL_MS, SILENCE_MAX_MS } from "../../../src/kv/etcd/policy.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
@@ -37,7 +37,7 @@ for (const [step, greets, limitMs] of [
       await time.advance(limitMs - 1);
       assert.equal(reasons, []);
       await time.advance(1);
-      assert.equal(reasons, [DEADLINE_EXCEEDED]);
+      assert.equal(reasons, ["deadline exceeded"]);
       await failure;
       assert.ok(socket.destroyed);
     } finally {

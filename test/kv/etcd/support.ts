@@ -1,6 +1,6 @@
+import { KeyedMutex } from "../../../src/base/task-chain.ts";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import { KeyLeases } from "../../../src/kv/etcd/key-leases.ts";
-import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import type { BarrierParts } from "../../../src/kv/etcd/lock-barriers.ts";
 import { LockValidity } from "../../../src/kv/etcd/lock-validity.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";

@@ -1,7 +1,7 @@
 // test-computes
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
+import type { KeyedMutex } from "../../../src/base/task-chain.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import type { TxnRequest } from "../../../src/kv/gen/etcd.ts";
 import { KvRelation, type KvTxnResult } from "../../../src/kv/gen/kv.ts";

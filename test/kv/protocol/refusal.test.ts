@@ -1,22 +1,32 @@
-/** Messages that must never be reworded. `src/kv/protocol/refusal.ts` explains why. */
+/** Messages that must never be reworded. `src/kv/protocol/frozen-texts.ts` explains why. */
 
 import { readFileSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import {
+  CONDITION_PREFIX,
   ETCD_DENIED,
   HISTORY_COMPACTED,
+  HOLD_MARK,
+  LOCK_HELD,
   NOT_A_WHOLE_NUMBER,
   NOT_FORMED,
   OTHER_CALL,
-  statusText,
-} from "../../../src/kv/protocol/refusal.ts";
+  settingText,
+  USE_SAME_LIMIT,
+} from "../../../src/kv/protocol/frozen-texts.ts";
+import { statusText } from "../../../src/kv/protocol/refusal.ts";
 
 test("the texts that released programs match on are unchanged", () => {
   assert.is(HISTORY_COMPACTED, "history was compacted");
   assert.ok(statusText(KvStatus.KV_COMPACTED).startsWith(HISTORY_COMPACTED));
   assert.is(ETCD_DENIED, "etcd denied permission to the gateway's user");
+  assert.is(LOCK_HELD, "somebody else holds the lock");
+  assert.is(USE_SAME_LIMIT, "; use the same limit");
+  assert.is(HOLD_MARK, " with --compatible-with=");
+  assert.is(settingText(7), "setting 7");
+  assert.is(CONDITION_PREFIX, "version:");
   assert.is(NOT_A_WHOLE_NUMBER, "not a whole number");
   assert.is(NOT_FORMED, "the cluster is not formed yet: the servers have not all found each other");
   assert.is(
@@ -45,7 +55,7 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   "protocol/model/locks.ts": [
     "the place in the queue is lost: it was not renewed in time, or its key was deleted",
-    "the lock is in use with a limit of …, but this request has a limit of …; use the same limit",
+    "the lock is in use with a limit of …, but this request has a limit of ……",
   ],
   "protocol/model/operations.ts": [
     "an operation has no kind",
@@ -62,7 +72,6 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   "protocol/lease.ts": [
     "… is not a place in a queue: a lock needs all keys that begin with …, so take another name for it",
-    "somebody else holds the lock",
   ],
 };
 

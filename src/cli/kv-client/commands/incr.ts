@@ -1,6 +1,6 @@
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import { addExpiring } from "../../../kv/client/locks/leased-put.ts";
-import { NOT_A_WHOLE_NUMBER } from "../../../kv/protocol/refusal.ts";
+import { NOT_A_WHOLE_NUMBER } from "../../../kv/protocol/frozen-texts.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";

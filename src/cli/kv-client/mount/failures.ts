@@ -1,3 +1,4 @@
+import { LogLimiter } from "../../../base/log-limiter.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvError } from "../../../kv/client/errors.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -12,7 +13,7 @@ export class MountFailures {
   private resolveFatal!: (failure: CommandFailure) => void;
   private readonly mountedRevision: number;
   private readonly note: (text: string) => Promise<void>;
-  private readonly quietUntilMs = new Map<string, number>();
+  private readonly limiter = new LogLimiter(REPEAT_MS);
 
   /** @param mountedRevision  the value of `--revision`, or 0 */
   constructor(mountedRevision: number, note: (text: string) => Promise<void>) {
@@ -49,8 +50,6 @@ export class MountFailures {
   }
 
   private report(kind: string, problem: string): void {
-    if (performance.now() < (this.quietUntilMs.get(kind) ?? 0)) return;
-    this.quietUntilMs.set(kind, performance.now() + REPEAT_MS);
-    void this.note(problem);
+    if (this.limiter.allows(performance.now(), kind)) void this.note(problem);
   }
 }

@@ -2,7 +2,7 @@ import { failureOfError } from "../../../kv/client/calls/try-failure.ts";
 import type { ClientWorld, ServerLink } from "../../../kv/client/client-world.ts";
 import { KV_NULL, KV_STATUS, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
 import { FIRST_CALL_ROUND_TRIPS } from "../../../kv/platform/liveness/policy.ts";
-import { NOT_FORMED } from "../../../kv/protocol/refusal.ts";
+import { NOT_FORMED } from "../../../kv/protocol/frozen-texts.ts";
 import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { Procedure } from "../../../oncrpc/procedure.ts";

@@ -9,8 +9,9 @@ import {
   KvStatus,
   type KvWhoamiOk,
 } from "../../gen/kv.ts";
-import { CONDITION_PREFIX, withCondition } from "../../protocol/access-condition.ts";
+import { withCondition } from "../../protocol/access-condition.ts";
 import { ACCESS_LEVEL } from "../../protocol/feature-level.ts";
+import { CONDITION_PREFIX } from "../../protocol/frozen-texts.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
 import { copyKey } from "../arguments/argument-copies.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";

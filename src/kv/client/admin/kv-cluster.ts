@@ -20,6 +20,7 @@ import {
   type KvSetting,
   KvStatus,
 } from "../../gen/kv.ts";
+import { settingText } from "../../protocol/frozen-texts.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { NEW_MEMBER_OPTIONS } from "../arguments/known-options.ts";
@@ -188,7 +189,7 @@ async function sendSettings(
 ): Promise<void> {
   const args = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes };
   const { result } = await delivery.carryOut(KV_CHANGE_SETTINGS, args);
-  if (result.status === KvStatus.KV_INVALID && result.message.includes(`setting ${changes[0]!.name}`))
+  if (result.status === KvStatus.KV_INVALID && result.message.includes(settingText(changes[0]!.name)))
     throw delivery.refusal({ ...result, message: `the server is too old for ${feature}: upgrade it` });
   if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
 }

@@ -14,7 +14,7 @@ import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { isDenial } from "../../platform/liveness/failure-reason.ts";
 import { networkMs } from "../../platform/liveness/timeouts.ts";
-import { HISTORY_COMPACTED } from "../../protocol/refusal.ts";
+import { HISTORY_COMPACTED } from "../../protocol/frozen-texts.ts";
 import type { ServerLink } from "../client-world.ts";
 import {
   KvCancelledError,

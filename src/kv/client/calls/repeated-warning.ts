@@ -1,3 +1,4 @@
+import { LogLimiter } from "../../../base/log-limiter.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { WARNING_INTERVAL_MS } from "../policy.ts";
 
@@ -5,7 +6,7 @@ import { WARNING_INTERVAL_MS } from "../policy.ts";
 export class RepeatedWarning {
   private readonly world: Pick<ClientWorld, "nowMs" | "warn">;
   private readonly code: string;
-  private quietUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly limiter = new LogLimiter(WARNING_INTERVAL_MS);
 
   constructor(world: Pick<ClientWorld, "nowMs" | "warn">, code: string) {
     this.world = world;
@@ -13,9 +14,6 @@ export class RepeatedWarning {
   }
 
   log(message: () => string): void {
-    const nowMs = this.world.nowMs();
-    if (nowMs < this.quietUntilMs) return;
-    this.quietUntilMs = nowMs + WARNING_INTERVAL_MS;
-    this.world.warn?.(message(), this.code);
+    if (this.limiter.allows(this.world.nowMs())) this.world.warn?.(message(), this.code);
   }
 }

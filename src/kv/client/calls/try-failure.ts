@@ -15,7 +15,7 @@ import {
   isRevokedError,
   timeoutReason,
 } from "../../platform/liveness/failure-reason.ts";
-import { ETCD_DENIED } from "../../protocol/refusal.ts";
+import { ETCD_DENIED } from "../../protocol/frozen-texts.ts";
 import {
   KvError,
   type KvErrorCode,

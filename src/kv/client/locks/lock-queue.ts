@@ -13,7 +13,8 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
-import { LOCK_HELD, lockOf } from "../../protocol/lease.ts";
+import { LOCK_HELD } from "../../protocol/frozen-texts.ts";
+import { lockOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
 import { IN_BACKGROUND, type InternalCallOptions } from "../calls/delivery-limits.ts";

@@ -201,7 +201,8 @@ export class Fairness {
         return isPoll && !isWrite
           ? this.refusePoll(context, waitMs(args))
           : this.refuse(client, OUT_OF_MEMORY);
-      const holdsData = procedure.holdsData?.(args, isEager) ?? false;
+      const holdsData =
+        procedure.holdsData?.(args) ?? (isEager && procedure.route === "read" && procedure.readsData!(args));
       const endWait = isPoll && waiters ? client.activity.beginWait(waiters(args)) : undefined;
       const onEnd = isUpload ? this.uploads.work(bytes) : endWait;
       const claim = { pool, account, bytes, holdsData, sharesResultRoom: holdsData && !isEager, onEnd };

@@ -11,11 +11,11 @@ import type { QueueEntry } from "../../client/front-end-client.ts";
 import { isTaken, type LockWait } from "../../client/locks/lock-queue.ts";
 import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import { LOCK_HELD } from "../../protocol/frozen-texts.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import {
   badLimitMessage,
   isLockLimit,
-  LOCK_HELD,
   lockOf,
   looksLikePlace,
   placesOf,

@@ -2,7 +2,7 @@ import { STATUS_CODES } from "node:http";
 import { ArgumentError } from "../../client/arguments/argument-error.ts";
 import { KvCancelledError, KvConditionsError, KvError, type KvErrorCode } from "../../client/errors.ts";
 import { KvStatus } from "../../gen/kv.ts";
-import { OTHER_CALL } from "../../protocol/refusal.ts";
+import { OTHER_CALL } from "../../protocol/frozen-texts.ts";
 
 /** An HTTP error response (RFC 9457 problem details), with the same `code` as the client library's error. */
 export class Problem extends Error {

@@ -8,8 +8,8 @@ import { createHash } from "node:crypto";
 import { KvStatus } from "../../gen/kv.ts";
 import { hasSession } from "../../protocol/arguments.ts";
 import { MIXED_LIMITS_LEVEL } from "../../protocol/feature-level.ts";
+import { USE_SAME_LIMIT } from "../../protocol/frozen-texts.ts";
 import type { LockArgs } from "../../protocol/lease.ts";
-import { isOtherLimitMessage } from "../../protocol/model/locks.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { WriteAnswer } from "../node/pending-write.ts";
 import type { HandlerContext } from "./context.ts";
@@ -36,7 +36,9 @@ export async function joinAnyLimit(
   const bytes = Buffer.from(argBytes);
   const needsSession = hasSession(args);
   const answer = await submit(bytes);
-  if (!("message" in answer && answer.status === KvStatus.KV_INVALID && isOtherLimitMessage(answer.message)))
+  if (
+    !("message" in answer && answer.status === KvStatus.KV_INVALID && answer.message.endsWith(USE_SAME_LIMIT))
+  )
     return answer;
   if (levels.reached < MIXED_LIMITS_LEVEL) {
     const hold = levels.holdAgainst(MIXED_LIMITS_LEVEL);

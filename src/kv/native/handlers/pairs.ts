@@ -10,8 +10,9 @@ import {
   KvStatus,
   kvHeaderCodec,
 } from "../../gen/kv.ts";
+import { HISTORY_COMPACTED } from "../../protocol/frozen-texts.ts";
 import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
-import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";

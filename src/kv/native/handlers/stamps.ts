@@ -9,9 +9,10 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import { HISTORY_COMPACTED } from "../../protocol/frozen-texts.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { UNKNOWN_STAMP } from "../../protocol/model/stamps.ts";
-import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import { isLeap, leapTimeMs, mayBeLeap } from "../../record-format/leap.ts";
 import { type Author, EXPIRY, type StampGroup } from "../state/stamps/stamp-page.ts";
 import type { StateMachine } from "../state/state-machine.ts";

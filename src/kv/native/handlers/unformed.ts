@@ -3,8 +3,9 @@ import { SOFTWARE } from "../../../base/version.ts";
 import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
 import { KvRole, KvStatus, type KvStatusRes } from "../../gen/kv.ts";
 import { type RaftHelloArgs, type RaftHelloRes, type RaftRefusal, RaftStatus } from "../../gen/raft.ts";
+import { NOT_FORMED } from "../../protocol/frozen-texts.ts";
 import { handlersFrom, type KvHandlers } from "../../protocol/handlers.ts";
-import { NOT_FORMED, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 
 /**

@@ -1,4 +1,5 @@
 import { shortageOf } from "../../../base/shortage.ts";
+import { TaskChain } from "../../../base/task-chain.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
 import { KEPT_SEGMENT_POLLS, KEPT_SEGMENTS_MAX } from "../policy.ts";
 
@@ -15,7 +16,7 @@ export class DiscardedSegments {
   private readonly names: string[] = [];
   /** The number of polls for which files are still kept, unless one is reused. */
   private pollsLeft = 0;
-  private queue: Promise<unknown> = Promise.resolve();
+  private readonly steps = new TaskChain();
 
   /** @param onFailure  called if a sync fails, which is final even if its cause is a lack of space */
   constructor(disk: Disk, onFailure: (error: unknown) => void) {
@@ -48,7 +49,7 @@ export class DiscardedSegments {
 
   /** Resolves with false if a full copy-on-write file system refuses to delete a file. */
   deleteSurplus(): Promise<boolean> {
-    return this.inTurn(async () => {
+    return this.steps.run(async () => {
       try {
         while (this.hasSurplus) await this.deleteOldest();
         return true;
@@ -61,7 +62,7 @@ export class DiscardedSegments {
 
   /** Durably renames the oldest file that has `sizeBytes`, and returns it. Older files of other sizes are deleted. */
   reuseAs(name: string, sizeBytes: number): Promise<DiskFile | undefined> {
-    return this.inTurn(async () => {
+    return this.steps.run(async () => {
       while (!this.isEmpty) {
         const file = await this.renameOldest(name, sizeBytes);
         if (file !== undefined) return file;
@@ -99,11 +100,5 @@ export class DiscardedSegments {
       this.onFailure(error);
       throw error;
     }
-  }
-
-  private inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
-    const done = this.queue.then(step);
-    this.queue = done.catch(() => {});
-    return done;
   }
 }

@@ -7,6 +7,7 @@
  */
 
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
+import { TaskChain } from "../../../base/task-chain.ts";
 import { type Allocate, ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
 import type { LogIndex, LogPosition, ServerId, Term } from "../../../raft/types.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
@@ -55,7 +56,7 @@ export class Log {
   private readonly reader: LogReader;
 
   private durable: LogIndex;
-  private discarding: Promise<void> = Promise.resolve();
+  private readonly discards = new TaskChain();
   /** Counts how often entries were replaced. */
   private truncations = 0;
   private found: RecoveredLog;
@@ -310,10 +311,9 @@ export class Log {
    * @param keepsFiles  whether the disk has room to keep a few files briefly, for reuse. Default: all are deleted.
    */
   discardThrough(index: LogIndex, keepsFiles: boolean = false): Promise<void> {
-    this.discarding = this.discarding
-      .then(() => this.discardSegments(index, keepsFiles))
-      .catch((error: unknown) => this.fail(error));
-    return this.discarding;
+    return this.discards.run(() =>
+      this.discardSegments(index, keepsFiles).catch((error: unknown) => this.fail(error)),
+    );
   }
 
   /** Evicts entries up to `index`, which are unlikely to be read again, before V8 promotes them. */
@@ -335,7 +335,7 @@ export class Log {
     if (this.failure === null) await this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
     await this.spare.close();
     if (this.failure === null && !this.discarded.isEmpty) void this.discardThrough(this.firstIndex - 1);
-    await this.discarding;
+    await this.discards.idle();
     if (this.failure === null)
       await this.segmentWriter.eraseOldBytes().catch((error: unknown) => this.fail(error));
     for (const segment of this.segments.all()) await closeSegment(segment);

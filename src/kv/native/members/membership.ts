@@ -3,6 +3,7 @@
  * reading at `Membership` below, then `formation.ts` for the first start and `changes.ts` for later changes.
  */
 import { logFor } from "../../../base/debug-log.ts";
+import { TaskChain } from "../../../base/task-chain.ts";
 import type { ConfigurationEntry } from "../../../raft/index.ts";
 import {
   type RaftCommittedConfiguration,
@@ -54,7 +55,7 @@ export class Membership {
   private savedIndex: number;
   /** The incarnations of members that have connected for the first time, kept here until they are saved. */
   private readonly learning = new Map<number, number>();
-  private saving: Promise<void> = Promise.resolve();
+  private readonly saves = new TaskChain();
   private isSavingDue = false;
   private hasFailed = false;
 
@@ -159,7 +160,7 @@ export class Membership {
   /** Waits for pending saves, and returns whether the committed configuration is on disk. */
   async secure(): Promise<boolean> {
     this.retry();
-    await this.saving;
+    await this.saves.idle();
     return this.committed.index <= this.savedIndex;
   }
 
@@ -196,7 +197,7 @@ export class Membership {
     if (self.server !== server)
       return refusal(RaftStatus.RAFT_WRONG_SERVER, `${address} is server ${self.server}, not ${server}`);
     this.checkSender(server, self.incarnation);
-    await this.saving;
+    await this.saves.idle();
     return this.checkSender(server, self.incarnation);
   }
 
@@ -258,7 +259,7 @@ export class Membership {
   private save(): void {
     if (this.isSavingDue) return;
     this.isSavingDue = true;
-    this.saving = this.saving.then(() => this.saveNow());
+    void this.saves.run(() => this.saveNow());
   }
 
   private async saveNow(): Promise<void> {

@@ -8,6 +8,7 @@ import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import { HOLD_MARK } from "../../protocol/frozen-texts.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -25,9 +26,6 @@ export interface FeatureLevelsParts {
   readonly hold: LevelHold | undefined;
   readonly onEvent: OnEvent;
 }
-
-/** Stands between the software and the release in the version of a server with a hold. Older leaders show that text too. */
-const HOLD_MARK = " with --compatible-with=";
 
 /** The polling interval while waiting for a new feature level to be applied. */
 const LEVEL_POLL_MS = 10;

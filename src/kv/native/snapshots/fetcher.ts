@@ -4,6 +4,7 @@
  * `for-clients.ts`.
  */
 import { logFor } from "../../../base/debug-log.ts";
+import { LogLimiter } from "../../../base/log-limiter.ts";
 import type { Shortage } from "../../../base/shortage.ts";
 import type { Raft, ServerId } from "../../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../../xdr/index.ts";
@@ -92,7 +93,7 @@ export class SnapshotFetcher {
   private incoming: IncomingSnapshot | null = null;
   private firstRevision = 0;
   private percent: number | undefined;
-  private reportedMs = Number.NEGATIVE_INFINITY;
+  private readonly reports = new LogLimiter(REPORT_MS);
   private lack: Shortage | null = null;
   private isStopped = false;
 
@@ -303,9 +304,7 @@ export class SnapshotFetcher {
   ): void {
     const missing = revision + 1 - this.firstRevision;
     this.percent = missing === 0 ? 100 : Math.floor((100 * (nextRevision - this.firstRevision)) / missing);
-    const nowMs = this.parts.clock.nowMs();
-    if (nowMs - this.reportedMs < REPORT_MS) return;
-    this.reportedMs = nowMs;
+    if (!this.reports.allows(this.parts.clock.nowMs())) return;
     this.parts.onEvent({ kind: "receivingSnapshot", from, percent: this.percent });
   }
 

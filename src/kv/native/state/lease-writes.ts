@@ -21,7 +21,7 @@ import { LEASES_LIMIT } from "./limits.ts";
 
 const { STORE_LEASE, STORE_LEASE_OF_KEYS } = StoreLeaseKind;
 
-// Sessions store this message, so it must never be reworded (see `refusal.ts`).
+// Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
 export const TOO_MANY_LEASES: string = `there are ${LEASES_LIMIT} leases already; try again when some have ended`;
 
 export function grantLease(

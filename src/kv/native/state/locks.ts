@@ -13,6 +13,7 @@ import { StoreLeaseKind, storeTxnCodec } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
 import type { KeySpan, Problem } from "../../protocol/arguments.ts";
 import { MIXED_LIMITS_LEVEL } from "../../protocol/feature-level.ts";
+import { OTHER_CALL } from "../../protocol/frozen-texts.ts";
 import {
   amongPlaces,
   belongsToQueue,
@@ -28,7 +29,7 @@ import {
 } from "../../protocol/lease.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import { holderCount, holdsBehind, PLACE_LOST, refusalOfPlace } from "../../protocol/model/locks.ts";
-import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
 import { TOO_MANY_LEASES } from "./lease-writes.ts";

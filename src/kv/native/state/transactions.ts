@@ -10,11 +10,12 @@ import {
   type KvTxnRes,
 } from "../../gen/kv.ts";
 import { storeTxnCodec } from "../../gen/store.ts";
+import { OTHER_CALL } from "../../protocol/frozen-texts.ts";
 import { failedChecks } from "../../protocol/model/checks.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
-import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import { RecordsNeeded } from "../store/cold/records-needed.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { LeasedState } from "./leases.ts";

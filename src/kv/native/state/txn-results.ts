@@ -6,9 +6,10 @@ import {
   type KvTxnArgs,
   type KvTxnResult,
 } from "../../gen/kv.ts";
+import { OTHER_CALL } from "../../protocol/frozen-texts.ts";
 import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
-import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import { COLD_BATCH_RECORDS } from "../policy.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type LockedState, lockEntriesAt } from "./lock-entries.ts";

@@ -17,10 +17,11 @@ import {
   kvStatusCodec,
   kvTxnResultCodec,
 } from "../../gen/kv.ts";
+import { OTHER_CALL } from "../../protocol/frozen-texts.ts";
 import type { Access } from "../../protocol/model/access.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import type { ArgsOf, ResOf, WriteName } from "../../protocol/procedures.ts";
-import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { ClusterSecret } from "./cluster-secret.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { grantLease, keysOfLeases, renewLeases, revokeLeases } from "./lease-writes.ts";
@@ -57,7 +58,7 @@ export interface WrittenState extends LeasedState {
 export interface Write<N extends WriteName = WriteName> {
   /**
    * Computes the outcome from the state and the arguments alone, and changes nothing. The message of a refusal
-   * becomes part of the replicated session, so it must never be reworded (see `refusal.ts`).
+   * becomes part of the replicated session, so it must never be reworded (see `frozen-texts.ts`).
    */
   readonly decide: (state: WrittenState, args: ArgsOf<N>) => Decision<WriteResult<N>>;
   /**

@@ -30,7 +30,7 @@ const BYTES_MAX = 60_000;
 
 export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
 
-// Sessions store this message, so it must never be reworded (see `refusal.ts`).
+// Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
 const NOBODY_LEFT =
   "nobody could change rights any more: grant admin to a user or group first, or with the same call";
 const URI_RULES_LEFT =

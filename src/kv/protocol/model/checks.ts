@@ -1,6 +1,6 @@
 import { KV_LOOKS_MAX, type KvBranch, type KvCheck, KvField, KvRelation, KvStatus } from "../../gen/kv.ts";
 import type { KeySpan } from "../arguments.ts";
-import { HISTORY_COMPACTED } from "../refusal.ts";
+import { HISTORY_COMPACTED } from "../frozen-texts.ts";
 import { decimalOf } from "./decimal.ts";
 import { type DraftBase, TransactionRefusal } from "./draft.ts";
 import type { Looks, Pair } from "./pairs.ts";

@@ -1,5 +1,5 @@
 import { KvStatus } from "../../gen/kv.ts";
-import { NOT_A_WHOLE_NUMBER } from "../refusal.ts";
+import { NOT_A_WHOLE_NUMBER } from "../frozen-texts.ts";
 import { TransactionRefusal } from "./draft.ts";
 import type { Pair } from "./pairs.ts";
 

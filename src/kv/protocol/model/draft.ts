@@ -6,7 +6,7 @@ import type { KeyChange, LocatedKey, Pair } from "./pairs.ts";
 
 /**
  * The reason why a transaction cannot be applied.
- * Sessions store this message, so it must never be reworded (see `refusal.ts`).
+ * Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
  */
 export class TransactionRefusal extends Error {
   override readonly name: string = "TransactionRefusal";

@@ -1,9 +1,10 @@
 import { type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
-import { LOCK_HELD, type LockArgs, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
+import { LOCK_HELD, USE_SAME_LIMIT } from "../frozen-texts.ts";
+import { type LockArgs, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 
-// Sessions store this message, so it must never be reworded (see `refusal.ts`).
+// Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 
@@ -58,14 +59,9 @@ export function refusalOfPlace(
   return onlyIfFree && !hasRoom ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
 }
 
-/** Whether a refusal says that the lock is in use with another limit. */
-export function isOtherLimitMessage(message: string): boolean {
-  return message.endsWith("; use the same limit");
-}
-
 function otherLimitMessage(current: number, requested: number): string {
-  // Sessions store this message, so it must never be reworded (see `refusal.ts`).
-  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; use the same limit`;
+  // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
+  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}${USE_SAME_LIMIT}`;
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */

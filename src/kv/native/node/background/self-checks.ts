@@ -1,3 +1,4 @@
+import { LogLimiter } from "../../../../base/log-limiter.ts";
 import { sizeText } from "../../../../base/size-text.ts";
 import type { Raft } from "../../../../raft/index.ts";
 import { KV_ALARM_DIFFERS, KV_ALARM_FAULT, KV_ALARM_STALLED } from "../../../gen/kv.ts";
@@ -30,7 +31,7 @@ export class SelfChecks {
   private readonly stalls: StallWatch;
   private cancel: () => void = () => {};
   private faultMs = Number.NEGATIVE_INFINITY;
-  private reportedFaultMs = Number.NEGATIVE_INFINITY;
+  private readonly faultReports = new LogLimiter(SELF_CHECK_MS);
   private reportedStrays = 0;
   private hasReportedDebt = false;
 
@@ -146,8 +147,7 @@ export class SelfChecks {
     this.faultMs = clock.nowMs();
     void checkpointer.reach(machine.appliedIndex, SELF_CHECK_MS);
     // Limit the rate of reports, because the client keeps retrying the write.
-    if (this.faultMs < this.reportedFaultMs + SELF_CHECK_MS) return;
-    this.reportedFaultMs = this.faultMs;
+    if (!this.faultReports.allows(this.faultMs)) return;
     onEvent({ kind: "callFailed", procedure, peer: `entry ${machine.appliedIndex} of the log`, error });
     this.hashCheck.start();
   }

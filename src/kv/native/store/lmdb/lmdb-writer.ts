@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { shortageOf } from "../../../../base/shortage.ts";
+import { TaskChain } from "../../../../base/task-chain.ts";
 import { CheckpointError } from "../format/errors.ts";
 import { type LmdbEnvironment, lastCommitOf, openEnvironment, sizesOf } from "./lmdb-environment.ts";
 import type { LmdbLibrary } from "./lmdb-library.ts";
@@ -21,21 +22,19 @@ interface LmdbWriterOptions {
 /** Runs write transactions one at a time, and keeps the file usable when they run out of space. */
 export class LmdbWriter {
   private readonly options: LmdbWriterOptions;
-  private queue: Promise<void> = Promise.resolve();
+  private readonly queue = new TaskChain();
 
   constructor(options: LmdbWriterOptions) {
     this.options = options;
   }
 
   transaction(write: () => void): Promise<void> {
-    const ended = this.queue.then(() => this.run(write));
-    this.queue = ended.catch(() => {});
-    return ended;
+    return this.queue.run(() => this.run(write));
   }
 
   /** Resolves when all queued transactions have ended. */
   idle(): Promise<void> {
-    return this.queue;
+    return this.queue.idle();
   }
 
   private async run(write: () => void): Promise<void> {
