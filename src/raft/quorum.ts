@@ -8,12 +8,5 @@ export function majorityOf(members: number): number {
  * @param values  one value per voter. The array is sorted in place.
  */
 export function reachedByMajority(values: number[]): number {
-  // This runs for every commit, and `Array.prototype.sort` allocates almost a kilobyte for each call.
-  for (let end = 1; end < values.length; end++) {
-    const value = values[end]!;
-    let at = end;
-    for (; at > 0 && values[at - 1]! < value; at--) values[at] = values[at - 1]!;
-    values[at] = value;
-  }
-  return values[majorityOf(values.length) - 1]!;
+  return values.sort((a, b) => b - a)[majorityOf(values.length) - 1]!;
 }
