@@ -2,7 +2,6 @@ import type { LogIndex } from "../../../raft/index.ts";
 import { usesSession } from "../../protocol/procedures.ts";
 import type { WaitCause } from "../../protocol/write-waits.ts";
 import { commandArgs } from "../state/command.ts";
-import { IndexQueue } from "./index-queue.ts";
 import { giveUpUncertain, type PendingWrite } from "./pending-write.ts";
 
 /** The size of the session id and the sequence number, with which the arguments of a write begin. */
@@ -15,7 +14,7 @@ const CALL_ID_BYTES = 16;
  * of its own, each retry would wait as long again, and the client would never get a result.
  */
 export class ProposedWrites {
-  private readonly byIndex = new IndexQueue<PendingWrite>();
+  private readonly byIndex = new Map<number, PendingWrite>();
   /** The indexes of the writes that are past their deadline, by session and sequence number. */
   private readonly lateIndexes = new Map<string, LogIndex>();
 
@@ -38,7 +37,9 @@ export class ProposedWrites {
   }
 
   take(index: LogIndex): PendingWrite | undefined {
-    return this.byIndex.delete(index);
+    const write = this.byIndex.get(index);
+    this.byIndex.delete(index);
+    return write;
   }
 
   takeAll(): [LogIndex, PendingWrite][] {
@@ -75,7 +76,7 @@ export class ProposedWrites {
     const earlier = this.byIndex.get(index);
     if (earlier === undefined || !isSameCall(earlier, write)) return false;
     write.term = earlier.term;
-    this.byIndex.replace(index, write);
+    this.byIndex.set(index, write);
     giveUpUncertain(earlier);
     return true;
   }
