@@ -1,5 +1,4 @@
 import { EncodedResult } from "../../../oncrpc/late-result.ts";
-import { madeOf, PendingResult } from "../../../oncrpc/pending-result.ts";
 import { KvConsistency, KvStatus } from "../../gen/kv.ts";
 import { hasSession, type Problem } from "../../protocol/arguments.ts";
 import { type AnyHandler, handlersFrom, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
@@ -98,35 +97,15 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: HandlerContext): An
   }
   const answer = answers[name] as AnyHandler;
   if (route !== "read") return answer;
-  // Gets are the most frequent reads. Their handler is synchronous, so they can wait without a promise each.
-  const passBarrier = name === "get" ? sharedBarrier(reads) : () => reads.pass();
   return (args, context) => {
     if (args.consistency === KvConsistency.KV_SERIALIZABLE) return answer(args, context);
-    return madeOf(passBarrier(), (passed: boolean) =>
-      passed
-        ? answer(args, context)
-        : { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts)) },
-    );
-  };
-}
-
-/** Returns a function like `reads.pass`, which subscribes to each barrier only once for all of its readers. */
-function sharedBarrier(reads: HandlerContext["reads"]): () => PendingResult<boolean> {
-  const readersOf = new Map<Promise<boolean>, PendingResult<boolean>[]>();
-  const subscribe = (barrier: Promise<boolean>): PendingResult<boolean>[] => {
-    const readers: PendingResult<boolean>[] = [];
-    readersOf.set(barrier, readers);
-    void barrier.then((passed) => {
-      readersOf.delete(barrier);
-      for (const reader of readers) reader.resolve(passed);
-    });
-    return readers;
-  };
-  return () => {
-    const barrier = reads.pass();
-    const reader = new PendingResult<boolean>();
-    (readersOf.get(barrier) ?? subscribe(barrier)).push(reader);
-    return reader;
+    return reads
+      .pass()
+      .then((passed) =>
+        passed
+          ? answer(args, context)
+          : { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts)) },
+      );
   };
 }
 

@@ -1,4 +1,3 @@
-import { PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { LogIndex, Raft, ServerId, Term } from "../../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
@@ -165,11 +164,11 @@ export class WriteQueue {
     exactlyOnce: boolean,
     rightsVersion: number = 0,
     user: string = "",
-  ): PromiseLike<WriteAnswer> {
+  ): Promise<WriteAnswer> {
     return this.submitFor(unchanged, procedure, argBytes, exactlyOnce, rightsVersion, user);
   }
 
-  /** The same as `submit(…).then(reply)`, without a promise. */
+  /** Like `submit(…).then(reply)`, but `reply` runs at once, before any later entry is applied. */
   submitFor<Reply>(
     reply: (answer: WriteAnswer) => Reply,
     procedure: WriteCall,
@@ -177,7 +176,7 @@ export class WriteQueue {
     exactlyOnce: boolean,
     rightsVersion: number,
     user: string = "",
-  ): PromiseLike<Reply> {
+  ): Promise<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = DEFAULT_WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.queuedBytes > waitingBytesLimit) {
@@ -191,22 +190,21 @@ export class WriteQueue {
       );
     this.turn ??= { deadlineMs: clock.nowMs() + requestTimeoutMs, takenAtMs: clock.timeOfDayMs() };
     const { deadlineMs, takenAtMs } = this.turn;
-    const result = new PendingResult<Reply>();
-    this.enqueue({
-      procedure,
-      rightsVersion,
-      user,
-      command,
-      exactlyOnce,
-      deadlineMs,
-      takenAtMs,
-      result,
-      reply,
-      term: 0,
-      uncertain: false,
+    return new Promise((resolve) => {
+      this.enqueue({
+        procedure,
+        rightsVersion,
+        user,
+        command,
+        exactlyOnce,
+        deadlineMs,
+        takenAtMs,
+        resolve: (answered) => resolve(reply(answered)),
+        term: 0,
+        uncertain: false,
+      });
+      wake();
     });
-    wake();
-    return result;
   }
 
   /** Proposes the queued writes if this server is the leader, or forwards them if another leader is known. */
