@@ -53,6 +53,7 @@ for (const command of ["get", "put"]) {
           "src/kv/protocol/key-prefix.ts",
           "src/kv/protocol/lease.ts",
           "src/kv/protocol/feature-level.ts",
+          "src/kv/protocol/frozen-texts.ts",
           "src/kv/protocol/transaction-rights.ts",
           "src/kv/protocol/argument-checks.ts",
           "src/kv/protocol/call-costs.ts",

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ServerEvent } from "../../../../src/kv/events/events.ts";
+import { lineOf } from "../../../../src/kv/events/events.ts";
 import { KV_VALUE_MAX } from "../../../../src/kv/gen/kv.ts";
 import { KvClient, KvUncertainError } from "../../../../src/kv/index.ts";
 import {
@@ -148,7 +149,7 @@ test("a clock that returns from a year ahead is reported", async () => {
       Date.now = now;
     }
     await kv.put("key", "right again");
-    const { message } = await bench.event("finding");
+    const { text: message } = lineOf(await bench.event("timesCorrected"));
     const [, time] = /more than a day ahead: .* up to revision 2 were corrected to (.*)$/.exec(message)!;
     assert.ok(Math.abs(Date.parse(time!) - Date.now()) < 3_600_000, message);
   });
