@@ -15,7 +15,7 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL, sessionLimits, ...SHORT_LOG });
   const server = cluster.servers[0]!;
   const memory = new MemoryAccount(
-    { ...memoryPlan(512 << 20, "native"), commonBytes: 200_000, sessionReserveBytes: 20_000 },
+    { ...memoryPlan(512 << 20, "native"), commonBytes: 4 << 20, sessionReserveBytes: 20_000 },
     () => 0,
   );
   server.newAccount = () => memory;
@@ -35,7 +35,7 @@ test("a full store has a reserve for new sessions, and then refuses them until o
   };
   const client = cluster.client();
   let status: KvStatus = KV_OK;
-  for (let at = 0; at < 1_000 && status === KV_OK; at++)
+  for (let at = 0; at < 2_000 && status === KV_OK; at++)
     ({ status } = (await cluster.complete(client.callPut(1, String(at).padEnd(4_000), "v"), "a put")).result);
   assert.is(status, KV_NO_SPACE);
 
