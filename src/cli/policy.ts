@@ -110,6 +110,18 @@ export const GARBAGE_SHARE_MAX: number = 1 / 32;
 export const LAST_GARBAGE_SHARE: number = 1 / 128;
 /** The least time between two releases of the heap's free pages. Each stops the server for about 200 ms. */
 export const PAGE_RELEASE_PAUSE_MS = 10_000;
+/** glibc maps each allocation of this size separately, and so returns it when it is freed. */
+export const ALLOCATOR_MMAP_BYTES: number = 128 << 10;
+/** The free memory that glibc may keep at the end of each of its heaps. */
+export const ALLOCATOR_TRIM_BYTES: number = 1 << 20;
+/** The number of glibc's heaps. By default, each thread has a heap with free memory of its own. */
+export const ALLOCATOR_ARENAS = 2;
+/** The least time between two attempts to return free memory to the system. */
+export const RETURN_PAUSE_MS = 1_000;
+/** The share of the time that trimming the allocator may take while memory is ample. */
+export const ROUTINE_TRIM_SHARE: number = 1 / 200;
+/** The share of the time that collecting and trimming may take while memory is short. */
+export const SHORTAGE_RETURN_SHARE: number = 1 / 20;
 /** The growth of buffers after which a minor collection frees them. With less, more buffers would outlive two collections. */
 export const YOUNG_BUFFER_BYTES: number = 8 << 20;
 /** The interval at which quickly growing buffers are measured. */

@@ -192,6 +192,13 @@ test("the buffer grows as needed, and what was written stays", () => {
   for (let i = 0; i < 10_000; i++) assert.is(view.readUInt32BE(i * 4), i);
 });
 
+test("the fields behind a large item do not double the buffer", () => {
+  const writer = new XdrWriter();
+  writer.varOpaque(new Uint8Array(1_000_000), 1_000_000);
+  writer.uint32(1);
+  assert.ok(writer.view().buffer.byteLength < 1_010_000);
+});
+
 test("a failed write leaves the position to go back to", () => {
   const writer = new XdrWriter();
   writer.uint32(1);

@@ -1,7 +1,7 @@
 /** Lays out the files that the archive and the Debian package share, as they would be under `/usr`. */
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
-import { basename, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { MANIFEST, ROOT } from "../manifest.ts";
 import { filesUnder, writeFile } from "./files.ts";
@@ -69,10 +69,11 @@ function removeUnusedFiles(directory: string): void {
   const unused = [
     /\.([cm]?ts|map)$/,
     new RegExp(`\\.${otherLibc}\\.node$`),
-    new RegExp(`\\.abi(?!${process.versions.modules}\\.).*\\.node$`),
+    new RegExp(`/${otherLibc === "musl" ? "musl" : "linux"}_\\w+/koffi\\.node$`),
+    new RegExp(`\\.abi(?!${process.versions.modules}\\.)[^/]*\\.node$`),
   ];
   for (const path of filesUnder(join(directory, "node_modules")))
-    if (unused.some((pattern) => pattern.test(basename(path)))) rmSync(path);
+    if (unused.some((pattern) => pattern.test(path))) rmSync(path);
 }
 
 export function buildTree(tree: string): void {

@@ -1,7 +1,7 @@
 import { sendLogTo } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
-import type { ServerEvent } from "../../kv/events/events.ts";
+import type { OnEvent, ServerEvent } from "../../kv/events/events.ts";
 import { lineOf } from "../../kv/events/events.ts";
 import { newObservation, type Observation } from "../../kv/front/client-port.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
@@ -18,6 +18,8 @@ import { KvServerError } from "../../kv/platform/server-error.ts";
 import { sayLine } from "../operator-output.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
 import { onStop } from "../signals.ts";
+import type { Allocator } from "./allocator.ts";
+import { loadGlibc, tuneAllocator } from "./allocator.ts";
 import { Audit } from "./audit.ts";
 import { collectBuffersEarly, processHeap } from "./buffer-collection.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
@@ -25,6 +27,7 @@ import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
 import { limitGarbage, releaseFreePages } from "./garbage-limit.ts";
 import { limitHeapGrowth } from "./heap-growth.ts";
 import { type HttpSettings, newApi, openSite, whereText } from "./http-option.ts";
+import { returnFreeMemory } from "./memory-return.ts";
 import { type LogFormat, ServerLog } from "./server-log.ts";
 import { tellServiceManager } from "./service-manager.ts";
 import { limitSocketBuffers, SLOW_PEERS_RESET } from "./socket-buffers.ts";
@@ -93,7 +96,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
   const reservedFiles = api?.connectionsLimit.limit ?? 0;
-  const heapGrowth = await tuneCollector(memory);
+  const heapGrowth = await tuneMemory(memory, onEvent);
   server = await startEngine({ ...observed, reservedFiles, guards, onEvent }).catch(fail);
   audit?.attach(server.port);
   news = new PeerNews(server.port.monitor, realClock, onEvent);
@@ -117,13 +120,24 @@ function logToStandardError(): void {
   process.stderr.on("error", () => {});
 }
 
-/** Adapts V8's garbage collection to a server's buffers and memory. See `limitHeapGrowth` for when to call it. */
-async function tuneCollector(memory: MemoryAccount): ReturnType<typeof limitHeapGrowth> {
+/** Adapts the allocator and V8's garbage collection to a server. See `limitHeapGrowth` for when to call it. */
+async function tuneMemory(memory: MemoryAccount, onEvent: OnEvent): ReturnType<typeof limitHeapGrowth> {
   const heap = await processHeap();
+  returnFreeMemory(memory, heap, openAllocator(onEvent), realClock);
   collectBuffersEarly(heap);
   limitGarbage(memory, heap);
   releaseFreePages(memory, heap, realClock);
   return limitHeapGrowth();
+}
+
+function openAllocator(onEvent: OnEvent): Allocator | undefined {
+  try {
+    const glibc = loadGlibc();
+    return glibc && tuneAllocator(glibc, process.env);
+  } catch (error) {
+    onEvent({ kind: "allocatorKeepsMemory", problem: (error as Error).message.split("\n")[0]! });
+    return undefined;
+  }
 }
 
 /** Logs a fatal error, and exits at once with its code. */

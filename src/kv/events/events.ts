@@ -124,6 +124,8 @@ const WARNINGS = {
     `near ${limitText(event.resource)}; ${adviceFor(event.resource)}`,
   memoryExhausted: (event: { resource: KvResource }): string =>
     `holding back new work at ${limitText(event.resource)}; ${adviceFor(event.resource)}`,
+  allocatorKeepsMemory: (event: { problem: string }): string =>
+    `this server cannot return freed memory to the system, because the package sundial-koffi does not load (${event.problem}); reinstall sundial-kv with its optional dependencies (npm install --include=optional)`,
   etcdProblem: (event: { message: string }): string => event.message,
 
   certificateEnds(event: CertificateEnd & { file: string }): string {

@@ -47,6 +47,8 @@ export class MemoryAccount {
   chargedBytes = 0;
   /** The number of requests that were refused because the memory was short. */
   refusals = 0;
+  /** Called before a check concludes that memory is short, so that the process can return what it does not use. */
+  beforeShortage: () => void = () => {};
   private readonly measure: () => number;
   private readonly measureSockets: () => number;
   private readonly holders = new Map<ShareName, Holder>();
@@ -153,13 +155,16 @@ export class MemoryAccount {
 
   /** Measures the process, and updates the limits. */
   check(): void {
-    this.measuredBytes = this.measure();
-    this.chargedBytes = this.measuredBytes + this.measureSockets();
     this.unallocatedBytes = 0;
     let clientBytes = 0;
     for (const holder of this.holders.values()) {
       this.unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
       if (holder.rank === Rank.LASTING) clientBytes += holder.usedBytes();
+    }
+    this.measureProcess();
+    if (this.isShort) {
+      this.beforeShortage();
+      this.measureProcess();
     }
     const { isShort, measuredBytes } = this;
     let explainedBytes = this.plan.runtimeBytes;
@@ -175,6 +180,11 @@ export class MemoryAccount {
     }
     this.missedBytes = Math.max(0, this.chargedBytes + this.unallocatedBytes - explainedBytes);
     for (const listener of this.listeners) listener();
+  }
+
+  private measureProcess(): void {
+    this.measuredBytes = this.measure();
+    this.chargedBytes = this.measuredBytes + this.measureSockets();
   }
 
   private limitOf(holder: Holder): number {

@@ -36,4 +36,8 @@ for (const [name, source] of Object.entries(SOURCES)) {
   });
 }
 
+test("the packed file works without install scripts", async () => {
+  await checkPrograms(join(await npmInstall(["--ignore-scripts", packedFile()]), "node_modules/.bin"));
+});
+
 test.run();

@@ -1,0 +1,65 @@
+/**
+ * Makes glibc's allocator return freed memory to the system. By default it keeps the memory of the process's worst
+ * moment, and the server could not tell that from memory in use (ADR 59).
+ */
+
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { ALLOCATOR_ARENAS, ALLOCATOR_MMAP_BYTES, ALLOCATOR_TRIM_BYTES } from "../policy.ts";
+
+/** The server's own copy of koffi. It has another name so that Kerberos keeps using the program's version. */
+const KOFFI = "sundial-koffi";
+const GLIBC_FILE = /\/libc(\.so\.6|-2\.\d+\.so)\b/;
+
+/** The parameters of mallopt(3), by the name that their environment variable and their tunable share. */
+const SETTINGS = [
+  { name: "trim_threshold", parameter: -1, value: ALLOCATOR_TRIM_BYTES },
+  { name: "mmap_threshold", parameter: -3, value: ALLOCATOR_MMAP_BYTES },
+  { name: "arena_max", parameter: -8, value: ALLOCATOR_ARENAS },
+] as const;
+
+export interface Glibc {
+  mallopt(parameter: number, value: number): number;
+  mallocTrim(keptBytes: number): number;
+}
+
+export interface Allocator {
+  /** Returns all free pages to the system. */
+  trim(): void;
+  /** False if the operator has chosen how much free memory to keep. It is then trimmed only if it would be short. */
+  readonly mayTrimRoutinely: boolean;
+}
+
+/**
+ * Applies each setting that the operator has not chosen. A preloaded allocator is not affected, because the calls go to
+ * glibc's own functions.
+ */
+export function tuneAllocator(glibc: Glibc, environment: NodeJS.ProcessEnv): Allocator {
+  const isChosen = (name: string): boolean =>
+    `MALLOC_${name.toUpperCase()}` in environment ||
+    `MALLOC_${name.toUpperCase()}_` in environment ||
+    (environment["GLIBC_TUNABLES"] ?? "").includes(`glibc.malloc.${name}=`);
+  for (const { name, parameter, value } of SETTINGS) if (!isChosen(name)) glibc.mallopt(parameter, value);
+  return { trim: () => void glibc.mallocTrim(0), mayTrimRoutinely: !isChosen("trim_threshold") };
+}
+
+/**
+ * Returns undefined if this process does not use glibc.
+ * @throws Error if koffi is not installed, or cannot be used here
+ */
+export function loadGlibc(): Glibc | undefined {
+  if (!usesGlibc()) return undefined;
+  const library = createRequire(import.meta.url)(KOFFI).load("libc.so.6");
+  return {
+    mallopt: library.func("int mallopt(int, int)"),
+    mallocTrim: library.func("int malloc_trim(size_t)"),
+  };
+}
+
+function usesGlibc(): boolean {
+  try {
+    return GLIBC_FILE.test(readFileSync("/proc/self/maps", "latin1"));
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,57 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { returnFreeMemory } from "../../../src/cli/kv-server/memory-return.ts";
+import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
+import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
+
+const MIB = 1 << 20;
+
+/** A process in 512 MiB, whose allocator keeps freed memory until it is trimmed. */
+function newProcess(mayTrimRoutinely = true) {
+  const state = { liveMib: 100, garbageMib: 0, keptMib: 0, nowMs: 0, trimMs: 0, trims: 0, collections: 0 };
+  const measure = () => (state.liveMib + state.garbageMib + state.keptMib) * MIB;
+  const account = new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
+  const collectAll = () => {
+    state.collections += 1;
+    state.keptMib += state.garbageMib;
+    state.garbageMib = 0;
+  };
+  const trim = () => {
+    state.trims += 1;
+    state.keptMib = 0;
+    state.nowMs += state.trimMs;
+  };
+  returnFreeMemory(account, { collectAll }, { trim, mayTrimRoutinely }, { nowMs: () => state.nowMs });
+  const checkFor = (durationMs: number) => {
+    for (const endMs = state.nowMs + durationMs; state.nowMs < endMs; state.nowMs += 10) account.check();
+  };
+  return { state, account, checkFor };
+}
+
+test("garbage and freed memory never make memory short", () => {
+  const { state, account } = newProcess(false);
+  Object.assign(state, { liveMib: 400, garbageMib: 30, keptMib: 50 });
+  account.check();
+  assert.equal([account.isShort, account.measuredBytes / MIB], [false, 400]);
+});
+
+test("while memory is ample, the allocator is trimmed each second, and no collection is forced", () => {
+  const { state, checkFor } = newProcess();
+  checkFor(10_000);
+  assert.equal([state.trims, state.collections], [10, 0]);
+});
+
+test("slow trims become rare", () => {
+  const { state, checkFor } = newProcess();
+  state.trimMs = 50;
+  checkFor(60_000);
+  assert.is(state.trims, 6);
+});
+
+test("an operator's own threshold ends the regular trims", () => {
+  const { state, checkFor } = newProcess(false);
+  checkFor(10_000);
+  assert.is(state.trims, 0);
+});
+
+test.run();
