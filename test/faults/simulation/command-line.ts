@@ -14,6 +14,7 @@ export const USAGE = `npm run simulate -- [options]
   --trace                say everything that happens
   --extreme              extreme clients in each seed
   --cold                 reads wait for the disk in each seed
+  --squeeze              a cluster reaches the end of its memory in each seed
   --faults A,B           no others than these; "none"
   --strikes N            so many faults at most
   --clients N            so many clients
@@ -40,7 +41,7 @@ const NUMBERS = [
   "operations",
   "check-determinism",
 ] as const;
-const SWITCHES = ["first", "shrink", "trace", "extreme", "cold"] as const;
+const SWITCHES = ["first", "shrink", "trace", "extreme", "cold", "squeeze"] as const;
 
 /** @throws Error that says what is wrong */
 export function parseCommandLine(args: readonly string[]): CommandLine {
@@ -72,6 +73,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     limits: {
       isExtreme: values["extreme"] === true || undefined,
       isCold: values["cold"] === true || undefined,
+      hasSqueeze: values["squeeze"] === true || undefined,
       clients: given("clients"),
       operations: given("operations"),
       strikes: given("strikes"),
@@ -83,11 +85,12 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 /** The command that does the same run again. */
 export function replayCommand(
   seed: number,
-  { isExtreme, isCold, clients, operations, strikes, faults }: Limits,
+  { isExtreme, isCold, hasSqueeze, clients, operations, strikes, faults }: Limits,
 ): string {
   const flags = [
     `--seed ${seed}`,
     isCold ? "--cold" : "",
+    hasSqueeze ? "--squeeze" : "",
     clients === undefined ? "" : `--clients ${clients}`,
     operations === undefined ? "" : `--operations ${operations}`,
     strikes === undefined || strikes === Number.POSITIVE_INFINITY ? "" : `--strikes ${strikes}`,

@@ -2,7 +2,7 @@ import { LOG_ENTRY_MAX } from "../../../src/kv/gen/log.ts";
 import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
-import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS } from "./faults/names.ts";
+import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS, MEMORY_FAULTS } from "./faults/names.ts";
 import type { ProgramMix } from "./program.ts";
 import { STORM_BUDGET, type Work } from "./work-budget.ts";
 
@@ -26,6 +26,8 @@ export interface Scenario {
   readonly stormMs: number;
   /** Whether the run ends with a burst of cold writes beside a lock holder, in a cluster of its own. */
   readonly hasColdBurst?: boolean;
+  /** Whether the run ends with a cluster of its own at the end of its memory. */
+  readonly hasSqueeze?: boolean;
   /** The work after which the faults end, even if `stormMs` has not passed. */
   readonly stormBudget: Work;
   readonly faults: readonly FaultName[];
@@ -59,6 +61,8 @@ export interface Limits {
   readonly isExtreme?: true | undefined;
   /** Whether reads wait for the disk. By default, they do in one seed in four. */
   readonly isCold?: true | undefined;
+  /** Whether a cluster is taken to the end of its memory. By default, that happens in one seed in 32. */
+  readonly hasSqueeze?: true | undefined;
   readonly clients?: number | undefined;
   readonly operations?: number | undefined;
   readonly strikes?: number | undefined;
@@ -72,7 +76,7 @@ const RESERVE_SEGMENTS = 4;
 const SMALL_ACCOUNT_BYTES = 16 << 20;
 
 const DISTURBANCES = FAULT_NAMES.filter(
-  (name) => name !== "longAbsence" && !MEMBER_FAULTS.some((other) => other === name),
+  (name) => name !== "longAbsence" && ![...MEMBER_FAULTS, ...MEMORY_FAULTS].some((other) => other === name),
 );
 
 /** Every seed has a weather of its own: what is rare in one run is common in the next, and most of it is absent in some. */
@@ -100,13 +104,14 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
     // In a long one there is a time without writes, in which the store comes to have all that is in the log.
     stormMs: dice.oneIn(6) ? dice.between(12_000, 16_000) : dice.between(2_000, 8_000),
     stormBudget: STORM_BUDGET,
-    faults: drawFaults(dice, seed),
+    faults: [...drawFaults(dice, seed), ...MEMORY_FAULTS.filter(() => new Dice(seed, "crowds").oneIn(8))],
     strikes: Number.POSITIVE_INFINITY,
     betweenMs: dice.between(500, 3_000),
     diskMs: dice.pick([0.1, 1, 8]),
     checkpointMs: dice.pick([0.1, 5, 100]),
     fillsDisks: false,
     hasColdBurst: new Dice(seed, "bursts").oneIn(limits.isCold ? 4 : 64),
+    hasSqueeze: new Dice(seed, "squeezes").oneIn(32),
   };
   const given = Object.fromEntries(Object.entries(limits).filter(([, limit]) => limit !== undefined));
   const isExtreme = limits.isExtreme ?? new Dice(seed, "extreme").oneIn(16);

@@ -20,6 +20,7 @@ import { Dice } from "./dice.ts";
 import type { DiskPace } from "./disk-pace.ts";
 import { ExtremeWorkload } from "./extremes/extreme-workload.ts";
 import { ModelWitness } from "./extremes/model-witness.ts";
+import { drawSqueeze, runSqueeze } from "./memory-squeeze.ts";
 import { Operator } from "./operator.ts";
 import { RareWatch } from "./rare-watch.ts";
 import { ReserveCheck } from "./reserve-check.ts";
@@ -123,6 +124,7 @@ export class Simulation {
     this.judgeServers();
     if (scenario.fillsDisks) await this.checkReserve();
     if (scenario.hasColdBurst) await runColdBurst(drawBurst(scenario.seed));
+    if (scenario.hasSqueeze) await runSqueeze(drawSqueeze(scenario.seed));
   }
 
   /** The reserve promises nothing while the log is kept for a member that is lost. */

@@ -3,6 +3,7 @@ import { Dice } from "./dice.ts";
 import { DISK_STRIKES } from "./faults/disks.ts";
 import { LEADER_STRIKES } from "./faults/leaders.ts";
 import { MEMBER_STRIKES } from "./faults/members.ts";
+import { MEMORY_STRIKES } from "./faults/memory.ts";
 import type { FaultName } from "./faults/names.ts";
 import { allowDuplicates, NETWORK_STRIKES } from "./faults/network.ts";
 import { PROCESS_STRIKES } from "./faults/processes.ts";
@@ -15,6 +16,7 @@ const STRIKES: Readonly<Record<FaultName, Strike>> = {
   ...PROCESS_STRIKES,
   ...LEADER_STRIKES,
   ...DISK_STRIKES,
+  ...MEMORY_STRIKES,
   ...MEMBER_STRIKES,
 };
 

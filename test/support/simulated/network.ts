@@ -308,6 +308,8 @@ export class SimulatedHost {
   readonly peers: Network = { link: (address, events) => this.watchedLink(address, events) };
   /** Told of what a handler threw. */
   onHandlerError: (error: unknown) => void = () => {};
+  /** Called with the size of each request that arrives, and of each response. */
+  onMessage: (bytes: number) => void = () => {};
   private readonly network: SimulatedNetwork;
   private readonly process: ProcessClock | undefined;
   private services: readonly RpcService[] = [];
@@ -418,6 +420,7 @@ export class SimulatedHost {
     );
     const row = service?.procedures.get(procedure.proc);
     if (row === undefined) throw refusal(AcceptStat.PROC_UNAVAIL, procedure.name);
+    this.onMessage(argBytes.length);
     const args = decodeXdr(row.procedure.args, argBytes);
     const context = callContext({ peer, xid: this.nextXid++, argBytes });
     try {
@@ -431,6 +434,7 @@ export class SimulatedHost {
           await error.ready;
         }
       }
+      this.onMessage(resultBytes.length);
       const seen: unknown = decodeXdr(row.procedure.result, resultBytes);
       if (this.alive) this.network.observer?.answered(this.address, peer, call, seen, resultBytes);
       return resultBytes;

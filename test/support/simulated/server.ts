@@ -19,7 +19,9 @@ import {
 import { Membership } from "../../../src/kv/native/members/membership.ts";
 import { Readmission, settleReadmission } from "../../../src/kv/native/members/readmission.ts";
 import { openImage } from "../../../src/kv/native/node/background/image-keeper.ts";
+import { leaseBytesOf } from "../../../src/kv/native/node/lease-capacity.ts";
 import { raftService } from "../../../src/kv/native/node/peers/append-call.ts";
+import { BACKLOG_COPIES } from "../../../src/kv/native/policy.ts";
 import { Member } from "../../../src/kv/native/process/member.ts";
 import type { MemberPolicy } from "../../../src/kv/native/process/member-options.ts";
 import { MEMBER_POLICY } from "../../../src/kv/native/process/member-options.ts";
@@ -29,7 +31,7 @@ import type { StateLimits } from "../../../src/kv/native/state/open-state-machin
 import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
 import type { RecordStore } from "../../../src/kv/native/store/format/record-store.ts";
-import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
+import type { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
 import { type MemoryPlan, memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
 import type { Clock, Disk, DiskSpace, Random } from "../../../src/kv/platform/ports.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
@@ -38,8 +40,10 @@ import type { WaitObserver } from "../../../src/kv/protocol/write-waits.ts";
 import type { RpcService } from "../../../src/oncrpc/procedure.ts";
 import type { Raft } from "../../../src/raft/index.ts";
 import { MemoryRecordStore } from "../memory-record-store.ts";
+import { seededRandom } from "../seeded-random.ts";
 import type { SimulatedClock } from "./clock.ts";
 import { SimulatedDisk } from "./disk.ts";
+import { SimulatedMemory } from "./memory.ts";
 import type { SimulatedHost, SimulatedNetwork } from "./network.ts";
 import { type ColdStoreOptions, SimulatedPageCache } from "./page-cache.ts";
 import { SimulatedProcess } from "./process.ts";
@@ -139,8 +143,12 @@ export class SimulatedServer {
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
   leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
-  /** Creates the account of each new process. */
-  newAccount = (): MemoryAccount => new MemoryAccount(this.memoryPlan, () => 0);
+  /** The plan with which each process starts. */
+  memoryPlan: MemoryPlan;
+  /** The memory of the latest process. */
+  simulatedMemory!: SimulatedMemory;
+  /** Creates the account of each new process. A test can replace it to script the measurement. */
+  newAccount = (): MemoryAccount => this.simulatedMemory.account;
   /** The account of the latest process. */
   memory!: MemoryAccount;
   /** The size of the volume that holds the log and the store's records. */
@@ -171,6 +179,8 @@ export class SimulatedServer {
     this.options = options;
     this.id = options.id;
     this.address = addressOf(options.id);
+    const plan = memoryPlan(2 ** 30, "native");
+    this.memoryPlan = { ...plan, commonBytes: options.stateMemoryBytes ?? plan.commonBytes };
     this.mountDisks();
   }
 
@@ -244,12 +254,6 @@ export class SimulatedServer {
       this.endProcess(process);
       throw error;
     }
-  }
-
-  /** The plan with which each process starts. */
-  get memoryPlan(): MemoryPlan {
-    const plan = memoryPlan(2 ** 30, "native");
-    return { ...plan, commonBytes: this.options.stateMemoryBytes ?? plan.commonBytes };
   }
 
   /** Lowers the limit for changes that no checkpoint has written. */
@@ -366,6 +370,7 @@ export class SimulatedServer {
     directory: Disk,
   ): Member {
     const { random, times, limits, logRetainBytes, reserveBytes } = this.options;
+    this.simulatedMemory = this.newMemory(clock, host, log, machine);
     const memory = this.newAccount();
     this.memory = memory;
     memory.start(clock);
@@ -398,6 +403,28 @@ export class SimulatedServer {
       hold: undefined,
       policy: this.policy,
     });
+  }
+
+  private newMemory(clock: Clock, host: SimulatedHost, log: Log, machine: StateMachine): SimulatedMemory {
+    const { store, leases, sessions } = machine;
+    const memory = new SimulatedMemory({
+      plan: this.memoryPlan,
+      clock,
+      random: seededRandom(this.id + this.starts),
+      stateBytes: () =>
+        store.indexBytes +
+        leaseBytesOf(leases) +
+        sessions.archivedBytes +
+        BACKLOG_COPIES * store.uncheckpointedBytes +
+        log["tail"].sizeBytes,
+      onExceeded: (bytes) => {
+        this.failure ??= new Error(
+          `it uses ${Math.ceil(bytes / 2 ** 20)} MiB, which exceeds its memory limit`,
+        );
+      },
+    });
+    host.onMessage = (bytes) => memory.handled(bytes);
+    return memory;
   }
 
   private get policy(): MemberPolicy {

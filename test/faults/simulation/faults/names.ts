@@ -64,6 +64,10 @@ export const DISK_FAULTS = [
 ] as const;
 export type DiskFault = (typeof DISK_FAULTS)[number];
 
+/** … with their memory … */
+export const MEMORY_FAULTS = ["memoryBurst"] as const;
+export type MemoryFault = (typeof MEMORY_FAULTS)[number];
+
 /** … and what operators do to the members of a cluster, whatever else goes on. */
 export const MEMBER_FAULTS = [
   "addedServer",
@@ -100,11 +104,12 @@ export const CHAIN_FAULTS: readonly FaultName[] = [
   "changedSource",
 ];
 
-export type FaultName = NetworkFault | ProcessFault | LeaderFault | DiskFault | MemberFault;
+export type FaultName = NetworkFault | ProcessFault | LeaderFault | DiskFault | MemoryFault | MemberFault;
 export const FAULT_NAMES: readonly FaultName[] = [
   ...NETWORK_FAULTS,
   ...PROCESS_FAULTS,
   ...LEADER_FAULTS,
   ...DISK_FAULTS,
+  ...MEMORY_FAULTS,
   ...MEMBER_FAULTS,
 ];

@@ -39,6 +39,7 @@ export async function hunt(
     ...(faults === undefined ? [] : ["--faults", faults]),
     ...(bug.isExtreme ? ["--extreme"] : []),
     ...(bug.isCold ? ["--cold"] : []),
+    ...(bug.isSqueezed ? ["--squeeze"] : []),
   ];
   const scaled = bug.isExtreme ? SCALED_DOWN : [];
   const failure = await firstFailure([...scaled, ...disabled, bug], 1, seeds, options);

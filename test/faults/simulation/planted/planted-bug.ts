@@ -10,4 +10,6 @@ export interface PlantedBug extends Mutation {
   readonly isExtreme?: true;
   /** Whether the bug shows only if reads wait for the disk. */
   readonly isCold?: true;
+  /** Whether the bug shows only at the end of a server's memory. */
+  readonly isSqueezed?: true;
 }

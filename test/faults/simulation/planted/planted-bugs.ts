@@ -7,6 +7,7 @@ import { EXTREME_BUGS } from "./extreme-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LOG_BUGS } from "./log-bugs.ts";
 import { MEMBER_BUGS } from "./member-bugs.ts";
+import { MEMORY_BUGS } from "./memory-bugs.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { REMOVAL_BUGS } from "./removal-bugs.ts";
 import { RESERVE_BUGS } from "./reserve-bugs.ts";
@@ -29,5 +30,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LOCK_BUGS,
   ...EXTREME_BUGS,
   ...RESERVE_BUGS,
+  ...MEMORY_BUGS,
   ...ASSERTION_BUGS,
 ];
