@@ -106,7 +106,7 @@ export const QUIET_HEAP_GROWTH_PERCENT = 30;
 export const BUSY_HEAP_GROWTH_PERCENT = 200;
 /** While memory is short, a full collection runs each time that the heap and the buffers have grown by this share of it. */
 export const GARBAGE_SHARE_MAX: number = 1 / 32;
-/** The same once the process has no margin left. */
+/** The same where the server would otherwise conclude that its memory is full. */
 export const LAST_GARBAGE_SHARE: number = 1 / 128;
 /** The least time between two releases of the heap's free pages. Each stops the server for about 200 ms. */
 export const PAGE_RELEASE_PAUSE_MS = 10_000;
@@ -116,6 +116,8 @@ export const ALLOCATOR_MMAP_BYTES: number = 128 << 10;
 export const ALLOCATOR_TRIM_BYTES: number = 1 << 20;
 /** The number of glibc's heaps. By default, each thread has a heap with free memory of its own. */
 export const ALLOCATOR_ARENAS = 2;
+/** The memory that Node.js and LMDB use outside V8's heap and buffers, apart from connections. */
+export const NATIVE_BYTES: number = 16 << 20;
 /** The least time between two attempts to return free memory to the system. */
 export const RETURN_PAUSE_MS = 1_000;
 /** The share of the time that trimming the allocator may take while memory is ample. */

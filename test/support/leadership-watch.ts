@@ -252,7 +252,7 @@ export class LeadershipWatch {
 }
 
 function lacksSpace({ log, node }: SimulatedServer): boolean {
-  return log.full || node["memory"].keys.isBlocked;
+  return log.full || node["memory"].isBlocked;
 }
 
 function isWell({ isLeaving, diskDelayMs, logDisk, volumeBytes, log }: SimulatedServer): boolean {

@@ -4,7 +4,7 @@
  */
 import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
-import { GARBAGE_SHARE_MAX, LAST_GARBAGE_SHARE, PAGE_RELEASE_PAUSE_MS } from "../policy.ts";
+import { GARBAGE_SHARE_MAX, PAGE_RELEASE_PAUSE_MS } from "../policy.ts";
 
 export interface OldHeap {
   /** Returns the memory of the old generation and of all buffers, including garbage. */
@@ -15,25 +15,6 @@ export interface OldHeap {
   pageBytes(): number;
   /** Collects all garbage, compacts the heap, and returns its free pages to the system. It takes several collections. */
   releasePages(): void;
-}
-
-/** Runs a full collection whenever the account is nearly used up, and the heap has grown enough since the last one. */
-export function limitGarbage(
-  account: Pick<MemoryAccount, "plan" | "freeBytes" | "marginBytes" | "onCheck">,
-  heap: OldHeap,
-): void {
-  /** The least memory since the last collection. */
-  let lowestBytes = heap.oldBytes();
-  account.onCheck(() => {
-    const share = account.marginBytes > 0 ? GARBAGE_SHARE_MAX : LAST_GARBAGE_SHARE;
-    const garbageBytes = share * account.plan.totalBytes;
-    const bytes = heap.oldBytes();
-    lowestBytes = Math.min(lowestBytes, bytes);
-    const grownBytes = bytes - lowestBytes;
-    if (grownBytes < garbageBytes || grownBytes < account.freeBytes) return;
-    heap.collectAll();
-    lowestBytes = heap.oldBytes();
-  });
 }
 
 /**

@@ -1,36 +1,63 @@
-/** Decides when a server returns free memory to the system, so that its measured memory follows its load. */
+/**
+ * Decides when a server collects its garbage and trims its allocator, so that its measured memory follows its load.
+ * V8 lets garbage grow with the heap, and knows nothing of the memory that the keys have taken.
+ */
 
 import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
-import { RETURN_PAUSE_MS, ROUTINE_TRIM_SHARE, SHORTAGE_RETURN_SHARE } from "../policy.ts";
+import {
+  GARBAGE_SHARE_MAX,
+  LAST_GARBAGE_SHARE,
+  RETURN_PAUSE_MS,
+  ROUTINE_TRIM_SHARE,
+  SHORTAGE_RETURN_SHARE,
+} from "../policy.ts";
 import type { Allocator } from "./allocator.ts";
 import type { OldHeap } from "./garbage-limit.ts";
 
-/**
- * Trims the allocator regularly. Before the account concludes that memory is short, it also collects the garbage,
- * because the buffers of a burst that has ended cause no collection by themselves.
- */
+/** Makes the account return what the process does not use, before each check's figures take effect. */
 export function returnFreeMemory(
-  account: Pick<MemoryAccount, "onCheck" | "beforeShortage">,
-  heap: Pick<OldHeap, "collectAll">,
+  account: MemoryAccount,
+  heap: Pick<OldHeap, "oldBytes" | "collectAll">,
   allocator: Allocator | undefined,
   clock: Pick<Clock, "nowMs">,
 ): void {
-  if (allocator?.mayTrimRoutinely) account.onCheck(rationed(allocator.trim, ROUTINE_TRIM_SHARE, clock));
+  /** The least memory since the last collection. */
+  let lowestBytes = heap.oldBytes();
   const returnAll = (): void => {
     heap.collectAll();
-    allocator?.trim();
+    lowestBytes = heap.oldBytes();
+    if (account.isShort) allocator?.trim();
   };
-  account.beforeShortage = rationed(returnAll, SHORTAGE_RETURN_SHARE, clock);
+  // What a burst has left behind does not grow, and causes no collection by itself.
+  const returnInShortage = rationed(returnAll, SHORTAGE_RETURN_SHARE, clock);
+  const trimRoutinely = rationed(() => allocator?.trim(), ROUTINE_TRIM_SHARE, clock);
+  account.returnMemory = () => {
+    const bytes = heap.oldBytes();
+    lowestBytes = Math.min(lowestBytes, bytes);
+    if (bytes - lowestBytes >= garbageLimitBytes(account)) {
+      returnAll();
+      return true;
+    }
+    if (account.isShort) return returnInShortage();
+    return allocator?.mayTrimRoutinely === true && trimRoutinely();
+  };
 }
 
-/** Returns a function that does the work unless that would exceed its share of the time. */
-function rationed(work: () => void, timeShare: number, clock: Pick<Clock, "nowMs">): () => void {
+/** Garbage may use the memory that no share needs, but must not be the reason why puts are refused. */
+function garbageLimitBytes({ plan, usedBytes, freeBytes }: MemoryAccount): number {
+  if (usedBytes >= plan.fullBytes) return LAST_GARBAGE_SHARE * plan.totalBytes;
+  return Math.max(GARBAGE_SHARE_MAX * plan.totalBytes, freeBytes);
+}
+
+/** Returns a function that does the work unless that would exceed its share of the time, and returns whether it did. */
+function rationed(work: () => void, timeShare: number, clock: Pick<Clock, "nowMs">): () => boolean {
   let nextMs = Number.NEGATIVE_INFINITY;
   return () => {
     const beganMs = clock.nowMs();
-    if (beganMs < nextMs) return;
+    if (beganMs < nextMs) return false;
     work();
     nextMs = beganMs + Math.max(RETURN_PAUSE_MS, (clock.nowMs() - beganMs) / timeShare);
+    return true;
   };
 }

@@ -16,15 +16,17 @@ import { stopOnViolation } from "../../kv/platform/invariant.ts";
 import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { sayLine } from "../operator-output.ts";
+import { NATIVE_BYTES } from "../policy.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
 import { onStop } from "../signals.ts";
 import type { Allocator } from "./allocator.ts";
 import { loadGlibc, tuneAllocator } from "./allocator.ts";
 import { Audit } from "./audit.ts";
+import type { ProcessHeap } from "./buffer-collection.ts";
 import { collectBuffersEarly, processHeap } from "./buffer-collection.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
 import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
-import { limitGarbage, releaseFreePages } from "./garbage-limit.ts";
+import { releaseFreePages } from "./garbage-limit.ts";
 import { limitHeapGrowth } from "./heap-growth.ts";
 import { type HttpSettings, newApi, openSite, whereText } from "./http-option.ts";
 import { returnFreeMemory } from "./memory-return.ts";
@@ -123,19 +125,20 @@ function logToStandardError(): void {
 /** Adapts the allocator and V8's garbage collection to a server. See `limitHeapGrowth` for when to call it. */
 async function tuneMemory(memory: MemoryAccount, onEvent: OnEvent): ReturnType<typeof limitHeapGrowth> {
   const heap = await processHeap();
-  returnFreeMemory(memory, heap, openAllocator(onEvent), realClock);
+  returnFreeMemory(memory, heap, openAllocator(memory, heap, onEvent), realClock);
   collectBuffersEarly(heap);
-  limitGarbage(memory, heap);
   releaseFreePages(memory, heap, realClock);
   return limitHeapGrowth();
 }
 
-function openAllocator(onEvent: OnEvent): Allocator | undefined {
+/** Returns undefined where the allocator is not glibc's, or cannot be called. */
+function openAllocator(memory: MemoryAccount, heap: ProcessHeap, onEvent: OnEvent): Allocator | undefined {
   try {
     const glibc = loadGlibc();
     return glibc && tuneAllocator(glibc, process.env);
   } catch (error) {
     onEvent({ kind: "allocatorKeepsMemory", problem: (error as Error).message.split("\n")[0]! });
+    memory.measureRuntime = () => NATIVE_BYTES + heap.pageBytes() + heap.bufferBytes();
     return undefined;
   }
 }

@@ -208,10 +208,7 @@ assertPolicy(
 
 // The measured memory
 
-/**
- * The least change in the size of the state that matters. The leader then asks the voters for their memory again, and a
- * server at its measured limit takes new state when it has this much less than it once had.
- */
+/** The least change in the size of the state that matters. The leader then asks the voters for their memory again. */
 export const STATE_STEP_BYTES: number = 2 << 20;
 /** No history is discarded for the measured limit until memory has been short for this long. Clients may leave first. */
 export const MEMORY_BURST_MS = 30_000;

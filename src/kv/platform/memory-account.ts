@@ -1,4 +1,3 @@
-import { GrowthAllowance } from "./growth-allowance.ts";
 import { violated } from "./invariant.ts";
 import { type MemoryPlan, Rank, SHARES, type ShareName } from "./memory-plan.ts";
 import type { Clock } from "./ports.ts";
@@ -30,8 +29,7 @@ interface Holder {
   guaranteedBytes: number;
   readonly usedBytes: () => number;
   readonly unallocatedBytes: (() => number) | undefined;
-  /** Limits the share's growth while the memory is short. */
-  allowance: GrowthAllowance | undefined;
+  readonly stopsAt: "short" | "exhausted" | "never";
 }
 
 /**
@@ -45,18 +43,23 @@ export class MemoryAccount {
   measuredBytes = 0;
   /** The memory that counts towards the limit and cannot be dropped: `measuredBytes`, and any socket buffers. */
   chargedBytes = 0;
+  /** The memory that is in use, or may be allocated at any time, as of the last check. It decides what fits. */
+  usedBytes = 0;
   /** The number of requests that were refused because the memory was short. */
   refusals = 0;
-  /** Called before a check concludes that memory is short, so that the process can return what it does not use. */
-  beforeShortage: () => void = () => {};
+  /** Called in each check, before its figures take effect. Returns whether it has returned memory to the system. */
+  returnMemory: () => boolean = () => false;
+  /**
+   * Set if the allocator keeps freed memory, which the measurement would count as used. It returns the memory that the
+   * runtime knows to be in use.
+   */
+  measureRuntime: (() => number) | undefined;
   private readonly measure: () => number;
   private readonly measureSockets: () => number;
   private readonly holders = new Map<ShareName, Holder>();
   private readonly listeners: (() => void)[] = [];
   /** The measured memory that no estimate explains: garbage, fragmentation, socket buffers, and errors of the estimates. */
   private missedBytes = 0;
-  /** The memory that is budgeted and may be allocated at any time, as of the last check. */
-  private unallocatedBytes = 0;
   private cancelCheck: (() => void) | undefined;
 
   /**
@@ -70,19 +73,18 @@ export class MemoryAccount {
     this.measureSockets = measureSockets;
   }
 
-  /** How much the measured memory may grow until it is short. */
+  /** How much more memory may be used until it is short. */
   get headroomBytes(): number {
-    return this.plan.shortBytes - this.chargedBytes - this.unallocatedBytes;
+    return this.plan.shortBytes - this.usedBytes;
   }
 
-  /** Whether the measured memory is so near the limit that a share may grow only into memory that the process has already. */
+  /** Whether the memory is so near the limit that no share grows beyond its guarantee. */
   get isShort(): boolean {
     return this.headroomBytes <= 0;
   }
 
-  /** How much the measured memory may grow until all growth stops. No share grows without this margin. */
-  get marginBytes(): number {
-    return this.plan.stopBytes - this.chargedBytes;
+  get isExhausted(): boolean {
+    return this.usedBytes >= this.plan.exhaustedBytes;
   }
 
   /** The common memory that no share uses. It is negative if the account is overdrawn. */
@@ -97,14 +99,8 @@ export class MemoryAccount {
    */
   open(name: ShareName, usedBytes: () => number, unallocatedBytes?: () => number): MemoryShare {
     const guaranteedBytes = this.plan.guaranteedBytes[name];
-    const { rank } = SHARES[name];
-    const holder: Holder = {
-      rank,
-      guaranteedBytes,
-      usedBytes,
-      unallocatedBytes,
-      allowance: undefined,
-    };
+    const { rank, stopsAt = "short" } = SHARES[name];
+    const holder: Holder = { rank, guaranteedBytes, usedBytes, unallocatedBytes, stopsAt };
     this.holders.set(name, holder);
     const limitBytes = (): number => this.limitOf(holder);
     return {
@@ -115,18 +111,6 @@ export class MemoryAccount {
         return limitBytes();
       },
     };
-  }
-
-  /** Whether the memory is short, and a share has used up its `GrowthAllowance`. */
-  hasOutgrown(name: ShareName): boolean {
-    const holder = this.holders.get(name);
-    return holder?.allowance !== undefined && holder.usedBytes() >= holder.allowance.limitBytes;
-  }
-
-  /** Returns the memory that the plan and the estimates leave for an open share, whatever its `GrowthAllowance` is. */
-  budgetOf(name: ShareName): number {
-    const holder = this.holders.get(name)!;
-    return holder.guaranteedBytes + Math.max(0, this.roomAt(holder.rank, holder));
   }
 
   /** Applies the plan for another limit. */
@@ -145,7 +129,8 @@ export class MemoryAccount {
   /** Checks the memory until `stop` is called: rarely while there is much room, and often near the limit. */
   start(clock: Pick<Clock, "after">): void {
     this.check();
-    const delayMs = Math.min(Math.max(this.headroomBytes / GROWTH_BYTES_PER_MS, CHECK_MIN_MS), CHECK_MAX_MS);
+    const roomBytes = this.plan.shortBytes - Math.max(this.usedBytes, this.chargedBytes);
+    const delayMs = Math.min(Math.max(roomBytes / GROWTH_BYTES_PER_MS, CHECK_MIN_MS), CHECK_MAX_MS);
     this.cancelCheck = clock.after(Math.floor(delayMs), () => this.start(clock));
   }
 
@@ -155,42 +140,37 @@ export class MemoryAccount {
 
   /** Measures the process, and updates the limits. */
   check(): void {
-    this.unallocatedBytes = 0;
-    let clientBytes = 0;
-    for (const holder of this.holders.values()) {
-      this.unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
-      if (holder.rank === Rank.LASTING) clientBytes += holder.usedBytes();
-    }
     this.measureProcess();
-    if (this.isShort) {
-      this.beforeShortage();
-      this.measureProcess();
-    }
-    const { isShort, measuredBytes } = this;
+    if (this.returnMemory()) this.measureProcess();
+    for (const listener of this.listeners) listener();
+  }
+
+  private measureProcess(): void {
     let explainedBytes = this.plan.runtimeBytes;
+    let unallocatedBytes = 0;
+    let clientBytes = 0;
     for (const holder of this.holders.values()) {
       const usedBytes = holder.usedBytes();
       // Estimates can be fractions, whose sum need not return to exactly 0.
       if (!(usedBytes > -1))
         violated("a share frees no more memory than it has taken", { rank: holder.rank, usedBytes });
       explainedBytes += usedBytes;
-      if (isShort) holder.allowance ??= new GrowthAllowance(usedBytes, measuredBytes);
-      else holder.allowance = undefined;
-      holder.allowance?.update({ usedBytes, measuredBytes, clientBytes }, this.marginBytes > 0);
+      unallocatedBytes += holder.unallocatedBytes?.() ?? 0;
+      if (holder.rank === Rank.LASTING) clientBytes += usedBytes;
     }
-    this.missedBytes = Math.max(0, this.chargedBytes + this.unallocatedBytes - explainedBytes);
-    for (const listener of this.listeners) listener();
-  }
-
-  private measureProcess(): void {
     this.measuredBytes = this.measure();
     this.chargedBytes = this.measuredBytes + this.measureSockets();
+    this.missedBytes = Math.max(0, this.chargedBytes + unallocatedBytes - explainedBytes);
+    // The runtime does not know the memory of connections.
+    const keptBytes = this.measureRuntime ? this.measuredBytes - this.measureRuntime() - clientBytes : 0;
+    this.usedBytes = this.chargedBytes + unallocatedBytes - Math.max(0, keptBytes);
   }
 
   private limitOf(holder: Holder): number {
-    const { rank, guaranteedBytes, allowance } = holder;
-    const allowedBytes = allowance?.limitBytes ?? Number.POSITIVE_INFINITY;
-    return Math.max(guaranteedBytes, Math.min(guaranteedBytes + this.roomAt(rank, holder), allowedBytes));
+    const { rank, guaranteedBytes, stopsAt } = holder;
+    const plannedBytes = guaranteedBytes + this.roomAt(rank, holder);
+    const isStopped = stopsAt === "short" ? this.isShort : stopsAt === "exhausted" && this.isExhausted;
+    return Math.max(guaranteedBytes, isStopped ? Math.min(plannedBytes, holder.usedBytes()) : plannedBytes);
   }
 
   /**

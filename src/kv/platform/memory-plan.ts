@@ -18,6 +18,8 @@ const PAGE_CACHE_BYTES = 32 * MIB;
 const OVERSHOOT_BYTES = 24 * MIB;
 /** The further growth that is no less in a small server: a last step of the state, and the copies of the largest writes. */
 const FIXED_OVERSHOOT_BYTES = 16 * MIB;
+/** Clients are held back this much earlier than the state, so that their load alone rarely stops puts. */
+const SHORT_TO_FULL_BYTES = 8 * MIB;
 const SESSION_RESERVE_BYTES = 32 * MIB;
 
 export type Engine = "native" | "gateway";
@@ -56,16 +58,19 @@ interface ShareRow {
   readonly guaranteedMib: number;
   /** The guarantee does not shrink in a small server, because one request may need all of it. */
   readonly isFixed?: true;
+  /** The use of the process from which the share does not grow. The state has a rule of its own. Default: short. */
+  readonly stopsAt?: "exhausted" | "never";
   /** The engine that has this share. Default: both. */
   readonly engine?: Engine;
 }
 
 export const SHARES: Readonly<Record<ShareName, ShareRow>> = {
-  state: { rank: Rank.STATE, guaranteedMib: 0, engine: "native" },
+  state: { rank: Rank.STATE, guaranteedMib: 0, stopsAt: "never", engine: "native" },
   recordCache: { rank: Rank.STATE, guaranteedMib: 16, engine: "native" },
   connections: { rank: Rank.LASTING, guaranteedMib: 10 },
   httpConnections: { rank: Rank.LASTING, guaranteedMib: 4 },
-  polls: { rank: Rank.LASTING, guaranteedMib: 2 },
+  // Each long poll ends and begins again, so a share that could not grow would shrink to its guarantee.
+  polls: { rank: Rank.LASTING, guaranteedMib: 2, stopsAt: "exhausted" },
   backlog: { rank: Rank.BACKLOG, guaranteedMib: 16, engine: "native" },
   uploads: { rank: Rank.PASSING, guaranteedMib: 5, isFixed: true },
   requests: { rank: Rank.PASSING, guaranteedMib: 8 },
@@ -85,12 +90,12 @@ export interface MemoryPlan {
   readonly runtimeBytes: number;
   readonly replicationBytes: number;
   readonly pageCacheBytes: number;
-  /** What the measured memory can still grow by when it is short. */
-  readonly overshootBytes: number;
-  /** From this measurement on, memory is short: nothing beyond the guarantees may make it rise further. */
+  /** From this use on, memory is short: no share grows beyond its guarantee. */
   readonly shortBytes: number;
-  /** From this measurement on, no share grows, not even into memory that the process has freed. */
-  readonly stopBytes: number;
+  /** From this use on, the process has no room for more keys or leases. */
+  readonly fullBytes: number;
+  /** From this use on, the reserve for sessions and long polls is used up too. */
+  readonly exhaustedBytes: number;
   /** Sessions may exceed the limit on the state by this much, so that new clients can delete from a full store. */
   readonly sessionReserveBytes: number;
   /** The memory that each share can use whatever the others hold. */
@@ -105,7 +110,9 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
   const runtimeBytes = NODE_BYTES + scaled(GARBAGE_BYTES);
   const replicationBytes = engine === "native" ? scaled(REPLICATION_BYTES) : 0;
   const pageCacheBytes = scaled(PAGE_CACHE_BYTES);
-  const overshootBytes = scaled(OVERSHOOT_BYTES) + FIXED_OVERSHOOT_BYTES;
+  const shortBytes = totalBytes - pageCacheBytes - scaled(OVERSHOOT_BYTES) - FIXED_OVERSHOOT_BYTES;
+  const fullBytes = shortBytes + scaled(SHORT_TO_FULL_BYTES);
+  const sessionReserveBytes = scaled(SESSION_RESERVE_BYTES);
   let commonBytes = totalBytes - runtimeBytes - replicationBytes - pageCacheBytes;
   const guaranteedBytes = {} as Record<ShareName, number>;
   for (const name of SHARE_NAMES) {
@@ -119,11 +126,10 @@ export function memoryPlan(totalBytes: number, engine: Engine): MemoryPlan {
     runtimeBytes,
     replicationBytes,
     pageCacheBytes,
-    overshootBytes,
-    shortBytes: totalBytes - pageCacheBytes - overshootBytes,
-    // This distance is not scaled. Growth displaces garbage from the freed memory, and a small server has as much of that.
-    stopBytes: totalBytes - PAGE_CACHE_BYTES,
-    sessionReserveBytes: scaled(SESSION_RESERVE_BYTES),
+    shortBytes,
+    fullBytes,
+    exhaustedBytes: fullBytes + sessionReserveBytes / 2,
+    sessionReserveBytes,
     guaranteedBytes,
     commonBytes: Math.max(0, commonBytes),
   };

@@ -1,39 +1,12 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { limitGarbage, releaseFreePages } from "../../../src/cli/kv-server/garbage-limit.ts";
+import { releaseFreePages } from "../../../src/cli/kv-server/garbage-limit.ts";
 import { MemoryAccount } from "../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
 
 const MIB = 1 << 20;
 
 const IDLE_HEAP = { oldBytes: () => 0, collectAll() {}, pageBytes: () => 0, releasePages() {} };
-
-/** Returns the most garbage that a server with this much state keeps, if it makes 1 MiB before each of 200 checks. */
-function mostGarbageMib(stateMib: number): number {
-  let garbageMib = 0;
-  let mostMib = 0;
-  const plan = memoryPlan(512 * MIB, "native");
-  const oldBytes = () => (stateMib + garbageMib) * MIB;
-  const account = new MemoryAccount(plan, () => plan.runtimeBytes + oldBytes());
-  account.open("state", () => stateMib * MIB);
-  limitGarbage(account, {
-    ...IDLE_HEAP,
-    oldBytes,
-    collectAll() {
-      garbageMib = 0;
-    },
-  });
-  for (let check = 0; check < 200; check++) {
-    garbageMib += 1;
-    mostMib = Math.max(mostMib, garbageMib);
-    account.check();
-  }
-  return mostMib;
-}
-
-test("garbage may take half of the free memory, 16 MiB if none is free, and 4 MiB without a margin", () => {
-  assert.equal([0, 256, 322, 424].map(mostGarbageMib), [161, 33, 16, 4]);
-});
 
 test("free pages are released only near the limit, after the heap has been larger, and not too often", () => {
   const plan = memoryPlan(512 * MIB, "native");

@@ -21,7 +21,13 @@ function newProcess(mayTrimRoutinely = true) {
     state.keptMib = 0;
     state.nowMs += state.trimMs;
   };
-  returnFreeMemory(account, { collectAll }, { trim, mayTrimRoutinely }, { nowMs: () => state.nowMs });
+  const oldBytes = () => (state.liveMib + state.garbageMib) * MIB;
+  returnFreeMemory(
+    account,
+    { oldBytes, collectAll },
+    { trim, mayTrimRoutinely },
+    { nowMs: () => state.nowMs },
+  );
   const checkFor = (durationMs: number) => {
     for (const endMs = state.nowMs + durationMs; state.nowMs < endMs; state.nowMs += 10) account.check();
   };
@@ -33,6 +39,36 @@ test("garbage and freed memory never make memory short", () => {
   Object.assign(state, { liveMib: 400, garbageMib: 30, keptMib: 50 });
   account.check();
   assert.equal([account.isShort, account.measuredBytes / MIB], [false, 400]);
+});
+
+/** Returns the most garbage that a server with this much state keeps, if it makes 1 MiB before each of 200 checks. */
+function mostGarbageMib(stateMib: number): number {
+  const { state, account } = newProcess();
+  state.liveMib = stateMib + account.plan.runtimeBytes / MIB;
+  account.open("state", () => stateMib * MIB);
+  account.check();
+  let mostMib = 0;
+  for (let check = 0; check < 200; check++) {
+    state.garbageMib += 1;
+    state.keptMib = 0;
+    mostMib = Math.max(mostMib, state.garbageMib);
+    account.check();
+    assert.ok(stateMib > 388 || account.usedBytes < account.plan.fullBytes, "garbage has filled the memory");
+  }
+  return mostMib;
+}
+
+test("garbage may take half of the free memory, 16 MiB if none is free, and 4 MiB of the last memory", () => {
+  assert.equal([0, 256, 322, 388, 424].map(mostGarbageMib), [161, 33, 16, 4, 4]);
+});
+
+test("memory that a burst has left is returned within a second, although the heap does not grow", () => {
+  const { state, account, checkFor } = newProcess();
+  state.liveMib = 460;
+  checkFor(500);
+  Object.assign(state, { liveMib: 400, garbageMib: 60 });
+  checkFor(1_000);
+  assert.not.ok(account.isShort);
 });
 
 test("while memory is ample, the allocator is trimmed each second, and no collection is forced", () => {

@@ -55,54 +55,45 @@ test("memory that the estimates miss holds back uploads, but neither connections
   assert.is(uploads.limitBytes, uploadsBytes);
 });
 
-test("while the memory is exhausted, a share may refill what it frees, and grow by one step", () => {
+test("while memory is short, a share keeps what it has, and does not grow", () => {
   const bench = new Bench();
   const { used, account, connections } = bench;
   used.connections = 100 * MIB;
-  bench.extraBytes = 300 * MIB;
+  bench.extraBytes = 290 * MIB;
   account.check();
   assert.ok(account.isShort);
-  // The allocator keeps the freed memory.
-  used.connections = 0;
-  bench.extraBytes += 100 * MIB;
-  account.check();
-  assert.is(connections.limitBytes, 105 * MIB);
-  bench.extraBytes = 0;
+  assert.is(connections.limitBytes, 100 * MIB);
+  bench.extraBytes = 280 * MIB;
   account.check();
   assert.ok(connections.limitBytes > 300 * MIB);
 });
 
-/** Returns by how many MiB the state grows in exhausted memory, of which this much is free for reuse. */
-function growthIn(reusableMib: number): number {
+test("long polls can begin again until the reserve is used up", () => {
   const bench = new Bench();
-  bench.extraBytes = PLAN.shortBytes - PLAN.runtimeBytes;
-  let grownMib = 0;
-  for (bench.account.check(); !bench.account.hasOutgrown("state"); bench.account.check()) {
-    grownMib += 1;
-    bench.used.state += MIB;
-    if (grownMib <= reusableMib) bench.extraBytes -= MIB;
-  }
-  return grownMib;
-}
-
-test("after a burst, the state grows into the memory that the allocator has kept, and stops when the process grows", () => {
-  assert.equal([0, 60].map(growthIn), [5, 65]);
+  const polls = bench.account.open("polls", () => 10 * MIB);
+  const mayGrow = [PLAN.fullBytes, PLAN.exhaustedBytes].map((bytes) => {
+    bench.extraBytes = bytes - PLAN.runtimeBytes;
+    bench.account.check();
+    return polls.limitBytes > 10 * MIB;
+  });
+  assert.equal(mayGrow, [true, false]);
 });
 
-/** Returns by how many MiB, up to 60, the state grows into freed memory after a burst has left this much of the limit. */
-function growthAfterBurst(totalMib: number, leftMib: number): number {
-  const account = new MemoryAccount(memoryPlan(totalMib * MIB, "native"), () => (totalMib - leftMib) * MIB);
-  let grownMib = 0;
-  account.open("state", () => grownMib * MIB);
-  for (account.check(); grownMib < 60 && !account.hasOutgrown("state"); account.check()) grownMib += 1;
-  return grownMib;
-}
-
-test("in the last 32 MiB of a server of any size, the state does not even finish its step", () => {
-  for (const totalMib of [256, 512, 2048]) {
-    const growth = [33, 32, 21].map((leftMib) => growthAfterBurst(totalMib, leftMib));
-    assert.equal(growth, [60, 1, 1], `in ${totalMib} MiB`);
-  }
+test("if the allocator keeps freed memory, the runtime's own figure and the connections decide what is in use", () => {
+  const bench = new Bench();
+  const { used, account } = bench;
+  used.connections = 50 * MIB;
+  bench.extraBytes = 380 * MIB;
+  const states = [100, 390, 500].map((runtimeMib) => {
+    account.measureRuntime = () => runtimeMib * MIB;
+    account.check();
+    return [account.isShort, account.usedBytes / MIB, account.chargedBytes / MIB];
+  });
+  assert.equal(states, [
+    [false, 150, 486],
+    [true, 440, 486],
+    [true, 486, 486],
+  ]);
 });
 
 test("memory that is allocated on demand counts as if it had been measured", () => {
@@ -135,13 +126,13 @@ test("the memory is measured more often the nearer it is to the limit", () => {
 });
 
 test("open shares follow a limit that changes", () => {
-  const { account, used, connections } = new Bench();
+  const { account, used, state, connections } = new Bench();
   used.state = 200 * MIB;
   for (const totalMib of [256, 1024]) {
     const plan = memoryPlan(totalMib * MIB, "native");
     account.replan(plan);
     assert.is(account.isShort, totalMib === 256);
-    assert.is(account.budgetOf("state"), plan.commonBytes);
+    assert.is(state.limitBytes, plan.commonBytes);
     assert.is(
       connections.limitBytes,
       plan.guaranteedBytes.connections + Math.max(0, plan.commonBytes - used.state),
@@ -159,17 +150,6 @@ test("socket buffers that count towards the limit hold back work, but are not th
   account.check();
   assert.equal([account.isShort, account.measuredBytes], [true, 100 * MIB]);
   assert.is(responses.limitBytes, responses.guaranteedBytes);
-});
-
-test("a state that was stopped during a burst grows again when the clients have left, though the process has not shrunk", () => {
-  const bench = new Bench();
-  const { used, account } = bench;
-  used.connections = PLAN.shortBytes - PLAN.runtimeBytes;
-  for (account.check(); !account.hasOutgrown("state"); account.check()) used.state += MIB;
-  bench.extraBytes = used.connections;
-  used.connections = 0;
-  account.check();
-  assert.not.ok(account.hasOutgrown("state"));
 });
 
 test("an account whose sums are wrong fails an assertion", () => {

@@ -1,4 +1,3 @@
-import { limitGarbage } from "../../../src/cli/kv-server/garbage-limit.ts";
 import { returnFreeMemory } from "../../../src/cli/kv-server/memory-return.ts";
 import { MemoryAccount, type MemoryShare } from "../../../src/kv/platform/memory-account.ts";
 import type { MemoryPlan } from "../../../src/kv/platform/memory-plan.ts";
@@ -53,14 +52,11 @@ export class SimulatedMemory {
       collectAll: () => {
         this.garbageBytes = 0;
       },
-      pageBytes: () => 0,
-      releasePages() {},
     };
     const trim = () => {
       this.residentBytes = heap.oldBytes();
     };
     returnFreeMemory(account, heap, { trim, mayTrimRoutinely: true }, clock);
-    limitGarbage(account, heap);
   }
 
   /** Adds memory that no estimate explains, until only `roomBytes` are left before memory is short. */

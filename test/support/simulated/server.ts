@@ -413,6 +413,7 @@ export class SimulatedServer {
       random: seededRandom(this.id + this.starts),
       stateBytes: () =>
         store.indexBytes +
+        store.indexGapBytes +
         leaseBytesOf(leases) +
         sessions.archivedBytes +
         BACKLOG_COPIES * store.uncheckpointedBytes +

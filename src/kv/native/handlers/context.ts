@@ -15,7 +15,7 @@ import type { ServerHealth } from "../node/health/server-health.ts";
 import type { LeaseCapacity } from "../node/lease-capacity.ts";
 import type { FailureDetector } from "../node/peers/failure-detector.ts";
 import type { Peers } from "../node/peers/peers.ts";
-import type { CapacityLimit, Quota } from "../node/quota.ts";
+import type { Quota } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { ReplicaCounter } from "../node/replica-counter.ts";
 import type { DiskReserve } from "../node/space/disk-reserve.ts";
@@ -48,11 +48,13 @@ export interface HandlerContext {
   readonly stamper: Pick<Stamper, "nowMs">;
   readonly levels: Pick<FeatureLevels, "reached" | "obstacleTo" | "holdAgainst" | "isWaiting">;
 
-  readonly keyMemory: CapacityLimit;
-  readonly growth: Pick<GrowthGate, "findFullVoter" | "refuse" | "hasRoomForSessions" | "refuseSession">;
+  readonly growth: Pick<
+    GrowthGate,
+    "state" | "hasRoomForSessions" | "findFullVoter" | "refuseHere" | "refuseForVoter" | "refuseSession"
+  >;
   readonly quota: Quota;
   readonly leaseCapacity: LeaseCapacity;
-  readonly reserve: Pick<DiskReserve, "isReached" | "obstacleTo" | "admitted">;
+  readonly reserve: Pick<DiskReserve, "isReached" | "message" | "admitted">;
 
   readonly peers: Pick<Peers, "forward" | "isReachable" | "roundTrips">;
   readonly detector: Pick<FailureDetector, "suspects">;

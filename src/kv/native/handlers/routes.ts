@@ -2,16 +2,11 @@ import { EncodedResult } from "../../../oncrpc/late-result.ts";
 import { KvConsistency, KvStatus } from "../../gen/kv.ts";
 import { hasSession, type Problem } from "../../protocol/arguments.ts";
 import { type AnyHandler, handlersFrom, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
-import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { type ArgsOf, isWrite, type KvName, PROCEDURES, type WriteName } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { withCause } from "../../protocol/write-waits.ts";
-import type { GrowthRefusal } from "../node/growth-gate.ts";
-import type { LeaseRefusal } from "../node/lease-capacity.ts";
 import type { WriteCall } from "../node/pending-write.ts";
-import type { SpaceEffect } from "../node/quota.ts";
 import type { WriteAnswer } from "../node/write-queue.ts";
-import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { writeOf } from "../state/writes.ts";
@@ -21,6 +16,8 @@ import { userOf } from "./caller.ts";
 import type { HandlerContext } from "./context.ts";
 import { readerOf } from "./late-reads.ts";
 import { joinAnyLimit } from "./mixed-limits.ts";
+import type { WriteKind } from "./write-limits.ts";
+import { isApplied, joinsLockQueue, refusalAtLimit } from "./write-limits.ts";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
@@ -64,9 +61,10 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: HandlerContext): An
       reader: readerOf(context),
     });
     const isLock = joinsLockQueue(name);
+    const kindWithoutData = name === "leaseGrant" ? "lease" : frees ? "cleanup" : "removal";
     const submit = (args: ArgsOf<WriteName>, context: KvContext, rightsVersion: number): unknown => {
       const { argBytes } = context;
-      const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
+      const obstacle = obstacleTo(parts, adds?.(args) ? "data" : kindWithoutData, name, args);
       if (obstacle !== undefined) return answered(obstacle);
       if (parts.raft.role === "leader") parts.reserve.admitted(argBytes.length);
       const exactlyOnce = again !== "inSession" || ("session" in args && hasSession(args));
@@ -109,81 +107,18 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: HandlerContext): An
   };
 }
 
-/**
- * On the leader, returns a refusal if a write exceeds a limit or the quota, needs the disks' reserve, or would put
- * a foreign key into a lock's queue. A retry of an applied write is not refused, because it only fetches the earlier
- * result.
- */
+/** On the leader, returns a refusal if a write would put a foreign key into a lock's queue, or exceeds a limit. */
 function obstacleTo(
-  name: WriteName,
-  args: ArgsOf<WriteName>,
-  need: SpaceEffect,
   parts: HandlerContext,
+  kind: WriteKind,
+  name: WriteName,
+  args: ArgsOf<WriteName>,
 ): Extract<WriteAnswer, { message: string }> | undefined {
-  const { raft, machine, keyMemory, quota, reserve } = parts;
+  const { raft, machine } = parts;
   if (raft.role !== "leader") return undefined;
-  let lack = keyMemory.obstacleTo(need) ?? quota.obstacleTo(need);
-  if (lack !== undefined && isWayOut(machine, name, args)) lack = keyMemory.obstacleTo({ adds: false });
-  if (need.adds && reserve.isReached()) lack ??= reserve.obstacleTo(isWayOut(machine, name, args));
-  const obstacle =
-    lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
-  if (obstacle === undefined)
-    return (
-      refusalOfLease(name, args, parts) ??
-      refusalOfGrowth(name, args, need, parts) ??
-      refusalOfSession(name, args, need, parts)
-    );
-  return isApplied(machine, args) ? undefined : obstacle;
-}
-
-function refusalOfGrowth(
-  name: WriteName,
-  args: ArgsOf<WriteName>,
-  { adds }: SpaceEffect,
-  { machine, growth }: HandlerContext,
-): GrowthRefusal | undefined {
-  const isGrant = name === "leaseGrant";
-  const voter = adds || isGrant ? growth.findFullVoter() : 0;
-  if (voter === 0) return undefined;
-  const needsNoMemory = isGrant
-    ? hasLease(machine, args as ArgsOf<"leaseGrant">)
-    : isWayOut(machine, name, args) || isApplied(machine, args);
-  return needsNoMemory ? undefined : growth.refuse(voter);
-}
-
-/** Even a write that adds no key needs memory if it opens a session. Those that add data leave room for the others. */
-function refusalOfSession(
-  name: WriteName,
-  args: ArgsOf<WriteName>,
-  { adds }: SpaceEffect,
-  { machine, growth }: HandlerContext,
-): GrowthRefusal | undefined {
-  if (!("session" in args) || args.sequence !== 1) return undefined;
-  const needsReserve =
-    adds && machine.sessions.isNearlyFull(machine.logTimeMs) && !isWayOut(machine, name, args);
-  if (growth.hasRoomForSessions && !needsReserve) return undefined;
-  return hasSession(args) && !isApplied(machine, args) ? growth.refuseSession() : undefined;
-}
-
-function hasLease({ leases }: StateMachine, { lease }: ArgsOf<"leaseGrant">): boolean {
-  return leases.get(toLatin1(lease)) !== undefined;
-}
-
-function refusalOfLease(
-  name: WriteName,
-  args: ArgsOf<WriteName>,
-  { machine, leaseCapacity }: HandlerContext,
-): LeaseRefusal | undefined {
-  if (name === "leaseGrant") return leaseCapacity.refuseGrant((args as ArgsOf<"leaseGrant">).lease);
-  return joinsLockQueue(name) && !isApplied(machine, args) ? leaseCapacity.refuseLock() : undefined;
-}
-
-function joinsLockQueue(name: WriteName): boolean {
-  return name === "lock" || name === "lockWithLimit";
-}
-
-function isApplied({ sessions }: StateMachine, args: ArgsOf<WriteName>): boolean {
-  return "session" in args && sessions.remembers(toLatin1(args.session), args.sequence);
+  const collision = collisionWithQueue(machine, args);
+  if (collision !== undefined && !isApplied(machine, args)) return collision;
+  return refusalAtLimit(parts, kind, name, args);
 }
 
 function collisionWithQueue(machine: StateMachine, args: ArgsOf<WriteName>): Problem | undefined {

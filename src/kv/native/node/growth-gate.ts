@@ -2,22 +2,24 @@ import type { ServerId } from "../../../raft/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
+import type { HeldKeys } from "../../protocol/held-keys.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { MEMORY_FULL_LASTS_AFTER_MS, STATE_STEP_BYTES } from "../policy.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
+import { keysFullMessage } from "./key-memory.ts";
+import type { MemoryState } from "./memory-state.ts";
+import { areKeysFull } from "./memory-state.ts";
+import type { LimitRefusal } from "./quota.ts";
 import type { StateMemory } from "./state-memory.ts";
 
 export interface GrowthGateParts {
   readonly self: ServerId;
-  readonly state: StateMemory;
+  readonly memory: StateMemory;
+  /** Returns the deleted keys that are kept for unreachable members. */
+  readonly heldKeys: () => HeldKeys | undefined;
   readonly followers: Pick<FollowerHealth, "voterAtMeasuredLimit" | "askForAlarms">;
   readonly account: Pick<MemoryAccount, "refusals">;
   readonly clock: Pick<Clock, "nowMs">;
-}
-
-export interface GrowthRefusal {
-  readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_NO_SPACE;
-  readonly message: string;
 }
 
 /**
@@ -36,24 +38,29 @@ export class GrowthGate {
 
   /** Returns the voter that has no memory for more state, or 0 if there is none. Call it for each write that adds state. */
   findFullVoter(): ServerId {
-    const { self, state, followers } = this.parts;
-    const { usedBytes } = state;
+    const { self, memory, followers } = this.parts;
+    const { usedBytes } = memory;
     // The regular check of the voters' health is too rare for a bulk load.
     if (Math.abs(usedBytes - this.askedAtBytes) >= STATE_STEP_BYTES) {
       this.askedAtBytes = usedBytes;
       followers.askForAlarms();
     }
-    const server = state.isAtMeasuredLimit ? self : followers.voterAtMeasuredLimit;
+    const server = memory.isAtMeasuredLimit ? self : followers.voterAtMeasuredLimit;
     if (server === 0) this.closedSinceMs = undefined;
     return server;
   }
 
+  /** The state of this server's own memory. */
+  get state(): MemoryState {
+    return this.parts.memory.state;
+  }
+
   get hasRoomForSessions(): boolean {
-    return this.parts.state.hasRoomForSessions;
+    return this.parts.memory.hasRoomForSessions;
   }
 
   /** Returns and counts the refusal of a new session. Sessions expire, so the shortage does not last. */
-  refuseSession(): GrowthRefusal {
+  refuseSession(): LimitRefusal {
     this.parts.account.refusals += 1;
     return refusal(
       KvStatus.KV_BUSY,
@@ -61,9 +68,17 @@ export class GrowthGate {
     );
   }
 
+  /** Returns the refusal of a write that `state` does not allow. */
+  refuseHere(): LimitRefusal {
+    const { memory, heldKeys } = this.parts;
+    if (!areKeysFull(memory)) return this.refuseForVoter();
+    return refusal(KvStatus.KV_NO_SPACE, keysFullMessage(memory, heldKeys()));
+  }
+
   /** Returns and counts a refusal. Clients retry through a short peak of memory, but not through a lasting shortage. */
-  refuse(server: ServerId): GrowthRefusal {
+  refuseForVoter(): LimitRefusal {
     const { self, account, clock } = this.parts;
+    const server = this.findFullVoter();
     if (server === self) account.refusals += 1;
     this.closedSinceMs ??= clock.nowMs();
     const isLasting = clock.nowMs() - this.closedSinceMs >= MEMORY_FULL_LASTS_AFTER_MS;
@@ -74,7 +89,7 @@ export class GrowthGate {
   }
 
   private get advice(): string {
-    const { hasHistoryToFree, keepsAllHistory } = this.parts.state;
+    const { hasHistoryToFree, keepsAllHistory } = this.parts.memory;
     if (!hasHistoryToFree) return "delete keys, close unused clients, or give it more memory";
     if (keepsAllHistory)
       return "history-size is none, so discard history with kv_client compact, or give it more memory";

@@ -1,11 +1,11 @@
 import { sizeText } from "../../../base/size-text.ts";
 import { KvStatus } from "../../gen/kv.ts";
-import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { ATTACHED_KEY_MEMORY_BYTES, LEASE_MEMORY_BYTES } from "../policy.ts";
 import { TOO_MANY_LEASES } from "../state/lease-writes.ts";
 import { LEASES_LIMIT, LOCK_ENTRIES_RESERVE, lockEntriesLimit } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import type { LimitRefusal } from "./quota.ts";
 
 type LeaseResource = "leases" | "lockEntries" | "memory";
 
@@ -14,11 +14,6 @@ export interface LeaseUsage {
   readonly limit: number;
   /** The number of requests that this server has refused at the limit since it started. */
   readonly refusals: number;
-}
-
-export interface LeaseRefusal {
-  readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_NO_SPACE;
-  readonly message: string;
 }
 
 export interface LeaseCapacityParts {
@@ -62,19 +57,25 @@ export class LeaseCapacity {
     return { used, limit: this.parts.limitBytes(), refusals: this.refusals.memory };
   }
 
-  /** Returns and counts a refusal if there is no room for this lease. Granting an existing lease only renews it. */
-  refuseGrant(id: Uint8Array): LeaseRefusal | undefined {
-    const hasRoom = !isFull(this.leases) && !isFull(this.memory);
-    if (hasRoom || this.parts.machine.leases.get(toLatin1(id)) !== undefined) return undefined;
+  get hasRoomForGrant(): boolean {
+    return !isFull(this.leases) && !isFull(this.memory);
+  }
+
+  get hasRoomForLock(): boolean {
+    return !isFull(this.lockEntries);
+  }
+
+  /** Returns and counts the refusal of a new lease. */
+  refuseGrant(): LimitRefusal {
     return this.refuse(isFull(this.leases) ? "leases" : "memory");
   }
 
-  /** Returns and counts a refusal if there is no room for another lock entry. */
-  refuseLock(): LeaseRefusal | undefined {
-    return isFull(this.lockEntries) ? this.refuse("lockEntries") : undefined;
+  /** Returns and counts the refusal of a new lock entry. */
+  refuseLock(): LimitRefusal {
+    return this.refuse("lockEntries");
   }
 
-  private refuse(resource: LeaseResource): LeaseRefusal {
+  private refuse(resource: LeaseResource): LimitRefusal {
     this.refusals[resource] += 1;
     const { leases, memory } = this;
     if (isFull(leases)) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);

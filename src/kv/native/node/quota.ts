@@ -1,23 +1,16 @@
 import { sizeText } from "../../../base/size-text.ts";
-import { KV_QUOTA_BYTES } from "../../gen/kv.ts";
+import { KV_QUOTA_BYTES, type KvStatus } from "../../gen/kv.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
-/** What a write does to the size of the store. */
-export interface SpaceEffect {
-  readonly adds: boolean;
-  /** Whether the write changes no key and may free space, as a compaction does. */
-  readonly frees?: boolean | undefined;
-}
-
-/** A limited resource that writes use up. */
-export interface CapacityLimit {
-  /** Returns the error message if this limit forbids the write, or undefined if it may proceed. */
-  obstacleTo(write: SpaceEffect): string | undefined;
+/** The refusal of a write for lack of memory or space. KV_BUSY means that the shortage will pass by itself. */
+export interface LimitRefusal {
+  readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_NO_SPACE;
+  readonly message: string;
 }
 
 /** Limits the size of current keys and their values. History has its own limits. */
-export class Quota implements CapacityLimit {
+export class Quota {
   private readonly machine: StateMachine;
 
   constructor(machine: StateMachine) {
@@ -28,8 +21,8 @@ export class Quota implements CapacityLimit {
     return this.machine.store.liveBytes >= this.limitBytes;
   }
 
-  obstacleTo({ adds }: SpaceEffect): string | undefined {
-    if (!adds || !this.isFull) return undefined;
+  /** The error message for a write that adds data while the quota is used up. */
+  get message(): string {
     const taken = `keys and values use ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
     const factor = Math.floor(this.machine.store.liveBytes / this.limitBytes) + 1;
     const advice = `delete keys (kv_client du shows what uses the space), or raise the quota: kv_client settings quota=${sizeText(factor * this.limitBytes, "")}`;

@@ -1,13 +1,14 @@
 import { KV_HISTORY_BYTES } from "../../gen/kv.ts";
-import type { MemoryAccount } from "../../platform/memory-account.ts";
+import type { MemoryAccount, MemoryShare } from "../../platform/memory-account.ts";
+import type { MemoryPlan } from "../../platform/memory-plan.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { LEASE_COPY_BYTES, MEMORY_BURST_MS, STATE_STEP_BYTES } from "../policy.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { KeyMemory, type KeyMemoryParts } from "./key-memory.ts";
 import { leaseBytesOf } from "./lease-capacity.ts";
+import { areKeysFull, isProcessFull, type MemoryFigures, MemoryState, memoryState } from "./memory-state.ts";
 
-export interface StateMemoryParts extends Pick<KeyMemoryParts, "heldKeys"> {
+export interface StateMemoryParts {
   readonly machine: StateMachine;
   readonly clock: Pick<Clock, "nowMs">;
   readonly account: MemoryAccount;
@@ -18,62 +19,87 @@ export interface StateMemoryParts extends Pick<KeyMemoryParts, "heldKeys"> {
 }
 
 /**
- * Charges keys, leases and sessions to the server's account, and decides when their memory is full (ADR 59). It is full
- * at either of two limits: that on keys, and the measured limit of the process.
+ * Charges keys, leases and sessions to the server's account, and supplies the figures for `memoryState` (ADR 59).
  *
  * Every write reads the public fields, so they are computed only when the account checks the memory.
  */
-export class StateMemory {
-  readonly keys: KeyMemory;
+export class StateMemory implements MemoryFigures {
   /** The memory that is budgeted for the current keys, leases and sessions. */
   usedBytes = 0;
   /** The memory that keys and sessions leave for leases. */
   forLeasesBytes: number;
-  /** Whether memory is short, and the state has used up both its `GrowthAllowance` and all that it has freed. */
-  isAtMeasuredLimit = false;
   /** Whether a write that adds no data, such as a delete or a lock, may open a session. */
   hasRoomForSessions = true;
   /** Whether the budget for sessions also holds the copy that a backup or a snapshot needs. */
   hasRoomForCopy = true;
   private readonly parts: StateMemoryParts;
-  /** The memory that leases and sessions leave for keys. */
-  private forKeysBytes: number;
-  private mostKeyBytes = 0;
-  private mostLeaseBytes = 0;
-  private mostUsedBytes = 0;
-  /** The memory of the sessions when the process last had room for more. */
-  private roomySessionBytes: number | undefined;
-  /** The size of the store's data when the process ran out of its margin. It is undefined while there is a margin. */
-  private stoppedAtDataBytes: number | undefined;
+  private readonly share: MemoryShare;
+  /** The memory that leases and sessions leave of the state's limit. */
+  private leftBytes: number;
   /** When memory was last not short. */
   private ampleMs: number;
 
   constructor(parts: StateMemoryParts) {
-    const { account, machine, keyLimitBytes: limitBytes, heldKeys } = parts;
+    const { account, clock } = parts;
     this.parts = parts;
-    this.keys = new KeyMemory({
-      store: machine.store,
-      limitBytes,
-      leftBytes: () => this.forKeysBytes,
-      heldKeys,
-    });
     const unallocatedBytes = (): number => (parts.isCopied() ? 0 : this.copyBytes);
-    account.open("state", () => this.heldBytes(), unallocatedBytes);
-    this.forKeysBytes = this.limitBytes;
+    this.share = account.open("state", () => this.heldBytes, unallocatedBytes);
+    this.leftBytes = this.limitBytes;
     this.forLeasesBytes = this.limitBytes;
-    this.ampleMs = parts.clock.nowMs();
-    account.onCheck(() => this.update(account));
+    this.ampleMs = clock.nowMs();
+    account.onCheck(() => this.update());
+  }
+
+  get plan(): MemoryPlan {
+    return this.parts.account.plan;
+  }
+
+  get processBytes(): number {
+    return this.parts.account.usedBytes;
+  }
+
+  get keyBytes(): number {
+    return this.parts.machine.store.indexBytes;
+  }
+
+  get gapBytes(): number {
+    return this.parts.machine.store.indexGapBytes;
+  }
+
+  get keyLimitBytes(): number {
+    return this.parts.keyLimitBytes();
+  }
+
+  get forKeysBytes(): number {
+    return Math.min(this.keyLimitBytes, this.leftBytes);
+  }
+
+  get state(): MemoryState {
+    return memoryState(this);
   }
 
   get isFull(): boolean {
-    return this.isAtMeasuredLimit || this.keys.isAtLimit;
+    return this.state >= MemoryState.FULL;
+  }
+
+  get isBlocked(): boolean {
+    return this.state === MemoryState.BLOCKED;
+  }
+
+  /** Whether the process has no room for more state, whatever the limit on keys says. */
+  get isAtMeasuredLimit(): boolean {
+    return isProcessFull(this);
   }
 
   /** Whether the memory is full, a compaction would make room, and the shortage has outlasted a burst of clients. */
   get needsCompaction(): boolean {
-    if (this.keys.isAtLimit) return this.keys.wouldCompactionHelp;
-    const isLasting = this.isAtMeasuredLimit && this.parts.clock.nowMs() - this.ampleMs >= MEMORY_BURST_MS;
-    return isLasting && this.hasHistoryToFree;
+    const { machine, clock } = this.parts;
+    if (areKeysFull(this)) {
+      // The history counts twice, because tables and fragments of the index are freed with it.
+      const wouldFit = this.keyBytes - 2 * machine.store.historyIndexBytes <= this.forKeysBytes;
+      return wouldFit || this.state >= MemoryState.OVERFULL;
+    }
+    return this.isAtMeasuredLimit && clock.nowMs() - this.ampleMs >= MEMORY_BURST_MS && this.hasHistoryToFree;
   }
 
   /** Whether a compaction would free enough to end a stop at the measured limit, on this or another server. */
@@ -94,8 +120,7 @@ export class StateMemory {
 
   /** The limit for the whole state. It does not depend on the clients, which make room for the state. */
   private get limitBytes(): number {
-    const { account, keyLimitBytes } = this.parts;
-    return Math.max(account.budgetOf("state"), keyLimitBytes());
+    return Math.max(this.share.limitBytes, this.keyLimitBytes);
   }
 
   private get copyBytes(): number {
@@ -103,66 +128,36 @@ export class StateMemory {
     return leases.size * LEASE_COPY_BYTES + sessions.archiveUse.used;
   }
 
-  /** Returns the memory that the state holds. Keys and leases reuse what they free, but no other part can use it. */
-  private heldBytes(): number {
-    const { store, leases, sessions } = this.parts.machine;
-    this.mostKeyBytes = Math.max(this.mostKeyBytes, store.indexBytes);
-    this.mostLeaseBytes = Math.max(this.mostLeaseBytes, leaseBytesOf(leases));
-    return this.mostKeyBytes + this.mostLeaseBytes + sessions.archivedBytes;
+  /** The memory that no other share can use. */
+  private get heldBytes(): number {
+    const { leases, sessions } = this.parts.machine;
+    return this.keyBytes + this.gapBytes + leaseBytesOf(leases) + sessions.archivedBytes;
   }
 
-  private update(account: MemoryAccount): void {
-    const { limitBytes } = this;
-    const { store, leases, sessions } = this.parts.machine;
-    const keyBytes = store.indexBytes;
-    const leaseBytes = leaseBytesOf(leases);
-    const sessionBytes = sessions.archivedBytes;
+  private update(): void {
+    const { limitBytes, keyBytes } = this;
+    const { account, clock, machine } = this.parts;
+    const leaseBytes = leaseBytesOf(machine.leases);
+    const sessionBytes = machine.sessions.archivedBytes;
     this.usedBytes = keyBytes + leaseBytes + sessionBytes;
-    this.mostUsedBytes = Math.max(this.mostUsedBytes, this.usedBytes);
-    this.forKeysBytes = Math.max(0, limitBytes - sessionBytes - leaseBytes);
+    this.leftBytes = Math.max(0, limitBytes - sessionBytes - leaseBytes);
     this.forLeasesBytes = Math.max(0, limitBytes - sessionBytes - keyBytes);
-    const mayRefill = this.mayRefill(account);
-    const hasOutgrownMargin = this.followData(account) >= STATE_STEP_BYTES;
-    this.isAtMeasuredLimit = (account.hasOutgrown("state") || hasOutgrownMargin) && !mayRefill;
-    if (!account.isShort) this.ampleMs = this.parts.clock.nowMs();
-    this.updateSessions(account, Math.max(0, limitBytes - keyBytes - leaseBytes), mayRefill);
-  }
-
-  /**
-   * Returns how much the store's data has grown since the process ran out of its margin. Large values add almost nothing
-   * to the state, but their copies on the way to the disk and to other servers would use up the last memory.
-   */
-  private followData({ marginBytes }: MemoryAccount): number {
-    const { liveBytes, historyBytes } = this.parts.machine.store;
-    const dataBytes = liveBytes + historyBytes;
-    if (marginBytes > 0) this.stoppedAtDataBytes = undefined;
-    else this.stoppedAtDataBytes ??= dataBytes;
-    return dataBytes - (this.stoppedAtDataBytes ?? dataBytes);
-  }
-
-  /**
-   * Whether the state may grow back into memory that it has freed. Writes also make garbage, which needs room: either the
-   * process has a margin, or the keys have returned enough to the allocator, whatever the measurement says.
-   */
-  private mayRefill({ plan, marginBytes }: MemoryAccount): boolean {
-    if (marginBytes > 0) return this.usedBytes < this.mostUsedBytes - STATE_STEP_BYTES;
-    return this.parts.machine.store.returnedIndexBytes > plan.overshootBytes;
+    if (!account.isShort) this.ampleMs = clock.nowMs();
+    this.updateSessions(Math.max(0, limitBytes - keyBytes - leaseBytes));
   }
 
   /**
    * Puts stop at either limit, and other writes can then open sessions in a reserve beyond it.
    * @param leftBytes  the memory that keys and leases leave
    */
-  private updateSessions({ plan, chargedBytes }: MemoryAccount, leftBytes: number, mayRefill: boolean): void {
+  private updateSessions(leftBytes: number): void {
+    const { plan, isExhausted } = this.parts.account;
     const { archivedBytes, archiveUse } = this.parts.machine.sessions;
     const budgetBytes = leftBytes + plan.sessionReserveBytes;
     this.hasRoomForCopy = archivedBytes <= budgetBytes;
     // The refusal of deletes and locks does not count the copy that only a backup makes.
     const usedBytes = archivedBytes - archiveUse.used;
-    if (chargedBytes < plan.shortBytes || mayRefill) this.roomySessionBytes = usedBytes;
-    this.roomySessionBytes ??= usedBytes;
-    // At the measured limit, the other half of the margin remains for entries and requests.
-    const measuredBudgetBytes = this.roomySessionBytes + plan.sessionReserveBytes / 2;
-    this.hasRoomForSessions = usedBytes < Math.min(budgetBytes, measuredBudgetBytes);
+    // A few sessions always fit, because deleting keys is the way out.
+    this.hasRoomForSessions = usedBytes < (isExhausted ? plan.sessionReserveBytes / 2 : budgetBytes);
   }
 }

@@ -5,8 +5,8 @@ import type { Gauges, ResourceUse } from "../../protocol/resources.ts";
 import type { LateReads } from "../handlers/late-reads.ts";
 import type { Log } from "../log/log.ts";
 import type { HistoryDebt } from "../node/background/history-debt.ts";
-import type { KeyMemory } from "../node/key-memory.ts";
 import type { LeaseCapacity } from "../node/lease-capacity.ts";
+import type { MemoryFigures } from "../node/memory-state.ts";
 import type { WriteQueue } from "../node/write-queue.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
 import { limitOf } from "../state/limits.ts";
@@ -22,9 +22,7 @@ export interface MemberGaugeParts {
   readonly late: LateReads;
   readonly diskWaits: DiskWaits;
   readonly leaseCapacity: LeaseCapacity;
-  /** The value of `--key-memory-mib`. */
-  readonly keyMemoryBytes: () => number;
-  readonly keyMemory: KeyMemory;
+  readonly memory: MemoryFigures;
   readonly heldKeys: () => HeldKeys | undefined;
   readonly backlogLimitBytes: () => number;
 }
@@ -37,8 +35,8 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
     key_memory: () => ({
       used: machine.store.indexBytes,
       ...withinMemory(
-        { limit: parts.keyMemoryBytes(), limitSource: "key_memory_mib" },
-        parts.keyMemory.limitBytes,
+        { limit: parts.memory.keyLimitBytes, limitSource: "key_memory_mib" },
+        parts.memory.forKeysBytes,
       ),
     }),
     held_key_memory: () => useOfHeldKeys(parts.heldKeys()),

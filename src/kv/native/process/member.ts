@@ -107,7 +107,7 @@ export class Member implements KnownRights {
     this.options = options;
     const { membership, log, machine, clock, disk, port, policy, onEvent, requestTimeoutMs } = options;
     const { store } = machine;
-    const { wake, failed: onFailure } = this;
+    const { wake, heldKeys, failed: onFailure } = this;
     const { meters } = port.observation;
     const pieceBytes = policy.snapshotPieceBytes;
     const raft = startRaft(options);
@@ -146,7 +146,7 @@ export class Member implements KnownRights {
     const self = membership.self.server;
     const preferredLeaders = (): readonly ServerId[] => machine.settings.preferredLeaders;
     this.handover = new Handover({ ...base, self, health, followers, preferredLeaders });
-    this.growth = new GrowthGate({ self, state: memory, followers, account: port.memory, clock });
+    this.growth = new GrowthGate({ self, memory, heldKeys, followers, account: port.memory, clock });
     this.writes = this.makeWriteQueue();
     this.reserve = new DiskReserve({ ...base, self, room, peers: peers.byServer, writes: this.writes });
     this.housekeeper = this.makeHousekeeper();
@@ -298,7 +298,6 @@ export class Member implements KnownRights {
     return {
       ...this.options,
       raft: this.core,
-      keyMemory: this.memory.keys,
       writes: this.writes,
       reads: this.reads,
       late: this.late,
@@ -315,6 +314,7 @@ export class Member implements KnownRights {
       snapshots: this.snapshots,
       source: this.source,
       fetcher: this.fetcher,
+      memory: this.memory,
       growth: this.growth,
       quota: this.quota,
       leaseCapacity: this.leaseCapacity,
@@ -331,9 +331,8 @@ export class Member implements KnownRights {
 
   private makeStateMemory(): StateMemory {
     const { machine, clock, port, keyMemoryBytes: keyLimitBytes } = this.options;
-    const { heldKeys } = this;
     const isCopied = (): boolean => this.snapshots.areOpen;
-    return new StateMemory({ machine, clock, account: port.memory, keyLimitBytes, heldKeys, isCopied });
+    return new StateMemory({ machine, clock, account: port.memory, keyLimitBytes, isCopied });
   }
 
   /** While memory is short, the entries that only another server still needs are left to the disk. */

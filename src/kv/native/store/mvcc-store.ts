@@ -187,9 +187,9 @@ export class MvccStore {
     return this.index.bytes;
   }
 
-  /** The memory that the index once had, and has returned to the allocator. */
-  get returnedIndexBytes(): number {
-    return this.index.entries.arena.returnedBytes;
+  /** The further memory that the index holds, which deleted keys have left for new ones. */
+  get indexGapBytes(): number {
+    return this.index.entries.arena.gapBytes;
   }
 
   /** The part of `indexBytes` for earlier versions and deleted keys. */

@@ -5,15 +5,15 @@ export const MEMORY_BUGS: readonly PlantedBug[] = [
   {
     name: "memory: what a burst has freed still counts as used, so puts do not resume",
     file: "src/cli/kv-server/memory-return.ts",
-    find: "  if (allocator?.mayTrimRoutinely)",
-    replace: "  allocator = undefined;\n  if (allocator?.mayTrimRoutinely)",
+    find: "  let lowestBytes = heap.oldBytes();",
+    replace: "  let lowestBytes = heap.oldBytes();\n  allocator = undefined;",
     isSqueezed: true,
   },
   {
     name: "memory: garbage waits for V8 near the limit, so the server exceeds it",
-    file: "src/cli/kv-server/garbage-limit.ts",
-    find: "if (grownBytes < garbageBytes || grownBytes < account.freeBytes) return;",
-    replace: "return;",
+    file: "src/cli/kv-server/memory-return.ts",
+    find: "if (bytes - lowestBytes >= garbageLimitBytes(account)) {",
+    replace: "if (false) {",
     isSqueezed: true,
   },
 ];

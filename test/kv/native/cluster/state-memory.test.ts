@@ -32,10 +32,9 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
   assert.is(key_memory!()!.limit, 3 * MIB - lease_memory!()!.used);
   assert.is(lease_memory!()!.limit, 3 * MIB - key_memory!()!.used);
 
-  let result = await put("first");
-  for (let at = 0; at < 2_000 && result.status === KvStatus.KV_OK; at++)
-    result = await put(String(at).padEnd(4_000, "x"));
-
+  assert.is((await put("first")).status, KvStatus.KV_OK);
+  server.memory.replan({ ...plan, commonBytes: key_memory!()!.used + lease_memory!()!.used - 1 });
+  const result = await put("second");
   assert.is(result.status, KvStatus.KV_NO_SPACE);
   assert.match(
     "message" in result ? result.message : "",
@@ -69,7 +68,7 @@ test("a leader that is short of memory caches no entries for a stopped server, w
 });
 
 for (const role of ["leader", "follower"])
-  test(`the state grows no further while the measured memory of a ${role} is exhausted`, async () => {
+  test(`the state grows no further while the measured memory of a ${role} is full`, async () => {
     const cluster = new SimulatedCluster({
       servers: 3,
       level: FEATURE_LEVEL,
@@ -77,7 +76,7 @@ for (const role of ["leader", "follower"])
     });
     let exhaustedId = 0;
     for (const server of cluster.servers) {
-      const measure = () => (server.id === exhaustedId ? 450 * MIB + server.machine.store.indexBytes : 0);
+      const measure = () => (server.id === exhaustedId ? 444 * MIB + server.machine.store.indexBytes : 0);
       server.newAccount = () => new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
     }
     await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
@@ -93,13 +92,13 @@ for (const role of ["leader", "follower"])
     assert.is((await put()).status, KvStatus.KV_OK);
 
     await exhaust(role === "leader" ? leader.id : cluster.followers()[0]!.id);
-    assert.is((await put()).status, KvStatus.KV_OK, "exhausted memory alone refuses nothing");
-    for (let batch = 0; batch < 6; batch++) {
+    assert.is((await put()).status, KvStatus.KV_OK, "short memory alone refuses nothing");
+    for (let batch = 0; cluster.server(exhaustedId).machine.store.indexBytes < 4 * MIB; batch++) {
       let txn = kv.txn();
       for (let at = 0; at < 250; at++) txn = txn.put(`${batch}/${at}/`.padEnd(4_000, "x"), "v");
       await cluster.complete(txn.commit(), "keys are put");
+      await cluster.converge();
     }
-    await cluster.converge();
     await exhaust(exhaustedId);
 
     assert.is((await put()).status, KvStatus.KV_BUSY);
@@ -116,16 +115,16 @@ for (const role of ["leader", "follower"])
     kv.close();
   });
 
-/** A queue leaves deleted keys until one server is full. That server's process never shrinks, as a real one does not. */
+/** A queue leaves deleted keys until one server is full. */
 async function filledByQueue(role: string, limit: "measured limit" | "limit on keys", historyBytes?: null) {
   const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL, log: { segmentBytes: 1 << 22 } });
-  const pressure = { server: 0, mostBytes: 0 };
+  const pressure = { server: 0 };
   for (const server of cluster.servers) {
     server.newAccount = () =>
       new MemoryAccount(memoryPlan(512 * MIB, "native"), () => {
         if (server.id !== pressure.server) return 0;
-        pressure.mostBytes = Math.max(pressure.mostBytes, server.machine.store.indexBytes);
-        return 450 * MIB + pressure.mostBytes;
+        const { indexBytes, indexGapBytes } = server.machine.store;
+        return 442 * MIB + indexBytes + indexGapBytes;
       });
   }
   await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));

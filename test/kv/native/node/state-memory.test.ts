@@ -10,7 +10,7 @@ const PLAN = memoryPlan(512 * MIB, "native");
 function bench(leastMib = 0) {
   const sessions = { archivedBytes: 0, archiveUse: { used: 0 } };
   const machine = {
-    store: { indexBytes: 0, historyIndexBytes: 0, returnedIndexBytes: 0, liveBytes: 0, historyBytes: 0 },
+    store: { indexBytes: 0, historyIndexBytes: 0, indexGapBytes: 0 },
     leases: { size: 0, keyCount: 0 },
     sessions,
   };
@@ -22,10 +22,9 @@ function bench(leastMib = 0) {
     clock: { nowMs: () => time.nowMs },
     account,
     keyLimitBytes: () => Math.max(leastMib * MIB, PLAN.commonBytes),
-    heldKeys: () => undefined,
     isCopied: () => false,
   });
-  return { machine, time, process, account, state, keys: state.keys };
+  return { machine, time, process, account, state };
 }
 
 test("sessions take memory from the keys", () => {
@@ -49,46 +48,24 @@ test("at the limit on keys, history is compacted only if that can let puts or de
   assert.equal([needsCompaction(450, 1), needsCompaction(540, 1)], [false, true]);
 });
 
-test("the memory of deleted keys is free for new keys, but not for connections", () => {
-  const { machine, account, keys } = bench();
-  machine.store.indexBytes = PLAN.commonBytes + 1;
-  account.check();
-  machine.store.indexBytes = 0;
-  assert.not.ok(keys.isAtLimit);
-  assert.is(account.open("connections", () => 0).limitBytes, PLAN.guaranteedBytes.connections);
+test("the gaps between keys are free for new keys, and only returned memory is free for connections", () => {
+  const { machine, account, state } = bench();
+  const connections = account.open("connections", () => 0);
+  machine.store.indexGapBytes = PLAN.commonBytes;
+  assert.not.ok(state.isFull);
+  assert.is(connections.limitBytes, PLAN.guaranteedBytes.connections);
+  machine.store.indexGapBytes = 0;
+  assert.is(connections.limitBytes, PLAN.guaranteedBytes.connections + PLAN.commonBytes);
 });
 
-test("with short memory, the state may refill what deletes have freed, unless the page cache is at stake", () => {
-  const { machine, process, account, state } = bench();
-  const isFullAt = (keysMib: number, measuredMib: number): boolean => {
-    machine.store.indexBytes = keysMib * MIB;
+test("the memory is full exactly while the process is, whatever came before", () => {
+  const { process, account, state } = bench();
+  const areFull = [447, 500, 447, 448, 100].map((measuredMib) => {
     process.bytes = measuredMib * MIB;
     account.check();
     return state.isFull;
-  };
-  assert.equal(
-    [isFullAt(200, 440), isFullAt(210, 450), isFullAt(150, 450), isFullAt(150, 480)],
-    [false, true, false, true],
-  );
-  const areFull = [60, 30].map((returnedMib) => {
-    machine.store.returnedIndexBytes = returnedMib * MIB;
-    return isFullAt(210 - returnedMib, 480);
   });
-  assert.equal(areFull, [false, true], "memory that the allocator has got back is room for the garbage");
-});
-
-test("without a margin, large values fill the memory although the keys do not grow", () => {
-  const { machine, process, account, state } = bench();
-  const isFullAt = (liveMib: number, historyMib: number, measuredMib: number): boolean => {
-    Object.assign(machine.store, { liveBytes: liveMib * MIB, historyBytes: historyMib * MIB });
-    process.bytes = measuredMib * MIB;
-    account.check();
-    return state.isFull;
-  };
-  assert.equal([isFullAt(0, 0, 470), isFullAt(100, 0, 470)], [false, false]);
-  assert.equal([isFullAt(100, 0, 480), isFullAt(101, 0, 480), isFullAt(101, 1, 480)], [false, false, true]);
-  assert.is(isFullAt(101, 0, 480), false, "a compaction makes room");
-  assert.equal([isFullAt(110, 0, 480), isFullAt(110, 0, 479)], [true, false]);
+  assert.equal(areFull, [false, true, false, true, false]);
 });
 
 test("when a flood of sessions has stopped puts at the measured limit, deletes and locks still have a reserve", () => {
@@ -99,17 +76,16 @@ test("when a flood of sessions has stopped puts at the measured limit, deletes a
     account.check();
     return [!state.isFull, state.hasRoomForSessions];
   };
-  at(99, 439);
   assert.equal(at(100, 440), [true, true]);
-  assert.equal(at(106, 446), [false, true]);
-  assert.equal(at(115, 455), [false, false]);
-  assert.equal(at(110, 455), [true, true], "expired sessions make room, although the process has not shrunk");
+  assert.equal(at(108, 448), [false, true]);
+  assert.equal(at(124, 464), [false, false]);
+  assert.equal(at(15, 500), [false, true], "a few sessions always fit");
 });
 
 test("a limit on keys that is set above the state's share can be reached", () => {
-  const { account, keys } = bench(400);
+  const { account, state } = bench(400);
   account.check();
-  assert.is(keys.limitBytes, 400 * MIB);
+  assert.is(state.forKeysBytes, 400 * MIB);
 });
 
 test("a second copy of many leases needs room of its own", () => {

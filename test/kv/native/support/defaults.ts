@@ -5,11 +5,6 @@ import { warmReads } from "./warm-reads.ts";
 
 export const AMPLE_MEMORY = { hasRoomForCopy: true, hasRoomForAnotherCopy: true };
 
-export const KEY_MEMORY_DEFAULTS = {
-  leftBytes: (): number => Number.POSITIVE_INFINITY,
-  heldKeys: (): undefined => undefined,
-};
-
 export const CHECKPOINTER_DEFAULTS = {
   images: { poll(): void {}, savedRevision: Number.POSITIVE_INFINITY as number },
   savedElsewhere: (): number => 0,

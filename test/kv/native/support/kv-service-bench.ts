@@ -22,16 +22,19 @@ import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import { Membership } from "../../../../src/kv/native/members/membership.ts";
 import type { Reached } from "../../../../src/kv/native/node/background/checkpointer.ts";
 import { ChangeWaiters } from "../../../../src/kv/native/node/change-waiters.ts";
+import { GrowthGate } from "../../../../src/kv/native/node/growth-gate.ts";
 import type { ServerHealth } from "../../../../src/kv/native/node/health/server-health.ts";
-import { KeyMemory } from "../../../../src/kv/native/node/key-memory.ts";
 import { LeaseCapacity } from "../../../../src/kv/native/node/lease-capacity.ts";
 import { Quota } from "../../../../src/kv/native/node/quota.ts";
 import type { ReplicaCount } from "../../../../src/kv/native/node/replica-counter.ts";
+import { StateMemory } from "../../../../src/kv/native/node/state-memory.ts";
 import type { WriteAnswer } from "../../../../src/kv/native/node/write-queue.ts";
 import { ClientSnapshots } from "../../../../src/kv/native/snapshots/for-clients.ts";
 import { BEGINNING_MS } from "../../../../src/kv/native/state/limits.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
+import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
+import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
 import type { KvHandlers } from "../../../../src/kv/protocol/handlers.ts";
 import { healthOf } from "../../../../src/kv/protocol/health.ts";
 import { type ArgsOf, type KvName, PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
@@ -44,7 +47,7 @@ import { callContext } from "../../../support/call-context.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 import { refused } from "../../../support/write-results.ts";
-import { AMPLE_MEMORY, KEY_MEMORY_DEFAULTS } from "./defaults.ts";
+import { AMPLE_MEMORY } from "./defaults.ts";
 import { StubLine } from "./stub-line.ts";
 import { warmReads } from "./warm-reads.ts";
 
@@ -134,15 +137,10 @@ export class KvServiceBench {
       clock: new ProcessClock(this.clock, 0),
       changes: { change: notAsked, moveLeader: notAsked },
       levels: { isWaiting: false, reached: 1, obstacleTo: () => undefined, holdAgainst: () => undefined },
-      growth: { findFullVoter: () => 0, hasRoomForSessions: true, refuse: notAsked, refuseSession: notAsked },
-      keyMemory: new KeyMemory({
-        ...KEY_MEMORY_DEFAULTS,
-        store: this.machine.store,
-        limitBytes: () => this.keyMemoryBytes,
-      }),
+      growth: this.makeGrowthGate(),
       leaseCapacity: new LeaseCapacity({ machine: this.machine, limitBytes: () => this.leaseMemoryBytes }),
       quota: new Quota(this.machine),
-      reserve: { isReached: () => false, obstacleTo: notAsked, admitted: () => {} },
+      reserve: { isReached: () => false, message: "", admitted: () => {} },
       checks: { alarms: 0 },
       followers: { isAnyLagging: false, of: () => undefined },
       housekeeper: { isHeldUp: false },
@@ -224,6 +222,16 @@ export class KvServiceBench {
     this.checkpointing = this.checkpointing.then(() => machine.store.checkpoint(position, []));
     await this.checkpointing;
     return reached;
+  }
+
+  private makeGrowthGate(): GrowthGate {
+    const { machine } = this;
+    const clock = new ProcessClock(this.clock, 0);
+    const account = new MemoryAccount(memoryPlan(2 ** 30, "native"), () => 0);
+    const keyLimitBytes = () => this.keyMemoryBytes;
+    const memory = new StateMemory({ machine, clock, account, keyLimitBytes, isCopied: () => false });
+    const followers = { voterAtMeasuredLimit: 0, askForAlarms() {} };
+    return new GrowthGate({ self: 1, memory, heldKeys: () => undefined, followers, account, clock });
   }
 
   private raftStatus(): RaftStatus {

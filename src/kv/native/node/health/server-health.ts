@@ -57,7 +57,7 @@ export interface ServerHealthParts {
   readonly raft: Pick<Raft, "role" | "commitIndex" | "configuration">;
   readonly log: Pick<Log, "shortage" | "hasRoomFor" | "durableIndex" | "lastIndex">;
   readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
-  readonly memory: Pick<StateMemory, "isFull" | "isAtMeasuredLimit" | "needsCompaction" | "keys">;
+  readonly memory: Pick<StateMemory, "isFull" | "isAtMeasuredLimit" | "needsCompaction" | "isBlocked">;
   /** Whether the history of an earlier compaction is still being removed. */
   readonly isReclaiming: () => boolean;
   readonly peers: Pick<Peers, "isOneWay">;
@@ -120,7 +120,7 @@ export class ServerHealth {
   /** Whether this server's memory needs a compaction, beyond any whose effect is still to come. */
   get needsCompaction(): boolean {
     const { memory, isReclaiming } = this.parts;
-    return memory.needsCompaction && !memory.keys.isBlocked && !isReclaiming();
+    return memory.needsCompaction && !memory.isBlocked && !isReclaiming();
   }
 
   /** The resource that this server lacks, or null if there is no shortage. */
@@ -162,7 +162,7 @@ export class ServerHealth {
    */
   lackFor(bytes: number, entries: number): Resource | null {
     const { memory, log, storeShortage } = this.parts;
-    if (memory.keys.isBlocked) return "memory";
+    if (memory.isBlocked) return "memory";
     const storeLack = this.backlog.isFull ? storeShortage() : null;
     const lack = log.hasRoomFor(bytes, entries) ? storeLack : log.shortage;
     if (lack !== null) this.hasRefused = true;
@@ -204,7 +204,7 @@ export class ServerHealth {
       (this.isUnreachable() ? KV_ALARM_UNREACHABLE : 0) |
       (shortage === "space" ? KV_ALARM_DISK_FULL : 0) |
       (shortage === "files" ? KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL : 0) |
-      (memory.keys.isBlocked || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
+      (memory.isBlocked || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
       (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0)
     );
   }

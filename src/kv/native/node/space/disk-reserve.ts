@@ -42,19 +42,18 @@ export class DiskReserve {
     this.parts = parts;
   }
 
-  /** Whether a write that adds data would use the reserve. Call it only on the leader. */
-  isReached(): boolean {
-    if (this.parts.raft.term !== this.asked.term) this.beginTerm();
-    return this.spentBytes >= this.quorum.limitBytes;
-  }
-
   /**
-   * Returns the error message for a write that adds data, or undefined if it may proceed.
+   * Whether a write that adds data would use the reserve. Call it only on the leader.
    * @param isWayOut  whether the write may help to free space, and so may use a part of the reserve
    */
-  obstacleTo(isWayOut: boolean): string | undefined {
-    const { limitBytes, server } = this.quorum;
-    if (this.spentBytes < limitBytes + (isWayOut ? WAY_OUT_BYTES : 0)) return undefined;
+  isReached(isWayOut: boolean = false): boolean {
+    if (this.parts.raft.term !== this.asked.term) this.beginTerm();
+    return this.spentBytes >= this.quorum.limitBytes + (isWayOut ? WAY_OUT_BYTES : 0);
+  }
+
+  /** The error message for a write that would use the reserve. */
+  get message(): string {
+    const { server } = this.quorum;
     const [absent] = [...this.parts.peers].find(([, peer]) => !peer.reachable) ?? [];
     const trimLog =
       absent === undefined ? "" : `bring back or remove server ${absent}, for which the log is kept; `;

@@ -29,17 +29,16 @@ export class Arena {
 
   /** The size in memory, without the freed space that new items can be expected to fill. */
   get takenBytes(): number {
+    return (this.numbers.length - this.vacant.length) * CHUNK_BYTES - this.gapBytes;
+  }
+
+  /** The freed space that new items can be expected to fill. */
+  get gapBytes(): number {
     const units = (this.numbers.length - this.vacant.length) * CHUNK_UNITS;
     const { largeUnits, smallUnits } = this.holes;
     const inFull = Math.min(smallUnits, units * SMALL_HOLES_SHARE);
     const small = inFull + Math.floor((smallUnits - inFull) * SMALL_HOLES_SHARE);
-    const room = largeUnits + Math.min(small, REFS_MAX - units);
-    return (units - room) * UNIT_BYTES;
-  }
-
-  /** How much less memory the arena has than at its largest. */
-  get returnedBytes(): number {
-    return this.vacant.length * CHUNK_BYTES;
+    return (largeUnits + Math.min(small, REFS_MAX - units)) * UNIT_BYTES;
   }
 
   /** Allocates `units` eight-byte units, at most `CHUNK_UNITS`, and returns their ref. The memory is not cleared. */

@@ -72,10 +72,7 @@ test("the room of an unreachable voter does not count", async () => {
   const { reserve, state, nextSecond } = await leaderOf([100, 100, 0]);
   state.down.add(2);
   await nextSecond();
-  assert.match(
-    reserve.obstacleTo(false)!,
-    /^the disk of server 3 is almost full; .* bring back or remove server 2,/,
-  );
+  assert.match(reserve.message, /^the disk of server 3 is almost full; .* bring back or remove server 2,/);
 });
 
 test("a burst cannot pass the reserve before the next report", async () => {
@@ -101,10 +98,10 @@ test("writes that do not make the store grow renew their credit, with few calls"
 
 test("a way out may use only a part of the reserve", async () => {
   const { reserve } = await leaderOf([-1, -1, -1]);
-  assert.type(reserve.obstacleTo(false), "string");
-  assert.is(reserve.obstacleTo(true), undefined);
+  assert.ok(reserve.isReached(false));
+  assert.not(reserve.isReached(true));
   reserve.admitted(2 * MIB);
-  assert.type(reserve.obstacleTo(true), "string");
+  assert.ok(reserve.isReached(true));
 });
 
 test("puts resume when space is freed, but not when a report fails", async () => {
@@ -136,7 +133,7 @@ test("the advice names what fills the disk: the keys, the history, or something 
   const { reserve, store } = await leaderOf([0]);
   const advice = (liveMib: number, historyMib: number): string => {
     Object.assign(store, { liveBytes: liveMib * MIB, historyBytes: historyMib * MIB });
-    return reserve.obstacleTo(false)!;
+    return reserve.message;
   };
   assert.match(advice(10, 1), /still work; delete keys/);
   assert.match(advice(1, 10), /kv_client compact.*history-size/);

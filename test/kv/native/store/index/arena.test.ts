@@ -51,9 +51,9 @@ test("chunks that become empty are returned, and their refs are used again", () 
   for (const ref of refs) arena.release(ref, 500);
   // The first chunk, the last one and that of the item remain.
   assert.is(arena.bytes.filter(({ length }) => length > 0).length, 3);
-  assert.is(arena.returnedBytes, (chunks - 3) * CHUNK_BYTES);
+  assert.is(arena.takenBytes + arena.gapBytes, 3 * CHUNK_BYTES);
   for (const ref of fill()) arena.numbers[chunkOf(ref)]!.fill(1, unitOf(ref), unitOf(ref) + 500);
-  assert.equal([arena.returnedBytes, arena.bytes.length], [0, chunks]);
+  assert.equal([arena.takenBytes + arena.gapBytes, arena.bytes.length], [chunks * CHUNK_BYTES, chunks]);
   assert.is(arena.numbers[chunkOf(kept)]![unitOf(kept)], 42);
 });
 
