@@ -75,6 +75,9 @@ func (d *dispatcher) dispatch(message, buffer []byte, from origin) ([]byte, erro
 	bodyAt := len(call.reply.Data)
 	called, err := d.route(call, message)
 	if err == nil {
+		if from.conn != nil {
+			from.conn.lendTo(call)
+		}
 		err = d.execute(call, called, from)
 	}
 	if err == errStopping {
@@ -165,20 +168,21 @@ func (d *dispatcher) execute(call *servedCall, called procedure, from origin) er
 func (d *dispatcher) runWithRoom(call *servedCall, called procedure, conn *serverConn) (isRefusal bool, err error) {
 	// Ask only in the call's turn, because the call before it may be the procedure's first with a large reply.
 	d.beginTurn()
-	if conn != nil && called.hasLargeReplies.Load() {
+	if bytes := called.largestReply.Load(); conn != nil && bytes > 0 && !conn.server.room.hasRoomForReply(bytes) {
 		d.endTurn()
-		conn.server.replies.admit()
+		conn.server.room.awaitReply(bytes)
 		if d.isConcurrent {
-			conn.server.replies.admitNext()
+			// The handler may wait for other calls, so it must not hold the room.
+			conn.server.room.releaseReply(bytes)
 		} else {
-			defer conn.server.replies.admitNext()
+			defer conn.server.room.releaseReply(bytes)
 		}
 		d.beginTurn()
 	}
 	defer d.endTurn()
 	isRefusal, err = d.run(call, called)
-	if conn != nil && conn.holdReply(len(call.reply.Data)) {
-		called.hasLargeReplies.Store(true)
+	if size := len(call.reply.Data); conn != nil && conn.holdReply(size) {
+		called.largestReply.Store(max(int64(size), called.largestReply.Load()))
 	}
 	return isRefusal, err
 }

@@ -20,8 +20,8 @@ const (
 	uncountedBytes = 64 << 10
 	// Small fragments cost CPU time out of proportion to their size, so their number is limited.
 	smallFragmentBytes, smallFragmentsLimit = 512, 1024
-	// firstReservationBytes is the first step of a large call whose size is unknown. Most such calls need no second.
-	firstReservationBytes = 1 << 20
+	// uploadReadBytes is the most that a large call reads before it asks for room again.
+	uploadReadBytes = 256 << 10
 	// contendedStallTimeout replaces ServerLimits.StallTimeout for a connection whose room others wait for.
 	contendedStallTimeout = 15 * time.Second
 	// lingerTime is how long input is discarded before a connection is closed.
@@ -43,8 +43,14 @@ type serverConn struct {
 	// idleSince is a time of tcpServer.activity, or notIdle while a call waits for memory, runs or is answered.
 	idleSince atomic.Int64
 	upload    upload
+	// input and output are the memory of a large call and of a large reply.
+	input, output buffer
+	// inputBytes is how much of input is filled.
+	inputBytes int
+	// expectedBytes is the size of the last large call. The next one begins in a buffer of that size.
+	expectedBytes int
 	// replyBytes is the size of the reply that counts towards the server's room, or 0.
-	replyBytes      int64
+	replyBytes      int
 	isInsideRecord  bool
 	hasReadDeadline bool
 }
@@ -83,9 +89,7 @@ func (c *serverConn) answerCalls() error {
 		if err != nil {
 			return err
 		}
-		if c.upload.reservedBytes > 0 {
-			c.server.uploads.complete(&c.upload, int64(len(call)))
-		}
+		c.server.room.complete(&c.upload, len(call))
 		callBuffer = reusable(call)
 		c.idleSince.Store(notIdle)
 		reply, err := c.server.dispatch(call, replyBuffer, c.origin)
@@ -136,27 +140,29 @@ func (c *serverConn) readCall(record []byte) ([]byte, error) {
 		if mark == 0 || smallFragments > smallFragmentsLimit {
 			return nil, violation{errors.New("the call has an empty fragment, or too many small fragments")}
 		}
-		isLast := mark&lastFragment != 0
-		if record, err = c.readFragment(record, length, isLast); err != nil || isLast {
+		if record, err = c.readFragment(record, length); err != nil || mark&lastFragment != 0 {
 			return record, err
 		}
 	}
 }
 
-func (c *serverConn) readFragment(record []byte, length int, isLast bool) ([]byte, error) {
+func (c *serverConn) readFragment(record []byte, length int) ([]byte, error) {
 	for end := len(record) + length; len(record) < end; {
-		if len(record) == cap(record) {
-			limit := c.server.limits.RecordBytes
-			if isLast && end > uncountedBytes {
-				limit = end
-			}
-			record = c.grow(record, limit)
+		readTo := uncountedBytes
+		if len(record) >= uncountedBytes {
+			c.idleSince.Store(notIdle)
+			c.server.room.grow(&c.upload, len(record))
+			readTo = len(record) + uploadReadBytes
 		}
-		count, err := c.in.Read(record[len(record):min(end, cap(record))])
+		if len(record) == cap(record) {
+			record = c.grow(record, end)
+		}
+		count, err := c.in.Read(record[len(record):min(end, cap(record), readTo)])
 		if err != nil {
 			return nil, err
 		}
 		record = record[:len(record)+count]
+		c.inputBytes = len(record)
 	}
 	return record, nil
 }
@@ -232,51 +238,56 @@ func (c *serverConn) checkStall(stalled time.Duration) error {
 
 // isInTheWay reports whether other connections wait for room that this one holds.
 func (c *serverConn) isInTheWay() bool {
-	if c.replyBytes > 0 {
-		return c.server.replies.isWanted.Load()
-	}
-	return c.upload.reservedBytes > 0 && c.server.uploads.isWanted()
+	return (c.replyBytes > 0 || c.upload.heldBytes > 0) && c.server.room.isWanted()
 }
 
-// grow returns the record in a buffer of twice its size, but at most limit. A large call first waits for room.
-func (c *serverConn) grow(record []byte, limit int) []byte {
-	size := min(max(2*len(record), smallFragmentBytes), limit)
-	if size <= uncountedBytes {
-		return append(make([]byte, 0, size), record...)
+// grow returns the record in a larger buffer. Its current fragment ends at end.
+func (c *serverConn) grow(record []byte, end int) []byte {
+	if end <= uncountedBytes/2 {
+		return append(make([]byte, 0, min(max(2*len(record), smallFragmentBytes), uncountedBytes/2)), record...)
 	}
-	if int64(size) > c.upload.reservedBytes {
-		c.idleSince.Store(notIdle)
-		c.server.uploads.reserve(&c.upload, int64(min(max(size, firstReservationBytes), limit)))
-	}
-	oldBytes := int64(len(record))
-	record = append(make([]byte, 0, size), record...)
-	c.server.garbage.add(oldBytes)
-	return record
+	return c.server.buffers.grow(&c.input, record, max(len(record)+1, c.expectedBytes))
 }
 
-// releaseCall frees the room of a large call. Its record and the decoded copy are then garbage.
+// lendTo lets a call's reader return the input before the handler runs, and its writer borrow the output.
+func (c *serverConn) lendTo(call *servedCall) {
+	if c.input.memory != nil {
+		call.args.Borrow(c)
+	}
+	call.reply.Borrow(c)
+}
+
+// ReturnInput frees the memory of a large call, whose arguments are copies.
+func (c *serverConn) ReturnInput() {
+	c.expectedBytes = c.inputBytes
+	c.server.buffers.give(&c.input, c.inputBytes)
+	c.server.room.start(&c.upload)
+}
+
+// GrowOutput leaves room for the fields behind a large value too.
+func (c *serverConn) GrowOutput(data []byte, more int) []byte {
+	return c.server.buffers.grow(&c.output, data, len(data)+more+smallFragmentBytes)
+}
+
 func (c *serverConn) releaseCall() {
-	if bytes := c.upload.reservedBytes; bytes > 0 {
-		c.server.garbage.add(2 * bytes)
-		c.server.uploads.release(&c.upload)
-	}
+	c.server.buffers.give(&c.input, c.inputBytes)
+	c.server.room.release(&c.upload)
 }
 
-// holdReply counts a reply if it is large, and reports whether it is. The handler's result is then garbage.
+// holdReply counts a reply if it is large, and reports whether it is.
 func (c *serverConn) holdReply(size int) bool {
 	if size <= uncountedBytes {
 		return false
 	}
-	c.replyBytes = int64(size)
-	c.server.replies.add(c.replyBytes)
-	c.server.garbage.add(c.replyBytes)
+	c.replyBytes = size
+	c.server.room.holdReply(int64(size))
 	return true
 }
 
 func (c *serverConn) releaseReply() {
+	c.server.buffers.give(&c.output, c.replyBytes)
 	if c.replyBytes > 0 {
-		c.server.garbage.add(c.replyBytes)
-		c.server.replies.remove(c.replyBytes)
+		c.server.room.releaseReply(int64(c.replyBytes))
 		c.replyBytes = 0
 	}
 }

@@ -41,9 +41,9 @@ type ServerLimits struct {
 	// UDPReplyBytes is the maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR. The
 	// default is the 8,800 bytes that libtirpc's clients accept.
 	UDPReplyBytes int
-	// BufferedBytes is the memory for calls and replies above 64 KiB. Each kind gets half, but calls get at most an
-	// eighth of the process's memory limit, and replies a quarter. Beyond that, such calls wait, except the largest.
-	// Concurrent handlers can hold calls of this size in addition. The default is 256 MiB, and the minimum is twice RecordBytes.
+	// BufferedBytes is the memory for calls and replies above 64 KiB. At this limit, or when the process has little free
+	// memory, such calls wait, but a few may finish. It is lowered to half of GOMEMLIMIT. The default is 256 MiB, and the
+	// minimum is twice RecordBytes.
 	BufferedBytes int64
 	// Connections is the maximum number of connections. At the limit, a new connection replaces the one that has been
 	// idle longest. Keep it well below the process's hard limit on open files. The default is 4,096.

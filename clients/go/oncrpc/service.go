@@ -19,13 +19,14 @@ type Service struct {
 
 // ProcedureFunc decodes a call's arguments, executes it and encodes its result. If the reader has an error afterwards,
 // the reply is GARBAGE_ARGS.
+// It must not keep the reader, the writer or the writer's Data after it has returned.
 type ProcedureFunc func(ctx context.Context, args *xdr.Reader, result *xdr.Writer) error
 
 type procedure struct {
 	name string
 	run  ProcedureFunc
-	// hasLargeReplies is true once the procedure has returned a large reply. The size of the next one cannot be known.
-	hasLargeReplies *atomic.Bool
+	// largestReply is the size of the largest reply so far, or 0 if none was large. That of the next one cannot be known.
+	largestReply *atomic.Int64
 }
 
 // NewService returns a dispatch table that has only procedure 0, which serves for pings (RFC 5531 §12.1).
@@ -39,7 +40,7 @@ func NewService(name string, prog, vers uint32) *Service {
 
 // Handle sets a procedure. It must not be called while the service is served.
 func (s *Service) Handle(number uint32, name string, run ProcedureFunc) {
-	s.procedures[number] = procedure{name, run, new(atomic.Bool)}
+	s.procedures[number] = procedure{name, run, new(atomic.Int64)}
 }
 
 // Request describes the call that a handler is executing.

@@ -17,9 +17,8 @@ const acceptRetryDelay = 50 * time.Millisecond
 // tcpServer accepts connections, and enforces the limits that they share.
 type tcpServer struct {
 	*server
-	uploads *uploadRoom
-	replies *replyRoom
-	garbage *garbage
+	room    *messageRoom
+	buffers *buffers
 	// activity is a clock that advances whenever a connection becomes idle.
 	activity atomic.Int64
 
@@ -28,19 +27,13 @@ type tcpServer struct {
 }
 
 func newTCPServer(s *server) *tcpServer {
-	processBytes := min(cgroupMemoryLimit(os.DirFS("/")), debug.SetMemoryLimit(-1))
-	// The largest call and its copies need room beyond these limits.
-	roomBytes := max(1, min(s.limits.BufferedBytes/2, processBytes/8))
-	uploads := &uploadRoom{limitBytes: roomBytes}
-	if s.isConcurrent {
-		// Handlers may wait for each other, so their calls must not soon keep further ones from arriving.
-		uploads.concurrentCallsBytes = min(s.limits.BufferedBytes, processBytes/4)
-	}
+	process := newFreeMemory(os.DirFS("/"))
+	// The other half of GOMEMLIMIT is for the heap.
+	limitBytes := max(1, min(s.limits.BufferedBytes, debug.SetMemoryLimit(-1)/2))
 	return &tcpServer{
 		server:      s,
-		uploads:     uploads,
-		replies:     newReplyRoom(max(1, min(s.limits.BufferedBytes/2, processBytes/4))),
-		garbage:     &garbage{limitBytes: roomBytes},
+		room:        &messageRoom{limitBytes: limitBytes, log: s.log, serving: s.serving, process: process},
+		buffers:     &buffers{limitBytes: int(min(spareBytesMax, process.marginBytes, limitBytes/4))},
 		connections: map[*serverConn]struct{}{},
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+
+	"sundial.example/kv/internal/loan"
 )
 
 const (
@@ -37,6 +39,8 @@ type Reader struct {
 	rest          []byte
 	depth         int
 	emptyElements uint64
+	loan          loan.Input
+	borrower      *Reader
 }
 
 func NewReader(data []byte) *Reader { return &Reader{rest: data} }
@@ -134,9 +138,17 @@ func (r *Reader) Finish() error {
 	if len(r.rest) == 0 {
 		// An empty slice would keep the whole input in memory.
 		r.rest = nil
+		// A copy of the reader must not end the loan, because the original may still read.
+		if r.borrower == r {
+			r.borrower = nil
+			r.loan.ReturnInput()
+		}
 	}
 	return r.err
 }
+
+// Borrow is for the RPC server, which lends the input until Finish has found all of it read.
+func (r *Reader) Borrow(input loan.Input) { r.loan, r.borrower = input, r }
 
 // ReadOptional reads an optional value whose encoding has at least size bytes.
 func ReadOptional[T any](r *Reader, size uint64, read func(*Reader) T, field string) *T {

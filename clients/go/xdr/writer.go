@@ -3,6 +3,8 @@ package xdr
 import (
 	"encoding/binary"
 	"math"
+
+	"sundial.example/kv/internal/loan"
 )
 
 // Writer appends encoded values to Data. After an error, Data is invalid.
@@ -11,7 +13,11 @@ type Writer struct {
 	Data []byte
 	// AllowUnknownEnums writes enum values that the .x file does not define, as C does.
 	AllowUnknownEnums bool
+	loan              loan.Output
 }
+
+// Borrow is for the RPC server, which lends the memory for large values.
+func (w *Writer) Borrow(output loan.Output) { w.loan = output }
 
 func (w *Writer) Uint32(value uint32)      { w.Data = binary.BigEndian.AppendUint32(w.Data, value) }
 func (w *Writer) Uint64(value uint64)      { w.Data = binary.BigEndian.AppendUint64(w.Data, value) }
@@ -30,6 +36,9 @@ func (w *Writer) Bool(value bool) {
 }
 
 func (w *Writer) FixedOpaque(value []byte) {
+	if len(value) > loan.LargeBytes && w.loan != nil && cap(w.Data)-len(w.Data) < len(value) {
+		w.Data = w.loan.GrowOutput(w.Data, len(value))
+	}
 	w.Data = append(append(w.Data, value...), zeros[:-len(value)&3]...)
 }
 

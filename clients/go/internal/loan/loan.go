@@ -1,0 +1,17 @@
+// Package loan lets a server lend its own memory to the codec, so that a large message leaves no garbage.
+package loan
+
+// LargeBytes is the size above which a value is worth a loan.
+const LargeBytes = 64 << 10
+
+// Input is the memory from which a Reader decodes.
+type Input interface {
+	// ReturnInput is called when the Reader has no more use for the memory.
+	ReturnInput()
+}
+
+// Output supplies the memory into which a Writer encodes.
+type Output interface {
+	// GrowOutput returns data in a buffer that has room for so many more bytes.
+	GrowOutput(data []byte, more int) []byte
+}

@@ -1,0 +1,279 @@
+package oncrpc
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// A message up to modestBytesMax may use a reserve beyond the limit. It gets one of reserveParts of what is left there,
+	// so that slow peers never use it up.
+	modestBytesMax, reserveParts = 4 << 20, 8
+	// reserveBytesMax is the most free memory that is kept for that reserve, and again for the calls that finish.
+	reserveBytesMax = 64 << 20
+	// finishingUploads is the number of calls that may finish beyond the limit. With fewer, slow links would take turns.
+	finishingUploads = 8
+	// A waiting message looks for memory that the program has freed at this interval, and is reported after waitWarningTime.
+	memoryCheckTime, waitWarningTime = 100 * time.Millisecond, time.Second
+)
+
+// messageRoom is the account of the memory that large calls and replies hold (ADR 64). Nothing waits below its limit while
+// the process has memory to spare. Beyond that, there are two ways forward:
+//
+//   - A modest message uses a reserve, so that it does not wait for slow peers.
+//   - A few calls may finish, because a call in fragments does not announce its size, and parts could fill all the room.
+//
+// The arguments of running handlers are the program's own data, which only the measurement counts.
+type messageRoom struct {
+	limitBytes int64
+	log        *serverLog
+	serving    context.Context
+
+	mu      sync.Mutex
+	process freeMemory
+	// The bytes of incomplete calls, of complete calls that have not been decoded, of running calls, and of replies.
+	uploadBytes, queuedBytes, runningBytes, replyBytes int64
+	// largestReplyBytes is the most by which a reply can have exceeded the limit.
+	largestReplyBytes int64
+	finishing         []*upload
+	waiting           []*waiter
+}
+
+// upload is a connection's current call. Only that connection passes it to the room.
+type upload struct {
+	// heldBytes is 0 until the call has had room. total is the sum to which they count.
+	heldBytes, receivedBytes int64
+	total                    *int64
+	// finishingFrom is the call's size when it was allowed to finish beyond the limit.
+	finishingFrom int64
+}
+
+func (u *upload) beyondLimit() int64 { return u.receivedBytes - u.finishingFrom }
+
+type waiter struct {
+	// tryStart takes the room if there is any. promisedBytes are the next reads of the uploads that have just resumed.
+	tryStart   func(promisedBytes int64) bool
+	started    chan struct{}
+	hasStarted bool
+}
+
+// grow counts what has arrived of a call, and waits until more may be read.
+func (r *messageRoom) grow(u *upload, receivedBytes int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	u.receivedBytes = int64(receivedBytes)
+	if u.heldBytes > 0 {
+		r.move(u, &r.uploadBytes)
+	}
+	if !r.mayGrow(u, 0) {
+		r.wait(func(promisedBytes int64) bool { return r.mayGrow(u, promisedBytes) })
+	}
+	r.move(u, &r.uploadBytes)
+}
+
+// complete counts a call that has arrived, and start one whose arguments have been decoded.
+func (r *messageRoom) complete(u *upload, bytes int) { r.advance(u, int64(bytes), &r.queuedBytes) }
+func (r *messageRoom) start(u *upload)               { r.advance(u, u.heldBytes, &r.runningBytes) }
+func (r *messageRoom) release(u *upload)             { r.advance(u, 0, nil) }
+
+func (r *messageRoom) advance(u *upload, bytes int64, total *int64) {
+	if u.heldBytes == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.finishing = slices.DeleteFunc(r.finishing, func(other *upload) bool { return other == u })
+	u.receivedBytes = bytes
+	r.move(u, total)
+	r.startWaiting()
+}
+
+// move counts a call's bytes towards another sum, or towards none.
+func (r *messageRoom) move(u *upload, total *int64) {
+	if u.total != nil {
+		*u.total -= u.heldBytes
+	}
+	if total == nil {
+		*u = upload{}
+		return
+	}
+	u.heldBytes, u.total = u.receivedBytes, total
+	*total += u.heldBytes
+}
+
+// hasRoomForReply reports whether a call may start whose procedure has returned up to so many bytes before.
+func (r *messageRoom) hasRoomForReply(bytes int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mayReply(bytes)
+}
+
+// awaitReply waits for that room, and counts it as a reply, so that no later call takes it.
+func (r *messageRoom) awaitReply(bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isHeld := false
+	tryHold := func(int64) bool {
+		if isHeld = r.mayReply(bytes); isHeld {
+			r.replyBytes += r.shareOf(bytes)
+		}
+		return isHeld
+	}
+	if !tryHold(0) {
+		r.wait(tryHold)
+	}
+	if !isHeld {
+		r.replyBytes += r.shareOf(bytes)
+	}
+}
+
+func (r *messageRoom) holdReply(bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.replyBytes += r.shareOf(bytes)
+	r.largestReplyBytes = max(r.largestReplyBytes, r.shareOf(bytes))
+}
+
+func (r *messageRoom) releaseReply(bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.replyBytes -= r.shareOf(bytes)
+	r.startWaiting()
+}
+
+// isWanted reports whether any message waits for room.
+func (r *messageRoom) isWanted() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.waiting) > 0
+}
+
+// shareOf limits what one reply counts, so that one slow reader does not stop all large replies.
+func (r *messageRoom) shareOf(bytes int64) int64 { return min(bytes, r.limitBytes/4*3) }
+
+func (r *messageRoom) mayReply(bytes int64) bool {
+	// A reply is in memory twice: as the handler's result, and encoded.
+	isAmple := r.replyBytes < r.process.marginBytes || r.hasSpare(2*bytes)
+	return r.replyBytes == 0 || (r.heldBytes() < r.limitBytes && isAmple) || bytes <= r.modestBytes(0)
+}
+
+func (r *messageRoom) mayGrow(u *upload, promisedBytes int64) bool {
+	// The decoder copies each call to the heap, where it lets as much garbage pile up.
+	if r.heldBytes()+promisedBytes < r.limitBytes && r.hasSpare(2*u.receivedBytes+promisedBytes) {
+		return true
+	}
+	return u.receivedBytes < r.modestBytes(promisedBytes) || r.mayFinish(u)
+}
+
+// mayFinish lets the upload that has gone furthest beyond the limit grow while there is free memory. It waits while queued
+// calls fill the room, because those end without it.
+func (r *messageRoom) mayFinish(u *upload) bool {
+	if r.queuedBytes >= r.limitBytes {
+		return false
+	}
+	if !slices.Contains(r.finishing, u) {
+		if len(r.finishing) == finishingUploads {
+			return false
+		}
+		u.finishingFrom = u.receivedBytes
+		r.finishing = append(r.finishing, u)
+	}
+	furthest, copyBytes := r.finishing[0], int64(0)
+	for _, other := range r.finishing {
+		copyBytes += other.receivedBytes
+		if other.beyondLimit() > furthest.beyondLimit() {
+			furthest = other
+		}
+	}
+	if u == furthest {
+		return r.spareBytes() > u.receivedBytes || r.queuedBytes+r.runningBytes+r.replyBytes < r.process.marginBytes
+	}
+	sharedBytes := min(r.limitBytes/4, r.reserveBytes())
+	return r.finishingBytes()-furthest.beyondLimit() < sharedBytes && r.spareBytes() > copyBytes
+}
+
+// modestBytes returns the size up to which a message may use what is left of the reserve.
+func (r *messageRoom) modestBytes(promisedBytes int64) int64 {
+	excessBytes := max(0, r.heldBytes()+promisedBytes-min(r.largestReplyBytes, r.replyBytes)-r.limitBytes)
+	return min(modestBytesMax, min(r.limitBytes/4-excessBytes, r.spareBytes()-promisedBytes)/reserveParts)
+}
+
+// heldBytes returns what counts towards the limit.
+func (r *messageRoom) heldBytes() int64 {
+	return r.uploadBytes + r.queuedBytes + r.replyBytes - r.finishingBytes()
+}
+
+func (r *messageRoom) finishingBytes() (bytes int64) {
+	for _, u := range r.finishing {
+		bytes += u.beyondLimit()
+	}
+	return bytes
+}
+
+func (r *messageRoom) reserveBytes() int64 { return min(r.process.marginBytes, reserveBytesMax) }
+
+// hasSpare reports whether so much memory is free, beside the reserves and the garbage that the heap will have.
+func (r *messageRoom) hasSpare(bytes int64) bool {
+	spareBytes := r.spareBytes()
+	return spareBytes > 2*r.reserveBytes()+r.process.growthBytes+bytes
+}
+
+func (r *messageRoom) spareBytes() int64 {
+	if r.uploadBytes+r.queuedBytes+r.runningBytes+r.replyBytes < r.process.marginBytes {
+		return math.MaxInt64
+	}
+	return r.process.spareBytes()
+}
+
+// wait returns when tryStart has succeeded, or the server stops. It unlocks the room meanwhile.
+func (r *messageRoom) wait(tryStart func(int64) bool) {
+	w := &waiter{tryStart: tryStart, started: make(chan struct{})}
+	r.waiting = append(r.waiting, w)
+	checks := time.NewTicker(memoryCheckTime)
+	defer checks.Stop()
+	for since := time.Now(); !w.hasStarted; {
+		if r.serving.Err() != nil {
+			r.waiting = slices.DeleteFunc(r.waiting, func(other *waiter) bool { return other == w })
+			return
+		}
+		if time.Since(since) > waitWarningTime {
+			r.warn()
+		}
+		r.mu.Unlock()
+		select {
+		case <-w.started:
+		case <-checks.C:
+		}
+		r.mu.Lock()
+		// The oldest waiter looks for all of them.
+		if !w.hasStarted && r.waiting[0] == w {
+			r.startWaiting()
+		}
+	}
+}
+
+func (r *messageRoom) startWaiting() {
+	var promisedBytes int64
+	r.waiting = slices.DeleteFunc(r.waiting, func(w *waiter) bool {
+		if !w.tryStart(promisedBytes) {
+			return false
+		}
+		promisedBytes += uploadReadBytes
+		w.hasStarted = true
+		close(w.started)
+		return true
+	})
+}
+
+func (r *messageRoom) warn() {
+	const waited = "a call has waited for more than a second, because "
+	if r.uploadBytes+r.queuedBytes+r.replyBytes >= r.limitBytes {
+		r.log.warnRarely(waited+"large messages hold all the memory that they may use; raise ServerLimits.BufferedBytes", "limit", r.limitBytes)
+	} else {
+		freeBytes := r.process.spareBytes() + r.process.marginBytes
+		r.log.warnRarely(waited+"the process has little free memory; give it more memory", "free", freeBytes, "limit", r.process.limitBytes)
+	}
+}
