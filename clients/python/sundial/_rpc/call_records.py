@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import struct
 
 from .dispatcher import MARK_BYTES, BadStream
@@ -17,13 +18,15 @@ _SMALL_FRAGMENTS_LIMIT = 1024
 class CallRecords:
     """Splits a byte stream into records. It takes memory as bytes arrive, whatever a record mark announces."""
 
-    __slots__ = ("_at", "_chunk", "_is_last", "_limit", "_missing", "_record", "_small_fragments")
+    __slots__ = ("_at", "_chunk", "_is_last", "_limit", "_missing", "_record", "_record_bytes", "_small_fragments")
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
         self._chunk = b""
         self._at = 0
-        self._record = bytearray()
+        # The earlier parts of the current record. Unlike a bytearray, it becomes `bytes` without a copy.
+        self._record: io.BytesIO | None = None
+        self._record_bytes = 0
         # The bytes that the current fragment still lacks. At 0, a record mark comes next.
         self._missing = 0
         self._is_last = False
@@ -31,11 +34,7 @@ class CallRecords:
 
     def held_bytes(self) -> int:
         """Returns the size of the input that has not been taken. It is positive inside a record."""
-        return len(self._chunk) - self._at + len(self._record) + (MARK_BYTES if self._missing else 0)
-
-    def expected_bytes(self) -> int:
-        """Returns the most that `held_bytes` can reach before the current record is complete."""
-        return (len(self._record) + self._missing if self._is_last else self._limit) + MARK_BYTES
+        return len(self._chunk) - self._at + self._record_bytes + (MARK_BYTES if self._missing else 0)
 
     def is_one_record(self, chunk: bytes) -> bool:
         """Whether `chunk`, if it begins a record, is exactly one record of one fragment within the limit."""
@@ -52,16 +51,22 @@ class CallRecords:
         while self._missing or len(chunk) - self._at >= MARK_BYTES:
             if not self._missing:
                 self._read_mark()
-            piece = chunk[self._at : self._at + self._missing]
-            self._at += len(piece)
-            self._missing -= len(piece)
-            if self._is_last and not self._missing:
+            start = self._at
+            self._at = end = min(start + self._missing, len(chunk))
+            self._missing -= end - start
+            is_complete = self._is_last and not self._missing
+            if is_complete:
                 self._small_fragments = 0
-                if self._record:
-                    piece = b"".join((self._record, piece))
-                    self._record = bytearray()
-                return piece
-            self._record += piece
+            if self._record is None:
+                if is_complete:
+                    return chunk[start:end]
+                self._record = io.BytesIO()
+            self._record_bytes += self._record.write(memoryview(chunk)[start:end])
+            if is_complete:
+                record = self._record.getvalue()
+                self._record = None
+                self._record_bytes = 0
+                return record
             if self._missing:
                 break
         self._chunk = chunk[self._at :]
@@ -73,7 +78,7 @@ class CallRecords:
         self._at += MARK_BYTES
         self._missing = length = mark & ~LAST_FRAGMENT
         self._is_last = mark >= LAST_FRAGMENT
-        if len(self._record) + length > self._limit:
+        if self._record_bytes + length > self._limit:
             raise BadStream(f"the call exceeds the limit of {self._limit} bytes (ServerLimits.record_bytes)")
         if length < _SMALL_FRAGMENT_BYTES:
             self._small_fragments += 1

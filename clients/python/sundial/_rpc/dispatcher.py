@@ -11,6 +11,8 @@ from .. import xdr
 from .._sockets import format_address
 from .auth_sys import AuthSys, read_auth_sys
 from .limits import ClientWarnings, log
+from .message_room import LARGE_BYTES
+from .reply_writer import LargeReplyWriter
 from .service import Procedure, Refusal, Request, Service
 
 _RPC_VERSION = 2
@@ -27,6 +29,11 @@ _ANONYMOUS_END = _CREDENTIAL_AT + len(_ANONYMOUS)
 _REPLY = struct.Struct(">4xII")
 _SUCCESS = struct.Struct(">4xII16x")
 MARK_BYTES = 4
+# The part of a call that has its program, version and procedure.
+_PROCEDURE = slice(12, 24)
+
+#: A reply, after room for a record mark. One that ends with a large value has that value as a separate part.
+Reply = bytearray | tuple[bytearray, list[bytes]]
 
 
 class BadStream(Exception):
@@ -45,16 +52,22 @@ class Dispatcher:
         self._warnings = warnings
         #: The name of the procedure whose handler is running.
         self.running: str | None = None
+        #: The size of the largest reply of each procedure that has had a large one.
+        self._largest_replies: dict[bytes, int] = {}
         self.services: dict[tuple[int, int], Service] = {}
         for service in services:
             if (service.prog, service.vers) in self.services:
                 raise ValueError(f"{service.name}: program {service.prog} version {service.vers} is served twice")
             self.services[service.prog, service.vers] = service
 
+    def largest_reply_to(self, call: bytes) -> int:
+        """Returns 0 if no reply of the called procedure has been large. The size of the next one cannot be known."""
+        return self._largest_replies.get(call[_PROCEDURE], 0)
+
     def dispatch(
         self, message: bytes, transport: Literal["tcp", "udp"], peer: tuple[str, int], reply_limit: int
-    ) -> bytearray | None:
-        """Returns the reply after room for a record mark, or None for a one-way call. Raises BadStream."""
+    ) -> Reply | None:
+        """Returns the reply, or None for a one-way call. Raises BadStream."""
         size = len(message)
         xid, message_type, rpc_version, prog, vers, proc = _HEADER.unpack_from(message.ljust(_CREDENTIAL_AT))
         # Another version of RPC may have a shorter header.
@@ -83,7 +96,7 @@ class Dispatcher:
         versions = [vers for served, vers in self.services if served == prog]
         return Refusal("PROG_MISMATCH", (min(versions), max(versions))) if versions else Refusal("PROG_UNAVAIL")
 
-    def _execute(self, procedure: Procedure, args: xdr.Reader, request: Request, reply_limit: int) -> bytearray | None:
+    def _execute(self, procedure: Procedure, args: xdr.Reader, request: Request, reply_limit: int) -> Reply | None:
         if procedure.handler is None:
             self._warnings.warn("%s has no handler, but %s called it", procedure.name, format_address(*request.peer))
             raise Refusal("PROC_UNAVAIL")
@@ -102,14 +115,25 @@ class Dispatcher:
                 self.running = None
             if request.is_one_way:
                 return None
-            reply = xdr.Writer()
+            largest = self._largest_replies.get(args.data[_PROCEDURE], 0) if self._largest_replies else 0
+            reply = LargeReplyWriter() if largest else xdr.Writer()
             reply.allow_unknown_enums = self._decoding.allow_unknown_enums
             reply.data += _SUCCESS.pack(request.xid, messages.REPLY)
             procedure.write_result(reply, result)
-            size = len(reply.data) - MARK_BYTES
-            if size > reply_limit:
-                raise ValueError(f"the reply has {size} bytes; the limit is {reply_limit} (see ServerLimits)")
-            return reply.data
+            encoded: Reply
+            if type(reply) is LargeReplyWriter and reply.tail:
+                encoded = (reply.head, reply.tail)
+                size = len(reply.head) + sum(map(len, reply.tail))
+            else:
+                encoded = reply.data
+                size = len(encoded)
+            if size - MARK_BYTES > reply_limit:
+                raise ValueError(
+                    f"the reply has {size - MARK_BYTES} bytes; the limit is {reply_limit} (see ServerLimits)"
+                )
+            if size > LARGE_BYTES:
+                self._largest_replies[args.data[_PROCEDURE]] = max(size, largest)
+            return encoded
         except (Refusal, Abandoned, SystemExit, KeyboardInterrupt):
             raise
         except BaseException:

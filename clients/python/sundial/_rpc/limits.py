@@ -22,9 +22,8 @@ class ServerLimits:
     record_bytes: int = 128 << 20
     #: The maximum size of a reply over UDP, up to 65,507. A larger reply becomes SYSTEM_ERR.
     udp_reply_bytes: int = STOCK_DATAGRAM_BYTES
-    #: The memory for calls and replies above 64 KiB. It is raised to twice `record_bytes`. Each kind gets half, but
-    #: calls get at most an eighth of the process's memory limit, and replies a quarter. Beyond that, such calls wait,
-    #: except the largest.
+    #: The memory for calls and replies above 64 KiB. It is raised to twice `record_bytes`. At this limit, or when
+    #: the process has little free memory, such calls wait, but a few may finish.
     buffered_bytes: int = 256 << 20
     #: The maximum number of connections. At the limit, a new connection replaces the one that has been idle longest.
     #: It also does so if the process has only 64 file descriptors left.

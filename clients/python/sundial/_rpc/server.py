@@ -193,6 +193,7 @@ class Server:
             if now >= check_at and self._tcp is not None:
                 check_at = now + interval
                 self._tcp.close_stalled(now)
+                self._tcp.check_waits(now)
             if self._tcp is not None:
                 self._tcp.answer_queued()
 

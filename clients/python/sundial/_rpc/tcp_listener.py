@@ -11,19 +11,18 @@ import time
 from .._sockets import format_address, peer_of
 from .call_records import LAST_FRAGMENT, MARK, CallRecords
 from .descriptors import is_in_reserve
-from .dispatcher import MARK_BYTES, BadStream, Dispatcher
+from .dispatcher import MARK_BYTES, BadStream, Dispatcher, Reply
+from .free_memory import FreeMemory
 from .limits import ClientWarnings, ServerLimits
-from .memory_limit import memory_limit
-from .reply_room import LARGE_REPLY_BYTES, ReplyRoom
-from .upload_room import UploadRoom
+from .message_room import LARGE_BYTES, UPLOAD_READ_BYTES, MessageRoom
 
 # The size of a read. A connection may hold this much without counting towards ServerLimits.buffered_bytes.
 _CHUNK_BYTES = 65536
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 # In seconds.
 _ACCEPT_RETRY_DELAY = 0.05
-# The first step of a large call's room. Most such calls need no second.
-_FIRST_RESERVATION_BYTES = 1 << 20
+# In seconds. A wait for memory is reported after this time.
+_WAIT_WARNING_TIME = 1
 # In seconds. It replaces ServerLimits.stall_timeout for a connection whose room others wait for.
 _CONTENDED_STALL_TIMEOUT = 15
 # In seconds. The selector reports room in a send buffer only when a third of it is free,
@@ -32,7 +31,8 @@ _CHECK_READER_AFTER = 1
 _BUFFERS_FULL = "the server's buffers are full (ServerLimits.buffered_bytes)"
 # The most input that is discarded before a connection is closed.
 _DISCARDED_CHUNKS_MAX = 128
-_NOTHING = memoryview(b"")
+# Tells the kernel not to send a packet for the header alone.
+_MORE = getattr(socket, "MSG_MORE", 0)
 
 
 class TcpListener:
@@ -53,22 +53,26 @@ class TcpListener:
         self.warnings = warnings
         self.connections: set[_Connection] = set()
         self.is_stopping = False
-        # The largest call and its copy need room beyond these limits.
-        room_bytes = max(limits.buffered_bytes // 2, limits.record_bytes)
-        process_bytes = memory_limit()
-        self.uploads = UploadRoom(min(room_bytes, process_bytes // 8))
-        self.replies = ReplyRoom(min(room_bytes, process_bytes // 4))
+        self.room = MessageRoom(max(limits.buffered_bytes, 2 * limits.record_bytes), FreeMemory())
         #: The calls that wait for room for their replies, oldest first.
         self.queued: dict[_Connection, bytes] = {}
         selector.register(sock, selectors.EVENT_READ, self._accept)
 
     def answer_queued(self) -> None:
         """Starts the calls whose replies have room."""
-        while self.queued and not self.replies.is_full and not self.is_stopping:
-            connection = next(iter(self.queued))
-            call = self.queued.pop(connection)
-            connection.resume()
-            connection.advance(call)
+        if not self.queued:
+            return
+        for connection, call in list(self.queued.items()):
+            if not self.is_stopping and self.room.has_room_for_reply(self.dispatcher.largest_reply_to(call)):
+                del self.queued[connection]
+                connection.resume()
+                connection.advance(call)
+
+    def check_waits(self, now: float) -> None:
+        """Looks for memory that the program has freed, and reports the waits that go on."""
+        self.room.resume_waiting()
+        if any(now - one.active_at > _WAIT_WARNING_TIME for one in self.connections if one.is_waiting):
+            self.warnings.warn("a call has waited for more than a second, because %s", self.room.cause_of_waits)
 
     def close_stalled(self, now: float) -> None:
         """Closes the connections that had made no progress for too long when the selector was last asked, at `now`."""
@@ -94,7 +98,7 @@ class TcpListener:
     def leave_to_parent(self) -> None:
         """Closes a forked child's descriptors of the connections, which stay open in the parent."""
         self.is_stopping = True
-        self.uploads.waiting.clear()
+        self.room.waiting.clear()
         self.queued.clear()
         while self.connections:
             self.connections.pop().close_descriptor()
@@ -131,31 +135,31 @@ class TcpListener:
 class _Connection:
     """Answers a client's calls in order. While a reply is unsent, it neither reads nor starts calls."""
 
-    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "held_bytes", "reserved_bytes", "unsent")
+    __slots__ = ("_listener", "_peer", "_records", "_socket", "active_at", "counted_bytes", "held_bytes", "unsent")
 
     def __init__(self, listener: TcpListener, sock: socket.socket, peer: tuple[str, int]) -> None:
         self._listener = listener
         self._socket = sock
         self._peer = peer
         self._records = CallRecords(listener.limits.record_bytes)
-        self.unsent = _NOTHING
+        #: The parts of a reply that the kernel has not taken yet.
+        self.unsent: list[memoryview] = []
         self.held_bytes = 0
-        self.reserved_bytes = 0
+        self.counted_bytes = 0
         self.active_at = time.monotonic()
         listener.selector.register(sock, selectors.EVENT_READ, self.advance)
 
     @property
     def is_waiting(self) -> bool:
         """Whether the call waits for memory. The socket is then not in the selector, and TCP holds back the data."""
-        return self in self._listener.uploads.waiting or self in self._listener.queued
+        return self in self._listener.room.waiting or self in self._listener.queued
 
     @property
     def is_in_the_way(self) -> bool:
         """Whether other connections wait for room that this one holds."""
         listener = self._listener
-        if self.unsent:
-            return listener.replies.is_held_by(self) and listener.replies.is_full and bool(listener.queued)
-        return self.reserved_bytes > 0 and bool(listener.uploads.waiting)
+        holds_room = self.counted_bytes > 0 or listener.room.holds_reply_of(self)
+        return holds_room and bool(listener.room.waiting or listener.queued)
 
     def resume(self) -> None:
         self.active_at = time.monotonic()
@@ -173,9 +177,9 @@ class _Connection:
         if not self.is_waiting:
             listener.selector.unregister(self._socket)
         listener.queued.pop(self, None)
-        listener.uploads.release(self)
-        listener.replies.release(self)
-        self.unsent = _NOTHING
+        self.unsent = []
+        listener.room.release_call(self)
+        listener.room.release_reply(self)
         # The selector may already have reported this socket, and `advance` needs a valid size for its read.
         self.held_bytes = 0
         # Unread input would reset the connection, and the client could lose replies that are still on their way.
@@ -198,7 +202,7 @@ class _Connection:
                 self._send_rest()
                 self._answer_buffered_calls()
             elif not (
-                chunk := self._socket.recv(_CHUNK_BYTES if self.reserved_bytes else _CHUNK_BYTES - self.held_bytes)
+                chunk := self._socket.recv(UPLOAD_READ_BYTES if self.counted_bytes else _CHUNK_BYTES - self.held_bytes)
             ):
                 self.close()
             elif not self.held_bytes and self._records.is_one_record(chunk):
@@ -218,10 +222,10 @@ class _Connection:
         """Takes a chunk. Of a large call, it also takes all else that has arrived, before another handler can run."""
         while chunk:
             self._records.feed(chunk)
-            if self._answer_buffered_calls() or not self.reserved_bytes or self.is_waiting:
+            if self._answer_buffered_calls() or not self.counted_bytes or self.is_waiting:
                 return
             self.active_at = time.monotonic()
-            chunk = self._socket.recv(_CHUNK_BYTES)
+            chunk = self._socket.recv(UPLOAD_READ_BYTES)
         self.close()
 
     def _answer_buffered_calls(self) -> bool:
@@ -237,10 +241,12 @@ class _Connection:
     def _answer_or_queue(self, call: bytes) -> bool:
         """Returns False if the call was queued. It then keeps its room."""
         listener = self._listener
-        if (listener.queued or listener.replies.is_full) and listener.replies.may_have_large_reply(call):
+        room = listener.room
+        largest = listener.dispatcher.largest_reply_to(call) if room.reply_bytes or listener.queued else 0
+        if largest and (listener.queued or not room.has_room_for_reply(largest)):
             listener.queued[self] = call
             listener.selector.unregister(self._socket)
-            listener.uploads.complete(self, len(call))
+            room.queue(self, len(call))
             return False
         self._answer(call)
         return True
@@ -248,41 +254,54 @@ class _Connection:
     def _answer(self, call: bytes) -> None:
         listener = self._listener
         reply = listener.dispatcher.dispatch(call, "tcp", self._peer, listener.limits.record_bytes)
-        if self.reserved_bytes:
-            listener.uploads.release(self)
+        if self.counted_bytes:
+            listener.room.release_call(self)
         if reply is not None:
             self._send(reply)
-            if len(reply) > LARGE_REPLY_BYTES:
-                listener.replies.note_large_reply(call)
-                if self.unsent:
-                    # The view keeps the whole reply in memory.
-                    listener.replies.hold(self, len(reply))
 
-    def _send(self, reply: bytearray) -> None:
-        size = len(reply)
-        MARK.pack_into(reply, 0, LAST_FRAGMENT + size - MARK_BYTES)
-        try:
-            sent = self._socket.send(reply)
-        except BlockingIOError:
-            sent = 0
-        if sent < size:
-            self.unsent = memoryview(reply)[sent:]
-            self._listener.selector.modify(self._socket, selectors.EVENT_WRITE, self.advance)
-            self._count_memory()
+    def _send(self, reply: Reply) -> None:
+        if isinstance(reply, bytearray):
+            size = len(reply)
+            MARK.pack_into(reply, 0, LAST_FRAGMENT + size - MARK_BYTES)
+            try:
+                sent = self._socket.send(reply)
+            except BlockingIOError:
+                sent = 0
+            if sent == size:
+                return
+            self.unsent = [memoryview(reply)[sent:]]
+        else:
+            head, tail = reply
+            size = len(head) + sum(map(len, tail))
+            MARK.pack_into(head, 0, LAST_FRAGMENT + size - MARK_BYTES)
+            self.unsent = [memoryview(head), *(memoryview(part) for part in tail)]
+            with contextlib.suppress(BlockingIOError):
+                if self._send_parts():
+                    return
+        self._listener.selector.modify(self._socket, selectors.EVENT_WRITE, self.advance)
+        self._count_memory()
+        if size > LARGE_BYTES:
+            # The views keep the whole reply in memory.
+            self._listener.room.hold_reply(self, size)
+
+    def _send_parts(self) -> bool:
+        """Returns whether the kernel has taken all of them."""
+        unsent = self.unsent
+        while unsent:
+            sent = self._socket.send(unsent[0], _MORE if len(unsent) > 1 else 0)
+            if sent < len(unsent[0]):
+                unsent[0] = unsent[0][sent:]
+                return False
+            del unsent[0]
+        return True
 
     def _send_rest(self) -> None:
-        self.unsent = self.unsent[self._socket.send(self.unsent) :]
-        if not self.unsent:
-            self.unsent = _NOTHING
-            self._listener.replies.release(self)
+        if self._send_parts():
+            self._listener.room.release_reply(self)
             self._listener.selector.modify(self._socket, selectors.EVENT_READ, self.advance)
 
     def _count_memory(self) -> None:
-        """Reserves more room if a large call has filled its own."""
-        held = self._records.held_bytes()
-        self.held_bytes = held + len(self.unsent)
-        if self.unsent or held < max(self.reserved_bytes, _CHUNK_BYTES):
-            return
-        wanted = max(2 * held, _FIRST_RESERVATION_BYTES)
-        if not self._listener.uploads.reserve(self, min(wanted, max(held + 1, self._records.expected_bytes()))):
+        """Asks for room before more of a large call is read."""
+        self.held_bytes = self._records.held_bytes() + sum(map(len, self.unsent))
+        if not self.unsent and self.held_bytes >= _CHUNK_BYTES and not self._listener.room.grow(self):
             self._listener.selector.unregister(self._socket)

@@ -43,7 +43,8 @@ class UdpListener:
             else:
                 call, sender = self._socket.recvfrom(65536)
             reply = self._dispatcher.dispatch(call, "udp", peer_of(sender), self._reply_limit)
-            if reply is not None:
+            # A reply in parts is too large for a datagram, so the dispatcher has replaced it.
+            if isinstance(reply, bytearray):
                 self._send(memoryview(reply)[MARK_BYTES:], control, sender)
 
     def _send(self, reply: memoryview, control: _Control, to: tuple[Any, ...]) -> None:
