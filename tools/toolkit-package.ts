@@ -11,6 +11,7 @@ const COPIED: readonly string[] = [
   "docs/reference/libtirpc.md",
   "docs/reference/nfs.md",
   "docs/reference/rpc.md",
+  "docs/reference/rpc-servers.md",
   "docs/reference/rpcgen.md",
   "docs/reference/wire.md",
   "examples/README.md",

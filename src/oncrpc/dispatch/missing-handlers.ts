@@ -28,7 +28,10 @@ export function warnOfUnmatchedHandlers(services: readonly RpcService[]): void {
     const methods = new Set(
       sharing.flatMap(({ procedures }) => [...procedures.values()].map((row) => row.method)),
     );
-    const unmatched = handlerNames(service.handlers, missing).filter((name) => !methods.has(name));
+    // The row of procedure 0 does not name its method, because that handler is optional.
+    const pings = sharing.flatMap(({ procedures }) => procedures.get(0) ?? []).filter((row) => !row.method);
+    const isMatched = (name: string): boolean => methods.has(name) || isNamedAfter(name, pings);
+    const unmatched = handlerNames(service.handlers, missing).filter((name) => !isMatched(name));
     if (unmatched.length === 0) continue;
     const expected = missing.map(({ procedure, method }) => `${procedure.name} (${method})`);
     process.emitWarning(
@@ -41,7 +44,7 @@ export function warnOfUnmatchedHandlers(services: readonly RpcService[]): void {
 
 /**
  * Returns the names of the functions that are meant as handlers. A class also has helper methods, so its methods count
- * only if their name is that of a missing procedure, less some prefix.
+ * only if their name is that of a missing procedure.
  */
 function handlerNames(handlers: object, missing: readonly Row[]): string[] {
   const owners: object[] = [];
@@ -53,10 +56,13 @@ function handlerNames(handlers: object, missing: readonly Row[]): string[] {
     owners.push(owner);
   const names = [...new Set(owners.flatMap(functionNames))];
   if (owners.length === 1) return names;
-  const letters = (name: string): string => name.replaceAll("_", "").toLowerCase();
-  return names.filter((name) =>
-    missing.some(({ procedure }) => letters(procedure.name).endsWith(letters(name))),
-  );
+  return names.filter((name) => isNamedAfter(name, missing));
+}
+
+/** Whether a name is that of one of these procedures, less some prefix. */
+function isNamedAfter(name: string, rows: readonly Row[]): boolean {
+  const letters = (text: string): string => text.replaceAll("_", "").toLowerCase();
+  return rows.some(({ procedure }) => letters(procedure.name).endsWith(letters(name)));
 }
 
 /** Lists an object's own functions, without running its getters. */

@@ -2,7 +2,7 @@
 // test-alone
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { memoryTransport, RpcClient, RpcServer } from "../../../src/oncrpc/index.ts";
+import { memoryTransport, RpcClient, RpcServer, type RpcService } from "../../../src/oncrpc/index.ts";
 import { BLOCKED_WARNING_MS } from "../../../src/oncrpc/policy.ts";
 import { oneService } from "../../rpcgen/golden/dialect.ts";
 import { echoCall } from "../../support/echo-messages.ts";
@@ -39,6 +39,15 @@ test("a misspelled handler causes a warning that names it and the missing handle
   );
   assert.not.match(warning, "truth");
   assert.equal(others, []);
+});
+
+test("the optional handler of procedure 0 causes no warning", async () => {
+  const procedures = new Map<number, unknown>([
+    [0, { procedure: { ...NULL, name: "YPPROC_NULL" }, handler() {} }],
+    [1, { procedure: ECHO, method: "echo", handler() {} }],
+  ]);
+  const services = [{ ...echoService(), handlers: { null() {} }, procedures } as RpcService];
+  assert.equal(await warningsOf("SUNDIAL_HANDLER", () => new RpcServer({ services }).close()), []);
 });
 
 test("a class's method causes that warning only if it resembles a missing procedure", async () => {
