@@ -17,6 +17,7 @@ export const SEPARATE_PARTS: ReadonlyMap<string, string> = new Map([
   ["memory-limit", "size/memory-limit.ts"],
   ["large", "large/main.ts"],
   ["large-messages", "large-messages.ts"],
+  ["call-costs", "call-costs.ts"],
   ["aged", "aged/main.ts"],
   ["entries", "entries.ts"],
   ["gateway-costs", "gateway-costs.ts"],

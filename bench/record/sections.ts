@@ -65,6 +65,7 @@ const TOOLKIT: readonly Section[] = [
   { name: "codec", args: "codec", rows: /^(put|listing|record|array) of/ },
   { name: "rpc", args: "rpc --rounds=3", rows: /^echo/ },
   { name: "servers", args: "servers", rows: /echo/ },
+  { name: "call-costs", args: "call-costs" },
 ];
 
 export const PAGES: readonly Page[] = [

@@ -1,29 +1,42 @@
 /**
- * Lets a server's owner ration the work of one connection. A *step* is one synchronous piece of work: starting a
- * call, or producing and writing a reply.
+ * Decides when one connection's work may proceed. The toolkit's budget limits only the memory of large messages
+ * (`server/room-budget.ts`). The store's budget also rations CPU time, in *steps*: a step is one synchronous piece of work,
+ * which is starting a call, or producing and writing a reply.
+ *
+ * A budget that holds work back resumes the connection later.
  */
 export interface ConnectionBudget {
-  /**
-   * Asks to do one step of work, such as a call or a reply. If it returns false, the work must wait until the budget
-   * resumes the connection.
-   */
-  takeStep(): boolean;
-  /** Tells the budget that the work allowed by `takeStep` has finished for now. */
+  /** Asks to start a call, which is a step. */
+  mayStart(call: Uint8Array): boolean;
+  /** Asks to produce and write a reply, which is a step. */
+  mayReply(): boolean;
+  /** Tells the budget that the steps which it has allowed have finished for now. */
   endSteps(): void;
-  /** True from when `takeStep` returns false until the budget resumes the connection. */
+  /** True while the connection waits for CPU time. */
   readonly isThrottled: boolean;
-  /** Returns false if no further call may start until one of the connection's calls has ended. */
-  hasMemory(): boolean;
+  /** Whether any call may overtake others, so that the connection should read past the calls that wait. */
+  readonly hasUrgentCalls: boolean;
   /** Whether this call, or its reply, may skip ahead of the work that is queued on the connection. */
   mayOvertake(call: Uint8Array): boolean;
   /** Whether a full server should rather close other connections than this one. */
   readonly isPrecious: boolean;
-  /** Registers a large record that has begun to arrive. The budget resumes the connection when there is room for it. */
-  beginUpload(bytes: number): Upload;
+  /** Whether `keepConnection` frees the connection from the server's limits on memory. */
+  readonly exemptsKept: boolean;
+  /** Registers a large record that has begun to arrive. Returns undefined if its call could not start now anyway. */
+  beginUpload(bytes: number): Upload | undefined;
+  /**
+   * Returns undefined if a large reply can be written now. Otherwise it must be built again when the promise resolves,
+   * with the function that frees its reservation.
+   */
+  reserveReply(bytes: number): Promise<() => void> | undefined;
   /** Reports output that is on its way: it has just been produced, or a part of it has just been written. */
   noteSending(bytes: number): void;
+  /** Whether other connections wait for the memory that such messages hold. A peer without progress is then closed. */
+  isWanted(kind: "calls" | "replies"): boolean;
+  /** Called about once a second. */
+  sweep?(nowMs: number): void;
   /** Called once, when the connection has closed. Its calls may still be running. */
-  closed?(): void;
+  closed(): void;
 }
 
 /** A large request that is being received. */
@@ -32,6 +45,8 @@ export interface Upload {
   mayContinue(receivedBytes: number): boolean;
   /** The room that is reserved for the request. Its buffer may grow to this size. */
   readonly reservedBytes: number;
+  /** Whether the budget counts the request's bytes itself. They then leave the server's memory for unfinished records. */
+  readonly isCounted: boolean;
   /** Frees the room, because the request has started or will never be complete. */
   end(): void;
 }

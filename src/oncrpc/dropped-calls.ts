@@ -1,9 +1,6 @@
 import { LogLimiter } from "../base/log-limiter.ts";
 import { contain, warn } from "./contain.ts";
-import { STALLED_PEER_MS } from "./policy.ts";
-
-/** The least time between two reports with the same cause, because any peer can trigger them. */
-const REPORT_INTERVAL_MS = 60_000;
+import { STALLED_PEER_MS, WARNING_INTERVAL_MS } from "./policy.ts";
 
 /** A call that a server could not read, start or answer. */
 export interface DroppedCall {
@@ -85,7 +82,7 @@ function warnOfDroppedCall({ peer, message }: DroppedCall): void {
  * port scanner's invalid records do not hide a real client's invalid arguments.
  */
 export function droppedCallReporter(hook: OnDroppedCall = warnOfDroppedCall): OnDroppedCall {
-  const limiter = new LogLimiter(REPORT_INTERVAL_MS);
+  const limiter = new LogLimiter(WARNING_INTERVAL_MS);
   return (call) => {
     if (!limiter.allows(performance.now(), call.cause)) return;
     contain(

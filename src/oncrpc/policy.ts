@@ -92,6 +92,8 @@ export const DEFAULT_RECORD_LIMIT_BYTES: number = 4 * 1024 * 1024;
 export const DEFAULT_FRAGMENTS_LIMIT = 1024;
 /** The memory for partly received records on all connections. */
 export const SERVER_UNFINISHED_LIMIT_BYTES: number = 256 * 1024 * 1024;
+/** The least memory for unread replies on all connections. */
+export const SERVER_UNREAD_LIMIT_BYTES: number = 256 * 1024 * 1024;
 /** The total size of the calls in progress on all connections. */
 export const SERVER_IN_FLIGHT_LIMIT_BYTES: number = 256 * 1024 * 1024;
 /** The unsent output at which a server stops reading from a connection. */
@@ -137,6 +139,24 @@ export const UPLOAD_BYTES: number = 64 * 1024;
 export const FRAGMENTED_UPLOAD_BYTES: number = 1024 * 1024;
 /** A reply above this size waits while the server's room for replies is full. */
 export const LARGE_REPLY_BYTES: number = 64 * 1024;
+/** A call or reply up to this size is modest. It may use a reserve, and so does not wait for slow peers. */
+export const MODEST_MESSAGE_BYTES: number = 4 * 1024 * 1024;
+/** That reserve, as a share of the limit. The calls that finish beyond the limit share as much. */
+export const RESERVE_SHARE: number = 1 / 4;
+/** The most free memory that is kept for either of them. */
+export const RESERVE_BYTES_MAX: number = 64 * 1024 * 1024;
+/** A modest message gets one of this many parts of what is left in the reserve, so that slow peers never use it up. */
+export const RESERVE_PARTS = 8;
+/** The number of calls that may finish beyond the limit. With fewer, slow links would take turns. */
+export const FINISHING_UPLOADS = 8;
+/** The share of the process's memory limit that messages leave free. */
+export const PROCESS_MEMORY_SHARE: number = 1 / 16;
+/** How often waiting messages look for memory that the program has freed. */
+export const MEMORY_CHECK_MS = 50;
+/** A wait for memory is reported after this time. */
+export const WAIT_WARNING_MS = 1_000;
+/** The least time between two reports with the same cause, because any peer can trigger them. */
+export const WARNING_INTERVAL_MS = 60_000;
 /**
  * A peer is closed after this time without progress, if others wait for its room. Those are then served before a C client
  * gives up, at 25 s. A shorter time would close slow readers, whose progress the kernel shows in steps of a megabyte.

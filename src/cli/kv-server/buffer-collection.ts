@@ -6,10 +6,10 @@
  * a server cannot avoid this by reusing its own.
  */
 import { constants, type NodeGCPerformanceDetail } from "node:perf_hooks";
-import { collectGarbage } from "../../base/garbage-collector.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
 import { backgroundClock } from "../../kv/platform/process-clock.ts";
 import { BUFFER_CHECK_MS, BUFFER_CHECKS_UNTIL_QUIET, YOUNG_BUFFER_BYTES } from "../policy.ts";
+import { collectGarbage } from "./garbage-collector.ts";
 import type { OldHeap } from "./garbage-limit.ts";
 
 /** The heap of this process. */

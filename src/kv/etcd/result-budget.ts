@@ -9,6 +9,8 @@
  * One call at a time may exceed the window. A result of any size can therefore be read, and calls that wait for more room
  * while they hold some cannot block each other.
  */
+
+import { RegularCheck } from "../../base/wait-queue.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Deadline } from "../platform/deadline.ts";
 import type { Clock } from "../platform/ports.ts";
@@ -129,10 +131,12 @@ export class ResultBudget {
   private contendedMs = 0;
   /** The number of further reads in flight that a sustained load of small reads has shown to be needed. */
   private earnedReads = 0;
-  private isCheckScheduled = false;
+  private readonly expiry: RegularCheck;
 
   constructor(etcd: EtcdLink) {
     this.etcd = etcd;
+    const isNeeded = (): boolean => this.waitingCalls > 0;
+    this.expiry = new RegularCheck(etcd.clock, ROOM_CHECK_MS, isNeeded, () => this.refuseLate());
   }
 
   /** The memory of the results, with their copies. */
@@ -289,7 +293,7 @@ export class ResultBudget {
       this.waitingCalls += 1;
       if (claim.heldBytes >= LARGE_RESULT_BYTES) this.unfinished.waiting.push(waiter);
       else if (claim.reader.waiting.push(waiter) === 1) this.enqueue(claim.reader);
-      this.scheduleCheck();
+      this.expiry.schedule();
       this.admitWaiting();
     });
   }
@@ -332,22 +336,16 @@ export class ResultBudget {
     }
   }
 
-  private scheduleCheck(): void {
-    if (this.isCheckScheduled || this.waitingCalls === 0) return;
-    this.isCheckScheduled = true;
-    this.etcd.clock.after(ROOM_CHECK_MS, () => {
-      this.isCheckScheduled = false;
-      const nowMs = this.etcd.clock.nowMs();
-      for (const { sinceMs, reject } of this.takeWhere((one) => nowMs - one.sinceMs >= one.patienceMs)) {
-        const isMoving = this.progressMs > sinceMs;
-        reject(
-          isMoving ? new Refused(KvStatus.KV_BUSY, QUEUED) : new Refused(KvStatus.KV_UNAVAILABLE, STALLED),
-        );
-        this.refusals += 1;
-      }
-      this.admitWaiting();
-      this.scheduleCheck();
-    });
+  private refuseLate(): void {
+    const nowMs = this.etcd.clock.nowMs();
+    for (const { sinceMs, reject } of this.takeWhere((one) => nowMs - one.sinceMs >= one.patienceMs)) {
+      const isMoving = this.progressMs > sinceMs;
+      reject(
+        isMoving ? new Refused(KvStatus.KV_BUSY, QUEUED) : new Refused(KvStatus.KV_UNAVAILABLE, STALLED),
+      );
+      this.refusals += 1;
+    }
+    this.admitWaiting();
   }
 
   /** Removes and returns the waiting calls that match. */

@@ -1,3 +1,4 @@
+import { RegularCheck } from "../../base/wait-queue.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { KvContext } from "../protocol/handlers.ts";
@@ -46,10 +47,12 @@ export class UnreadResults {
   private readonly recent = new Set<Entry>();
   private readonly unread = new Set<Entry>();
   private readonly references = new Map<ArrayBufferLike, number>();
-  private isCheckScheduled = false;
+  private readonly checks: RegularCheck;
 
   constructor(clock: Clock) {
     this.clock = clock;
+    const isNeeded = (): boolean => this.recent.size > 0;
+    this.checks = new RegularCheck(clock, UNREAD_AFTER_MS, isNeeded, () => this.measureLate());
   }
 
   /** Tracks a call's response, and ends the call's claim when the response has been encoded, dropped or measured. */
@@ -70,7 +73,7 @@ export class UnreadResults {
     };
     this.recent.add(entry);
     reservation.onRelease(() => this.remove(entry));
-    this.scheduleCheck();
+    this.checks.schedule();
   }
 
   fitInto(limitBytes: number): void {
@@ -97,23 +100,17 @@ export class UnreadResults {
     }
   }
 
-  private scheduleCheck(): void {
-    if (this.isCheckScheduled || this.recent.size === 0) return;
-    this.isCheckScheduled = true;
-    this.clock.after(UNREAD_AFTER_MS, () => {
-      this.isCheckScheduled = false;
-      const nowMs = this.clock.nowMs();
-      const late = [...this.recent].filter((entry) => isUnread(entry, nowMs));
-      let events = 0;
-      for (const entry of late) {
-        if (entry.call.claim !== undefined) this.measure(entry, PAIR_BYTES);
-        else if (events < EVENTS_PER_CHECK) events += this.measure(entry, EVENT_BYTES);
-      }
-      this.fitInto(this.limitBytes);
-      // Free the room last, so that it does not go to the clients that have just been found not to read.
-      for (const { call } of late) call.claim?.budget.end(call.claim);
-      this.scheduleCheck();
-    });
+  private measureLate(): void {
+    const nowMs = this.clock.nowMs();
+    const late = [...this.recent].filter((entry) => isUnread(entry, nowMs));
+    let events = 0;
+    for (const entry of late) {
+      if (entry.call.claim !== undefined) this.measure(entry, PAIR_BYTES);
+      else if (events < EVENTS_PER_CHECK) events += this.measure(entry, EVENT_BYTES);
+    }
+    this.fitInto(this.limitBytes);
+    // Free the room last, so that it does not go to the clients that have just been found not to read.
+    for (const { call } of late) call.claim?.budget.end(call.claim);
   }
 
   /** Counts a result as unread, and returns the number of its pairs or events. */

@@ -44,7 +44,7 @@ import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
 import { TimeSpent } from "./monitor/time-spent.ts";
 import { type Connections, connectionsWithin, openFilesLimit, openFilesUse } from "./open-files.ts";
 import { IDLE_TIMEOUT_MS, NEW_CONNECTION_MS, RESOURCE_CHECK_MS } from "./policy.ts";
-import { PortMemory } from "./port-memory.ts";
+import { PortMemory, unreadLimitBytes } from "./port-memory.ts";
 import { ProcessAccount } from "./process-account.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
@@ -342,6 +342,7 @@ export class ClientPort implements Naming {
       budgetFor: this.fairness.budgetFor,
       services: [observed(admitted, this.observation.meters.counterOf), ...forServers],
       limits: {
+        allUnsentLimitBytes: unreadLimitBytes(),
         ...limits,
         idleTimeoutMs: IDLE_TIMEOUT_MS,
         // `budgetFor` limits the memory of clients' calls, and peers must not wait for that memory.

@@ -1,3 +1,4 @@
+import { heapLimitBytes, memoryLimit } from "../../base/memory-limit.ts";
 import { UPLOAD_BYTES } from "../../oncrpc/policy.ts";
 import type { RpcServer } from "../../oncrpc/server/server.ts";
 import type { MemoryAccount, MemoryShare } from "../platform/memory-account.ts";
@@ -91,4 +92,10 @@ export class PortMemory {
     });
     fairness.window.resultLimitBytes = RESULTS_SHARE * rpc.buffers.unread.limitBytes;
   }
+}
+
+/** Returns the limit on unread responses while memory is plentiful. V8's heap limit follows the machine or container. */
+export function unreadLimitBytes(): number {
+  const leastBytes = Math.max(64 << 20, Math.min(128 << 20, memoryLimit.latest.bytes / 4));
+  return Math.floor(Math.max(leastBytes, heapLimitBytes() / 8));
 }

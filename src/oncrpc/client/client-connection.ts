@@ -1,3 +1,4 @@
+import { freeBuffer } from "../../base/free-buffer.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import type { HostPort } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
@@ -6,6 +7,7 @@ import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_PER_BYTE } from "../policy.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
+import { isOwn } from "../stream/own-sockets.ts";
 import { ReusingOutput } from "../stream/reusing-output.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { Backpressure } from "./backpressure.ts";
@@ -71,7 +73,7 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     this.local = stream.local;
     this.output = options.reusesOutput ? new ReusingOutput(this.stream) : new CorkedOutput(this.stream);
     this.backpressure = new Backpressure(this.output, options.unsentLimitBytes, options.writeTimeoutMs);
-    this.reader = new RecordReader(options);
+    this.reader = new RecordReader({ ...options, free: isOwn(stream) ? freeBuffer : undefined });
     this.owner = owner;
     this.writeTimeoutMs = options.writeTimeoutMs;
     this.stream.start(this);

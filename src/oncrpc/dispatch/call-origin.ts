@@ -39,11 +39,6 @@ export interface CallOrigin {
   /** Returns false if the call must wait for `room`, because its reply may be large and the server's room is full. */
   mayStart(call: Uint8Array): boolean;
   /**
-   * Returns undefined if a large reply can be written now. Otherwise it must be built again when the promise resolves,
-   * with the function that frees its reservation.
-   */
-  reserveReply?(bytes: number): Promise<() => void> | undefined;
-  /**
    * Resolves when there may be room for a reply again, or when the caller is gone. Call it only while there is no
    * room.
    */

@@ -100,7 +100,7 @@ export class Dispatcher {
   private readonly gss: GssGate | undefined;
   private readonly auth: AuthGate | undefined;
   /** The procedures that have returned a large reply. */
-  private readonly largeRepliers = new Set<AnyProcedure>();
+  private readonly largestReplies = new Map<AnyProcedure, number>();
 
   constructor(table: DispatchTable, options: DispatcherOptions) {
     this.table = table;
@@ -147,10 +147,10 @@ export class Dispatcher {
     return status !== CallStatus.NOT_A_CALL;
   }
 
-  /** Whether the called procedure has returned a large reply before. The size of its next reply cannot be known. */
-  mayHaveLargeReply(message: Uint8Array): boolean {
+  /** Returns the size of the largest reply that the called procedure has returned, or 0 if none was large. */
+  largestReplyTo(message: Uint8Array): number {
     const procedure = this.procedureOf(message);
-    return procedure !== undefined && this.largeRepliers.has(procedure);
+    return (procedure && this.largestReplies.get(procedure)) ?? 0;
   }
 
   private procedureOf(message: Uint8Array): AnyProcedure | undefined {
@@ -368,8 +368,8 @@ export class Dispatcher {
 
   /** @throws ResultNotReady if a large reply must be discarded, and built again when there is room for it */
   private requireRoom(procedure: AnyProcedure, call: ServedCall, bytes: number): void {
-    this.largeRepliers.add(procedure);
-    const reserved = call.releaseReply === undefined ? call.origin.reserveReply?.(bytes) : undefined;
+    this.largestReplies.set(procedure, Math.max(bytes, this.largestReplies.get(procedure) ?? 0));
+    const reserved = call.releaseReply === undefined ? call.origin.budget?.reserveReply(bytes) : undefined;
     if (reserved === undefined) return;
     call.reservation?.executed();
     throw new ResultNotReady(

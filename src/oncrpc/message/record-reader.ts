@@ -6,6 +6,7 @@
 import { RpcProtocolError } from "../errors.ts";
 import { DEFAULT_FRAGMENTS_LIMIT, DEFAULT_RECORD_LIMIT_BYTES } from "../policy.ts";
 import type { ByteBudget } from "./byte-budget.ts";
+import { RecordParts } from "./record-parts.ts";
 
 export interface RecordReaderOptions {
   /** The maximum size of a record, excluding fragment headers. Default: 4 MiB. */
@@ -19,6 +20,12 @@ export interface RecordReaderOptions {
   readonly lastFragmentAfterBytes?: number | undefined;
   /** The memory budget for partly received records. Default: no limit. */
   readonly budget?: ByteBudget | undefined;
+  /**
+   * Frees memory at once. Give it only if nobody else refers to the chunks. The reader then keeps large chunks instead
+   * of copying them twice, and frees each chunk that is not part of a returned record.
+   * @internal
+   */
+  readonly free?: ((buffer: ArrayBufferLike) => void) | undefined;
 }
 
 const HEADER_BYTES = 4;
@@ -35,7 +42,8 @@ const SHARING_FRAGMENT_BYTES = 2048;
 const SHARED_BUFFER_BYTES = 16 * 1024;
 const JOINED_BYTES_MIN = 4096;
 const GROWTH_FACTOR = 4;
-const NO_BYTES = new Uint8Array(0);
+/** A smaller chunk costs more to keep than to copy. */
+const KEPT_CHUNK_BYTES_MIN = 8 * 1024;
 
 /**
  * Splits a byte stream into records (RFC 5531 §11), regardless of chunk boundaries.
@@ -62,14 +70,10 @@ export class RecordReader {
   /** The number of fragments of the current record that have begun. */
   private fragments = 0;
   private smallFragments = 0;
-  /** The filled buffers of the current record. They are concatenated once, when the record ends. */
-  private earlier: Uint8Array[] = [];
-  private earlierBytes = 0;
-  /** The unused space at the ends of the buffers in `earlier`. */
-  private unusedBytes = 0;
-  /** The buffer that receives the current fragment, possibly behind earlier ones, and the number of bytes in it. */
-  private joined: Uint8Array = NO_BYTES;
-  private joinedBytes = 0;
+  private readonly parts: RecordParts;
+  private readonly free: RecordReaderOptions["free"];
+  /** Who has views of the chunk in `push`: nobody, the current record, or possibly someone else. */
+  private chunkUse: "unused" | "kept" | "shared" = "shared";
 
   /** The reassembled record that `push` has yet to collect. */
   private completed: Uint8Array | undefined;
@@ -80,6 +84,8 @@ export class RecordReader {
     this.fragmentsLimit = options.fragmentsLimit ?? DEFAULT_FRAGMENTS_LIMIT;
     this.enoughBytes = options.lastFragmentAfterBytes ?? Number.POSITIVE_INFINITY;
     this.budget = options.budget;
+    this.free = options.free;
+    this.parts = new RecordParts(options.free);
   }
 
   /** True from the first byte of a record until its last. */
@@ -94,7 +100,7 @@ export class RecordReader {
 
   /** Memory held by the unfinished record. */
   get heldBytes(): number {
-    return this.earlierBytes + this.unusedBytes + this.joined.length;
+    return this.parts.heldBytes;
   }
 
   /**
@@ -102,7 +108,7 @@ export class RecordReader {
    * @internal
    */
   protected get receivedBytes(): number {
-    return this.earlierBytes + this.joinedBytes;
+    return this.parts.bytes;
   }
 
   /**
@@ -114,7 +120,7 @@ export class RecordReader {
   }
 
   /**
-   * Returns the size to which a fragment's buffer may grow when it must hold `neededBytes`.
+   * Returns the size to which a buffer may grow when it must hold `neededBytes`.
    * @internal
    */
   protected capacityFor(neededBytes: number): number {
@@ -142,6 +148,8 @@ export class RecordReader {
     const { buffer, byteOffset, length: end } = chunk;
     let records: Uint8Array[] | undefined;
     let at = 0;
+    if (end >= KEPT_CHUNK_BYTES_MIN && this.free !== undefined && buffer.byteLength === end)
+      this.chunkUse = "unused";
     while (at < end && this.violation === undefined) {
       let record: Uint8Array | undefined;
       if (this.insideFragment) at = this.readFragment(chunk, at);
@@ -154,6 +162,7 @@ export class RecordReader {
         if (header < 0 && this.fragments === 0 && length <= end - at && length <= this.recordLimitBytes) {
           record = new Uint8Array(buffer, byteOffset + at, length);
           at += length;
+          this.chunkUse = "shared";
         } else this.beginFragment(header);
       }
       if (this.completed !== undefined) {
@@ -165,6 +174,7 @@ export class RecordReader {
       if (records === undefined) records = [record];
       else records.push(record);
     }
+    if (this.chunkUse !== "shared") this.leaveChunk(buffer);
     if (this.violation !== undefined && records === undefined) throw this.violation;
     return records ?? [];
   }
@@ -172,6 +182,12 @@ export class RecordReader {
   /** Discards the partly received record. The reader cannot be used afterwards. */
   close(): void {
     this.release();
+  }
+
+  private leaveChunk(buffer: ArrayBufferLike): void {
+    if (this.chunkUse === "kept" && !this.parts.isJoined) this.parts.adopt(buffer);
+    else this.free!(buffer);
+    this.chunkUse = "shared";
   }
 
   private readHeaderByte(byte: number): void {
@@ -185,8 +201,9 @@ export class RecordReader {
 
   private beginFragment(header: number): void {
     const length = header & LENGTH_MASK;
-    if (this.joinedBytes > 0 && this.joinedBytes + length > this.joined.length) this.keepBuffer();
-    const bytes = this.earlierBytes + this.joinedBytes + length;
+    const { parts } = this;
+    if (parts.bufferedBytes + length > parts.capacityBytes) parts.endBuffer();
+    const bytes = parts.bytes + length;
     this.isLastFragment = header < 0 || bytes >= this.enoughBytes;
     this.fragmentRemaining = length;
     this.fragments += 1;
@@ -212,7 +229,7 @@ export class RecordReader {
 
   private readFragment(chunk: Uint8Array, at: number): number {
     const count = Math.min(this.fragmentRemaining, chunk.length - at);
-    if (!this.append(new Uint8Array(chunk.buffer, chunk.byteOffset + at, count))) return chunk.length;
+    if (!this.store(new Uint8Array(chunk.buffer, chunk.byteOffset + at, count))) return chunk.length;
     this.fragmentRemaining -= count;
     if (this.fragmentRemaining === 0) {
       this.insideFragment = false;
@@ -221,31 +238,54 @@ export class RecordReader {
     return at + count;
   }
 
-  private append(part: Uint8Array): boolean {
-    const needed = this.joinedBytes + part.length;
-    if (needed > this.joined.length && !this.grow(needed)) return false;
-    this.joined.set(part, this.joinedBytes);
-    this.joinedBytes = needed;
+  /** Returns false if the budget has no memory for this part of the current fragment. */
+  private store(part: Uint8Array): boolean {
+    const { parts } = this;
+    if (parts.bufferedBytes + part.length > parts.capacityBytes) {
+      const recordBytes = parts.bytes + this.fragmentRemaining;
+      if (this.isLastFragment && recordBytes <= this.capacityFor(parts.bytes + part.length)) {
+        if (!this.take(recordBytes - parts.heldBytes)) return false;
+        parts.join(recordBytes);
+      } else if (this.mayKeep(part)) {
+        if (!this.take(part.length)) return false;
+        this.chunkUse = "kept";
+        parts.keep(part);
+        return true;
+      } else if (!this.grow(parts.bufferedBytes + part.length)) {
+        return false;
+      }
+    }
+    parts.append(part);
     return true;
   }
 
-  private grow(needed: number): boolean {
+  /** No budget counts the beginning of a kept chunk, so that must be small. */
+  private mayKeep(part: Uint8Array): boolean {
+    if (part.length < SHARING_FRAGMENT_BYTES) return false;
+    return (
+      this.chunkUse === "kept" || (this.chunkUse === "unused" && part.byteOffset < SHARING_FRAGMENT_BYTES)
+    );
+  }
+
+  private grow(neededBytes: number): boolean {
+    const { parts } = this;
     // Grow the buffer geometrically to keep copying linear, but not beyond the size in the fragment's header.
-    const announced = this.joinedBytes + this.fragmentRemaining;
-    const ownBytes = Math.min(announced, this.capacityFor(needed));
+    const announcedBytes = parts.bufferedBytes + this.fragmentRemaining;
+    const ownBytes = Math.min(announcedBytes, this.capacityFor(neededBytes));
     // Leave room for further fragments, but no more than the record has so far.
-    const isShared = !this.isLastFragment && announced < SHARING_FRAGMENT_BYTES;
-    const capacity = Math.max(ownBytes, isShared ? Math.min(this.earlierBytes, SHARED_BUFFER_BYTES) : 0);
-    const more = capacity - this.joined.length;
-    if (this.budget?.take(more) === false) this.abandon();
-    // `take` may have freed memory by discarding this reader's own record. In that case, give the new memory back.
-    else if (this.violation !== undefined) this.budget?.give(more);
-    if (this.violation !== undefined) return false;
-    // Uninitialized memory is safe here, because every byte is overwritten before the record is returned.
-    const larger = Buffer.allocUnsafeSlow(capacity);
-    if (this.joinedBytes > 0) larger.set(new Uint8Array(this.joined.buffer, 0, this.joinedBytes));
-    this.joined = larger;
+    const isShared = !this.isLastFragment && announcedBytes < SHARING_FRAGMENT_BYTES;
+    const sharedBytes = isShared ? Math.min(parts.bytes - parts.bufferedBytes, SHARED_BUFFER_BYTES) : 0;
+    const capacityBytes = Math.max(ownBytes, sharedBytes);
+    if (!this.take(capacityBytes - parts.capacityBytes)) return false;
+    parts.grow(capacityBytes);
     return true;
+  }
+
+  private take(bytes: number): boolean {
+    if (this.budget?.take(bytes) === false) this.abandon();
+    // `take` may have freed memory by discarding this reader's own record. In that case, give the new memory back.
+    else if (this.violation !== undefined) this.budget?.give(bytes);
+    return this.violation === undefined;
   }
 
   /** Discards the partly received record for lack of memory. The rest of the stream cannot be read. */
@@ -262,55 +302,30 @@ export class RecordReader {
     this.budget = undefined;
   }
 
+  /**
+   * Counts the next records towards a budget. Call it only between records.
+   * @internal
+   */
+  protected enterBudget(budget: ByteBudget): void {
+    this.budget = budget;
+  }
+
   private release(): void {
     this.budget?.give(this.heldBytes);
-    this.earlier = [];
-    this.earlierBytes = 0;
-    this.unusedBytes = 0;
-    this.joined = NO_BYTES;
-    this.joinedBytes = 0;
-  }
-
-  private keepBuffer(): void {
-    this.earlier.push(this.filled());
-    this.unusedBytes += this.joined.length - this.joinedBytes;
-    this.earlierBytes += this.joinedBytes;
-    this.joined = NO_BYTES;
-    this.joinedBytes = 0;
-  }
-
-  private filled(): Uint8Array {
-    return this.joinedBytes === this.joined.length ? this.joined : this.joined.subarray(0, this.joinedBytes);
+    this.parts.clear();
   }
 
   /** @internal */
   protected endRecord(): void {
-    const bytes = this.earlierBytes + this.joinedBytes;
-    const whole =
-      this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.filled()], bytes);
-    // Return the record without copying it. That is safe because the reader never reuses this buffer.
-    this.completed = new Uint8Array(whole.buffer, 0, whole.length);
-    this.release();
+    this.budget?.give(this.heldBytes);
+    this.completed = this.parts.take();
     this.fragments = 0;
     this.smallFragments = 0;
+    if (this.chunkUse === "kept") this.chunkUse = "unused";
   }
 
   private fail(code: RpcProtocolError["code"], message: string): void {
     this.violation = new RpcProtocolError(code, message);
     this.release();
   }
-}
-
-/**
- * Concatenates `parts`. Unlike `Buffer.concat`, it avoids Node's shared pool, so the result can be transferred to
- * another thread.
- */
-function concatenate(parts: readonly Uint8Array[], totalBytes: number): Uint8Array {
-  const whole = Buffer.allocUnsafeSlow(totalBytes);
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }

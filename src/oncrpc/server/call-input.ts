@@ -15,7 +15,7 @@ const SURPLUS_BYTES_MAX = 16;
 export class CallInput extends RecordReader implements Holding {
   /** The time at which the incomplete record began to arrive, or undefined between records. */
   private beganMs: number | undefined;
-  private uploads: Pick<ConnectionBudget, "beginUpload" | "hasMemory"> | undefined;
+  private uploads: Pick<ConnectionBudget, "beginUpload"> | undefined;
   private upload: Upload | undefined;
   /** Whether `upload` belongs to a complete record. It keeps its room until that call has started. */
   private isUploadComplete = false;
@@ -42,9 +42,9 @@ export class CallInput extends RecordReader implements Holding {
     unfinished.add(this);
   }
 
-  /** An upload within its reserved room is not given up to make room for the beginnings of others. */
+  /** An upload that has room is not given up to make room for the beginnings of others. */
   get heldSinceMs(): number | undefined {
-    return this.hasRoomReserved ? undefined : this.beganMs;
+    return this.hasRoom ? undefined : this.beganMs;
   }
 
   /** Whether the incomplete record is an upload. */
@@ -54,13 +54,13 @@ export class CallInput extends RecordReader implements Holding {
     return announcedBytes > (this.isFragmented ? UPLOAD_BYTES / 2 : UPLOAD_BYTES);
   }
 
-  get hasRoomReserved(): boolean {
-    return this.reservedBytes > 0;
+  get hasRoom(): boolean {
+    return this.reservedBytes > 0 || this.isCounted;
   }
 
-  /** Since when the server has waited for the peer to fill its reserved room, or undefined if it does not wait. */
+  /** Since when the server has waited for the peer to send more of an upload that has room, or undefined if it does not wait. */
   get quietSinceMs(): number | undefined {
-    return this.hasRoomReserved && !this.isPaused ? this.progressMs : undefined;
+    return this.hasRoom && !this.isPaused ? this.progressMs : undefined;
   }
 
   /** The start of the record timeout, or undefined if it is not running. It restarts when paused reading resumes. */
@@ -95,17 +95,18 @@ export class CallInput extends RecordReader implements Holding {
     if (this.beganMs === undefined && this.upload === undefined) return true;
     if (this.isUploadComplete) this.endUpload();
     if (!this.isUpload) return true;
-    // A call that could not start would take the room of other connections' uploads.
-    if (this.upload === undefined && !this.uploads!.hasMemory()) return false;
     const { receivedBytes } = this;
-    const announcedBytes = receivedBytes + this.missingBytes;
     if (this.upload === undefined) {
+      const announcedBytes = receivedBytes + this.missingBytes;
       this.progressMs = performance.now();
       this.upload = this.uploads!.beginUpload(
         this.isFragmented ? Math.max(announcedBytes, FRAGMENTED_UPLOAD_BYTES) : announcedBytes,
       );
+      if (this.upload === undefined) return false;
     }
-    return this.upload.mayContinue(receivedBytes);
+    const mayContinue = this.upload.mayContinue(receivedBytes);
+    if (this.upload.isCounted) this.leaveBudget();
+    return mayContinue;
   }
 
   /** Frees this connection from the limits on uploads and on unfinished records. */
@@ -146,6 +147,7 @@ export class CallInput extends RecordReader implements Holding {
 
   protected override endRecord(): void {
     super.endRecord();
+    if (this.isCounted) this.enterBudget(this.unfinished);
     // The same chunk can begin the next record, which has no room yet.
     this.isUploadComplete = this.upload !== undefined;
   }
@@ -154,10 +156,15 @@ export class CallInput extends RecordReader implements Holding {
     const { reservedBytes } = this;
     if (reservedBytes >= neededBytes) return reservedBytes;
     const usualBytes = super.capacityFor(neededBytes);
+    if (this.isCounted) return usualBytes;
     // An upload that is about to wait holds little more than it has received.
     if (this.isUpload && (this.upload === undefined || this.isUploadComplete)) return neededBytes;
     const mayWait = this.isUpload && neededBytes <= Math.max(reservedBytes, UPLOAD_BYTES) + UPLOAD_BYTES;
     return mayWait ? Math.max(neededBytes, Math.min(usualBytes, UPLOAD_BYTES)) : usualBytes;
+  }
+
+  private get isCounted(): boolean {
+    return !this.isUploadComplete && this.upload?.isCounted === true;
   }
 
   private get reservedBytes(): number {

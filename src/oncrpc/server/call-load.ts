@@ -33,7 +33,7 @@ export class CallLoad {
     this.calls -= 1;
     this.bytes -= bytes;
     this.shared.inFlight.remove(bytes);
-    if (bytes >= GUARANTEED_CALL_BYTES) this.shared.uploads?.grant();
+    if (bytes >= GUARANTEED_CALL_BYTES) this.shared.inFlight.onLargeCallEnded();
   }
 
   /** Counts the calls that the connection has received, but cannot start yet, and checks the server's ceiling. */
@@ -64,6 +64,6 @@ export class CallLoad {
     this.waitingBytes = bytes;
     this.waitingHeapBytes = heapBytes;
     this.shared.inFlight.addWaiting(moreBytes, moreHeapBytes);
-    if (-moreBytes >= GUARANTEED_CALL_BYTES) this.shared.uploads?.grant();
+    if (-moreBytes >= GUARANTEED_CALL_BYTES) this.shared.inFlight.onLargeCallEnded();
   }
 }

@@ -121,7 +121,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
 
 /** Leaves out the precious connections, unless they are so many that they could keep all others out. */
 function dispensableOf(connections: ServerConnection[]): ServerConnection[] {
-  const ordinary = connections.filter(({ budget }) => budget?.isPrecious !== true);
+  const ordinary = connections.filter(({ budget }) => !budget.isPrecious);
   return 2 * ordinary.length >= connections.length ? ordinary : connections;
 }
 

@@ -29,6 +29,8 @@ export class InFlightMemory {
   waitingBytes = 0;
   /** Connections read past their waiting calls only while `waitingBytes` is below this. */
   readAheadLimitBytes: number = Number.POSITIVE_INFINITY;
+  /** Called when a large call has ended or started, so that others can use its room. */
+  onLargeCallEnded: () => void = () => {};
   private readonly limitBytes: number;
   private readonly ceilingBytes: number;
   private readonly heapCeilingBytes: number;

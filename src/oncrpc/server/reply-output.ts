@@ -23,7 +23,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   isExempt = false;
   private readonly unread: UnreadReplies;
   private readonly buffers: OutputBuffers;
-  private readonly budget: Pick<ConnectionBudget, "noteSending"> | undefined;
+  private readonly budget: Pick<ConnectionBudget, "noteSending">;
   private readonly onGivenUp: () => void;
   /** The size of the grown encoding buffer that counts towards `OutputBuffers.grown`. */
   private grownBytes = 0;
@@ -54,7 +54,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   replied(): void {
     const { position } = this.writer;
     if (position < this.nextCount) return;
-    if (!this.isExempt) this.budget?.noteSending(position - this.nextCount + UNCOUNTED_BYTES);
+    if (!this.isExempt) this.budget.noteSending(position - this.nextCount + UNCOUNTED_BYTES);
     this.count();
   }
 
@@ -107,7 +107,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
 
   protected override waitsForPart(bytes: number): void {
     if (this.isExempt || this.isOver) return;
-    this.budget?.noteSending(bytes);
+    this.budget.noteSending(bytes);
     if (this.partBytes === PART_BYTES) return;
     this.smallPartsBytes += Math.min(bytes, TLS_PART_BYTES);
     this.isBulk = this.smallPartsBytes >= BULK_TLS_AFTER_BYTES && this.buffers.tryBulk();
@@ -134,6 +134,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     const bytes = Math.min(usedBytes, this.unread.shareLimitBytes);
     const change = bytes - this.heldBytes;
     this.heldBytes = bytes;
+    if (bytes > this.unread.largestBytes) this.unread.largestBytes = bytes;
     if (change !== 0) this.unread.changed(change);
   }
 }

@@ -11,7 +11,6 @@ import type { OutputBuffers } from "./output-buffers.ts";
 import type { ServerLimits } from "./server-limits.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
-import type { UploadRoom } from "./upload-room.ts";
 
 /** A connection that an `RpcServer` is serving. */
 export interface RpcConnection {
@@ -48,14 +47,16 @@ export interface ServeOptions {
 }
 
 /** Creates the budget of a new connection. The budget calls `resume` when a throttled connection may continue. */
-export type BudgetFactory = (connection: RpcConnection, resume: () => void) => ConnectionBudget;
+export type BudgetFactory = (
+  connection: RpcConnection,
+  resume: () => void,
+  unread: UnreadReplies,
+) => ConnectionBudget;
 
 /** The memory that all connections of a server share. */
 export interface SharedMemory {
   readonly unfinished: UnfinishedRecords;
   readonly inFlight: InFlightMemory;
-  /** The room for large calls, or undefined if `budgetFor` decides when they are read. */
-  readonly uploads: UploadRoom | undefined;
   readonly unread: UnreadReplies;
   readonly outputBuffers: OutputBuffers;
 }
@@ -64,7 +65,7 @@ export interface SharedMemory {
 export interface ServerConnectionOwner<Connection extends RpcConnection> extends SharedMemory {
   readonly dispatcher: Dispatcher;
   readonly limits: ServerLimits;
-  readonly budgetFor: BudgetFactory | undefined;
+  readonly budgetFor: BudgetFactory;
   /** The server's TLS support, or undefined if it does not offer TLS. */
   readonly tls: TlsOffer | undefined;
   /** Options for decoding the results of callbacks. */

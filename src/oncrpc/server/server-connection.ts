@@ -6,6 +6,7 @@
  */
 
 import { logFor } from "../../base/debug-log.ts";
+import { freeBuffer } from "../../base/free-buffer.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
 import type { ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
@@ -27,6 +28,7 @@ import {
 import type { TransportKind } from "../procedure.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
+import { isOwn } from "../stream/own-sockets.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { CallInput } from "./call-input.ts";
 import { CallLoad } from "./call-load.ts";
@@ -35,7 +37,6 @@ import { ConnectionTimeouts, Expiry } from "./connection-timeouts.ts";
 import { ConnectionTls } from "./connection-tls.ts";
 import { droppedRecord } from "./dropped-record.ts";
 import { CALL_BYTES } from "./in-flight-memory.ts";
-import { LargeReplies } from "./large-replies.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
 import { isOverdue, type ServerLimits } from "./server-limits.ts";
@@ -63,7 +64,7 @@ const SENT_AT_ONCE_BYTES = 14 * 1024;
  * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
  * `recordLimitBytes` of calls. Otherwise two sides that wait for each other would deadlock until their calls time out.
  *
- * Large calls and replies also wait for the server's room (ADR 64). With a `ConnectionBudget`, all work waits for CPU time.
+ * Beyond these limits of its own, the connection asks its `ConnectionBudget` before any work.
  */
 export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConnection {
   readonly kind: TransportKind;
@@ -77,7 +78,6 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private readonly reader: CallInput;
   private readonly output: ReplyOutput;
   private readonly unread: UnreadReplies;
-  private largeReplies: LargeReplies | undefined;
   /** The TLS negotiation, or undefined if TLS is not offered or the stream is already encrypted. */
   private readonly securing: ConnectionTls | undefined;
   /** Starts TLS after the reply to an AUTH_TLS probe. It is undefined if TLS is not offered. */
@@ -103,7 +103,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private roomWaiters: (() => void)[] = [];
   /** Replies that wait for output buffer space or for CPU time, oldest first. */
   private readonly deferredReplies: (() => void)[] = [];
-  readonly budget: ConnectionBudget | undefined;
+  readonly budget: ConnectionBudget;
 
   /** Reports an unexpected exception, and closes the connection. */
   readonly fail = (error: unknown): void => {
@@ -133,15 +133,15 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.limits = owner.limits;
     this.unread = owner.unread;
     this.load = new CallLoad(owner);
-    this.budget = synchronous("budgetFor", owner.budgetFor?.(this, this.turn));
-    const uploads = this.budget ?? {
-      beginUpload: (bytes: number) => owner.uploads!.begin(bytes, this.wake),
-      hasMemory: () => true,
-    };
-    this.reader = new CallInput(owner.limits, owner.unfinished, uploads, () =>
-      this.close(
-        "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
-      ),
+    this.budget = synchronous("budgetFor", owner.budgetFor(this, this.turn, owner.unread));
+    this.reader = new CallInput(
+      { ...owner.limits, free: isOwn(stream) ? freeBuffer : undefined },
+      owner.unfinished,
+      this.budget,
+      () =>
+        this.close(
+          "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
+        ),
     );
     this.output = new ReplyOutput(this.stream, owner.dispatcher.leniency, owner, this.budget, () => {
       owner.onDroppedCall(evictedReplies(this.peer));
@@ -186,8 +186,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   keep(): void {
     if (this.isKept) return;
     this.isKept = true;
-    if (this.budget === undefined) return;
-    // An owner with budgets lowers the limits on memory for its clients, and that must not stop its peers.
+    if (!this.budget.exemptsKept) return;
     this.reader.exempt();
     this.output.exempt();
   }
@@ -195,6 +194,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Closes the connection if a timeout has expired, or lets it continue. The server calls this periodically. */
   sweep(nowMs: number): void {
     this.output.shrink();
+    this.budget.sweep?.(nowMs);
     const expiry = this.timeouts.expiry(nowMs, this.idleSinceMs, this.hasUnconfirmedSends);
     if (expiry === Expiry.WRITE)
       this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
@@ -318,17 +318,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   mayStart(call: Uint8Array): boolean {
-    // An owner with budgets builds its replies late, so they wait in `reserveReply` instead.
-    if (!this.unread.isFull || this.budget !== undefined) return true;
-    if (!this.owner.dispatcher.mayHaveLargeReply(call)) return true;
-    this.unread.wait(this.turn);
-    return false;
-  }
-
-  reserveReply(bytes: number): Promise<() => void> | undefined {
-    if (!this.unread.isFull || this.budget === undefined || this.output.isExempt) return undefined;
-    this.largeReplies ??= new LargeReplies(this.unread);
-    return this.largeReplies.reserve(bytes);
+    return this.budget.mayStart(call);
   }
 
   room(): Promise<void> {
@@ -336,8 +326,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   mayReply(call: Uint8Array): boolean {
-    if (!this.isOpen || (this.deferredReplies.length === 0 && this.hasRoom && this.takeStep())) return true;
-    return this.budget?.mayOvertake(call) === true;
+    if (!this.isOpen || (this.deferredReplies.length === 0 && this.hasRoom && this.budget.mayReply()))
+      return true;
+    return this.budget.mayOvertake(call);
   }
 
   deferReply(write: () => void): void {
@@ -370,17 +361,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   /** Closes the connection if its peer makes no progress, and other connections wait for its room. */
   private closeIfInTheWay(nowMs: number): void {
-    const { uploads, unfinished } = this.owner;
     const hasStoppedReading = isOverdue(this.output.heldSinceMs, STALLED_PEER_MS, nowMs);
-    const holdsCalls = this.held.bytes > UPLOAD_BYTES || this.load.isLarge || this.reader.hasRoomReserved;
-    if (hasStoppedReading && this.unread.isWanted && !this.output.isExempt) {
+    const holdsCalls = this.held.bytes > UPLOAD_BYTES || this.load.isLarge || this.reader.hasRoom;
+    if (hasStoppedReading && !this.output.isExempt && this.budget.isWanted("replies")) {
       this.unread.givenUp += 1;
       this.owner.onDroppedCall(stalledPeer(this.peer, "allUnsentLimitBytes"));
     } else if (
-      uploads?.isWanted === true &&
-      (isOverdue(this.reader.quietSinceMs, STALLED_PEER_MS, nowMs) || (hasStoppedReading && holdsCalls))
+      (isOverdue(this.reader.quietSinceMs, STALLED_PEER_MS, nowMs) || (hasStoppedReading && holdsCalls)) &&
+      this.budget.isWanted("calls")
     ) {
-      unfinished.givenUp += 1;
+      this.owner.unfinished.givenUp += 1;
       this.owner.onDroppedCall(stalledPeer(this.peer, "unfinishedLimitBytes"));
     } else {
       return;
@@ -422,16 +412,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return (
       this.load.calls < OVERTAKING_FACTOR * callsInFlightLimit &&
       this.output.unsentBytes < OVERTAKING_FACTOR * unsentLimitBytes &&
-      this.budget?.mayOvertake(record) === true
+      this.budget.mayOvertake(record)
     );
   }
 
-  private takeStep(): boolean {
-    return this.budget === undefined || this.isKept || this.budget.takeStep();
-  }
-
   private writeDeferredReplies(): void {
-    while (this.deferredReplies.length > 0 && this.hasRoom && this.takeStep())
+    while (this.deferredReplies.length > 0 && this.hasRoom && this.budget.mayReply())
       this.deferredReplies.shift()!();
   }
 
@@ -471,12 +457,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.output.flush();
       if (this.isFull()) return false;
     }
-    if (this.budget === undefined) {
-      // A `CallQueue` asks when the call's turn has come.
-      if (this.owner.dispatcher.queue === undefined && !this.mayStart(record)) return false;
-    } else if (!this.budget.hasMemory() || !this.takeStep()) {
-      return false;
-    }
+    // A `CallQueue` asks when the call's turn has come.
+    if (this.owner.dispatcher.queue === undefined && !this.budget.mayStart(record)) return false;
     if (this.securing?.isAskedForBy(record) !== true) return true;
     // An AUTH_TLS probe waits until all earlier plaintext calls are answered and their replies are sent.
     this.output.flush();
@@ -558,9 +540,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (this.state !== "closed") this.load.countHeld(this.held);
     this.output.behindBytes = this.held.bytes + this.load.calls * CALL_BYTES;
     this.output.flush();
-    this.budget?.endSteps();
-    if (this.deferredReplies.length > 0 && this.hasRoom && this.budget?.isThrottled !== true)
-      this.scheduleTurn();
+    this.budget.endSteps();
+    if (this.deferredReplies.length > 0 && this.hasRoom && !this.budget.isThrottled) this.scheduleTurn();
     // Wake one waiting call at a time: the remaining room is known only after each reply is written.
     if (this.roomWaiters.length > 0 && this.hasRoom) this.roomWaiters.shift()!();
     if (this.hasPeerEnded && this.state === "open" && this.held.length === 0) this.state = "finishing";
@@ -598,13 +579,13 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Whether to keep reading although no further call can start. */
   private readsAhead(): boolean {
     const hasMemory = this.held.bytes < READ_AHEAD_BYTES && this.load.mayReadAhead;
-    if (this.budget !== undefined) return hasMemory && !this.reader.isUpload;
+    if (this.budget.hasUrgentCalls) return hasMemory && !this.reader.isUpload;
     if (!this.reader.mayContinue()) return false;
     // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
     // and those handlers could wait forever.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    // An upload that has room must finish, because younger ones may wait for it.
-    return this.reader.hasRoomReserved || (seeksEnd && hasMemory);
+    // An upload that has room must finish, because others may wait for it.
+    return this.reader.hasRoom || (seeksEnd && hasMemory);
   }
 
   private end(): void {
@@ -629,8 +610,6 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (wasSecuring) this.securing?.failed(reason, error);
     else if (this.held.length > 0) this.owner.onDroppedCall(unstartedCalls(this.peer));
     this.held.clear();
-    this.unread.cancelWait(this.turn);
-    this.largeReplies?.close();
     this.output.close();
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
@@ -644,7 +623,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.load.release();
     }
     this.owner.onClosed(this);
-    this.budget?.closed?.();
+    this.budget.closed();
     for (const write of this.deferredReplies.splice(0)) write();
     for (const notify of this.roomWaiters.splice(0)) notify();
     this.reverse?.close();

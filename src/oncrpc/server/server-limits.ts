@@ -1,4 +1,4 @@
-import { heapLimitBytes, memoryLimit } from "../../base/memory-limit.ts";
+import { heapLimitBytes } from "../../base/memory-limit.ts";
 import { warnOfOption } from "../ignored-options.ts";
 import {
   DEFAULT_CALL_TIMEOUT_MS,
@@ -11,6 +11,7 @@ import {
   SERVER_IN_FLIGHT_LIMIT_BYTES,
   SERVER_RECORD_TIMEOUT_MS,
   SERVER_UNFINISHED_LIMIT_BYTES,
+  SERVER_UNREAD_LIMIT_BYTES,
   SERVER_UNSENT_LIMIT_BYTES,
   SERVER_WRITE_TIMEOUT_MS,
 } from "../policy.ts";
@@ -29,9 +30,9 @@ export interface ServerLimits {
    */
   readonly fragmentsLimit: number;
   /**
-   * The total memory for partly received records on all connections. Calls above 64 KiB wait for room within it. If
-   * it runs out nevertheless, the server closes the connections that have held the most memory for the longest time.
-   * Default: 256 MiB.
+   * The total memory for partly received calls on all connections, and for calls that `oneCallAtATime` has queued. At the
+   * limit, calls above 64 KiB wait, but a few may finish. If smaller records alone exceed it, the server closes the
+   * connections that have held the most memory for the longest time. Default: 256 MiB.
    */
   readonly unfinishedLimitBytes: number;
   /**
@@ -63,8 +64,8 @@ export interface ServerLimits {
   readonly unsentLimitBytes: number;
   /**
    * The total memory for unsent replies, and the calls queued behind them, on all connections. At the limit,
-   * calls wait if their procedure has returned more than 64 KiB before. Default: one eighth of V8's heap limit, and at
-   * least a quarter of the process's memory, between 64 and 128 MiB.
+   * calls wait if their procedure has returned more than 64 KiB before. Default: 256 MiB, or one eighth of V8's heap
+   * limit if that is more.
    */
   readonly allUnsentLimitBytes: number;
   /**
@@ -119,7 +120,7 @@ export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {
   unsentLimitBytes: SERVER_UNSENT_LIMIT_BYTES,
   // This is a getter, so that a program without a server reads no files for it.
   get allUnsentLimitBytes(): number {
-    return defaultAllUnsentLimitBytes();
+    return Math.floor(Math.max(SERVER_UNREAD_LIMIT_BYTES, heapLimitBytes() / 8));
   },
   idleTimeoutMs: Number.POSITIVE_INFINITY,
   recordTimeoutMs: SERVER_RECORD_TIMEOUT_MS,
@@ -157,10 +158,4 @@ export function sweepIntervalMs(limits: ServerLimits): number {
 /** Whether more than `limitMs` has passed since `sinceMs`. Returns false if `sinceMs` is undefined. */
 export function isOverdue(sinceMs: number | undefined, limitMs: number, nowMs: number): boolean {
   return sinceMs !== undefined && nowMs - sinceMs > limitMs;
-}
-
-/** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
-function defaultAllUnsentLimitBytes(): number {
-  const leastBytes = Math.max(64 << 20, Math.min(128 << 20, memoryLimit.latest.bytes / 4));
-  return Math.floor(Math.max(leastBytes, heapLimitBytes() / 8));
 }

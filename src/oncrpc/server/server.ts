@@ -30,6 +30,7 @@ import {
   listenInheritedUnix,
 } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener } from "../stream/listener.ts";
+import { markOwn } from "../stream/own-sockets.ts";
 import { listenTcp } from "../stream/tcp-listener.ts";
 import type { TcpOptions } from "../stream/tcp-stream.ts";
 import { listenUnix } from "../stream/unix-listener.ts";
@@ -40,8 +41,9 @@ import { noUdpStats, type UdpPort, type UdpServerStats } from "../udp/udp-listen
 import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
 import { InFlightMemory } from "./in-flight-memory.ts";
-import { LargeGarbage } from "./large-garbage.ts";
+import { MessageRoom } from "./message-room.ts";
 import { OutputBuffers } from "./output-buffers.ts";
+import { RoomBudget } from "./room-budget.ts";
 import type {
   BudgetFactory,
   RpcConnection,
@@ -60,7 +62,6 @@ import {
 import { StallDetector } from "./stalls.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
-import { UploadRoom } from "./upload-room.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -124,7 +125,7 @@ export interface RpcServerOptions extends TcpOptions {
    */
   readonly tls?: TlsServerOptions | undefined;
   /**
-   * Rations the work of each connection that is not kept by `keepConnection`. Default: no budgets.
+   * Decides when each connection's work may proceed. Default: only large messages wait, for memory.
    * @internal
    */
   readonly budgetFor?: BudgetFactory | undefined;
@@ -196,7 +197,7 @@ export class RpcServer {
   private whenEmpty: (() => void) | undefined;
   private connectionsAccepted = 0;
   private connectionsRefused = 0;
-  private readonly accept = (stream: ByteStream): void => void this.serve(stream);
+  private readonly accept = (stream: ByteStream): void => void this.serve(markOwn(stream));
 
   /**
    * @throws RangeError when two services have the same program and version
@@ -224,11 +225,12 @@ export class RpcServer {
       onError,
       onDroppedCall,
     });
+    const memory = this.newMemory();
     this.owner = {
       dispatcher,
       limits: this.limits,
-      ...this.newMemory(dispatcher),
-      budgetFor: options.budgetFor,
+      ...memory,
+      budgetFor: options.budgetFor ?? this.roomBudgets(memory, dispatcher),
       tls: this.tls,
       xdr: options.xdr,
       credential,
@@ -443,21 +445,25 @@ export class RpcServer {
     return this.closing;
   }
 
-  private newMemory({ queue }: Dispatcher): SharedMemory {
+  private newMemory(): SharedMemory {
     const { limits, options } = this;
-    const inFlight = new InFlightMemory(limits, () => this.updateReading());
-    // A server with its own budgets also manages its own memory.
-    const garbage = options.budgetFor === undefined ? new LargeGarbage() : undefined;
-    const uploads =
-      garbage && new UploadRoom(limits, queue === undefined, () => inFlight.usedBytes, garbage.add);
-    if (queue !== undefined && uploads !== undefined) queue.isInputArriving = () => uploads.takeProgress();
     return {
-      inFlight,
-      uploads,
+      inFlight: new InFlightMemory(limits, () => this.updateReading()),
       unfinished: new UnfinishedRecords(limits.unfinishedLimitBytes),
-      unread: new UnreadReplies(limits, options.limits?.allUnsentLimitBytes === undefined, garbage?.add),
+      unread: new UnreadReplies(limits, options.limits?.allUnsentLimitBytes === undefined),
       outputBuffers: new OutputBuffers(),
     };
+  }
+
+  private roomBudgets(memory: SharedMemory, dispatcher: Dispatcher): BudgetFactory {
+    const { inFlight, unread } = memory;
+    const { queue } = dispatcher;
+    const room = new MessageRoom(memory, queue !== undefined);
+    if (queue !== undefined) queue.isInputArriving = () => room.takeProgress();
+    unread.isOverflowing = () => room.isOverflowing;
+    inFlight.onLargeCallEnded = () => room.waitingUploads.scheduleStart();
+    const parts = { room, unread, dispatcher };
+    return (_connection, resume) => new RoomBudget(parts, resume);
   }
 
   private async shutDown(): Promise<void> {
@@ -539,8 +545,6 @@ export class RpcServer {
     if (stall !== undefined) for (const connection of this.connections) connection.postponeTimeouts(stall);
     for (const connection of this.connections) contain(() => connection.sweep(nowMs), connection.fail);
     this.connections.sweep(nowMs);
-    // Many small calls can have held the room for uploads.
-    this.owner.uploads?.grant();
     for (const listener of this.udpListeners) listener.sweep(nowMs);
   }
 }

@@ -1,6 +1,8 @@
 import { memoryLimit } from "../../base/memory-limit.ts";
-import { LARGE_REPLY_BYTES } from "../policy.ts";
+import { WaitQueue } from "../../base/wait-queue.ts";
+import { LARGE_REPLY_BYTES, MEMORY_CHECK_MS } from "../policy.ts";
 import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
+import { SERVER_CLOCK } from "./server-clock.ts";
 import type { ServerLimits } from "./server-limits.ts";
 
 const LARGEST_SHARE = 3 / 4;
@@ -9,6 +11,14 @@ const LARGEST_SHARE = 3 / 4;
 export interface UnreadOutput extends Holding {
   /** Writes as much buffered output as the stream accepts. */
   flush(): void;
+}
+
+/** A large reply, or a call that may have one, which waits for room. */
+export interface ReplyWaiter {
+  hasRoom(): boolean;
+  start(): void;
+  /** Called instead of `start` if the connection closes. */
+  cancel?(): void;
 }
 
 /**
@@ -21,31 +31,29 @@ export class UnreadReplies {
   /** The number of connections that were closed to free memory. */
   givenUp = 0;
   limitBytes: number;
-  /** Whether large replies must wait. It stays true until the connections that wait have had their turn. */
-  isFull = false;
+  isAtLimit = false;
   /** The unsent output at which a connection starts no further call. It is low while the room is full. */
   connectionLimitBytes: number;
+  /** The most that any connection has counted. */
+  largestBytes = 0;
+  /** Returns whether connections must be closed although the reserve has room, because the process has none. */
+  isOverflowing: () => boolean = () => false;
+  readonly waiting: WaitQueue<object, ReplyWaiter> = new WaitQueue(SERVER_CLOCK, {
+    hasRoom: (waiter) => waiter.hasRoom(),
+    start: (waiter) => waiter.start(),
+    checkMs: MEMORY_CHECK_MS,
+    check: () => this.waiting.startWaiting(),
+  });
   private readonly unsentLimitBytes: number;
   private reserveBytes: number;
   /** The memory at which the reserve begins. It follows a lowered limit only as fast as the replies leave. */
   private reserveFromBytes: number;
-  private readonly onFreed: ((bytes: number) => void) | undefined;
   private readonly outputs = new Set<UnreadOutput>();
-  private readonly waiters = new Set<() => void>();
   private bytes = 0;
   private isRelieving = false;
-  private isOpenScheduled = false;
 
-  /**
-   * @param isDefault  whether `allUnsentLimitBytes` has its default, which says nothing about the memory to spare
-   * @param onFreed  called with the size of replies that have been sent or dropped
-   */
-  constructor(
-    { allUnsentLimitBytes, unsentLimitBytes }: ServerLimits,
-    isDefault: boolean,
-    onFreed?: (bytes: number) => void,
-  ) {
-    this.onFreed = onFreed;
+  /** @param isDefault  whether `allUnsentLimitBytes` has its default, which says nothing about the memory to spare */
+  constructor({ allUnsentLimitBytes, unsentLimitBytes }: ServerLimits, isDefault: boolean) {
     this.limitBytes = allUnsentLimitBytes;
     this.reserveFromBytes = allUnsentLimitBytes;
     const spareBytes = isDefault ? memoryLimit.latest.bytes / 2 - allUnsentLimitBytes : 0;
@@ -63,16 +71,6 @@ export class UnreadReplies {
     return this.bytes;
   }
 
-  /** The number of connections that wait for room. */
-  get waitingCount(): number {
-    return this.waiters.size;
-  }
-
-  /** Whether a connection waits for room that the others hold. */
-  get isWanted(): boolean {
-    return this.waiters.size > 0 && this.bytes >= this.limitBytes;
-  }
-
   setLimits(limitBytes: number, reserveBytes: number): void {
     this.limitBytes = limitBytes;
     this.reserveBytes = reserveBytes;
@@ -87,60 +85,33 @@ export class UnreadReplies {
     this.outputs.delete(output);
   }
 
-  /** Calls `onRoom` when there is room, after those that have waited longer. Call it only while the room is full. */
-  wait(onRoom: () => void): void {
-    this.waiters.add(onRoom);
-  }
-
-  cancelWait(onRoom: () => void): void {
-    this.waiters.delete(onRoom);
-  }
-
   /** Adds `bytes`, which may be negative, to the total. */
   changed(bytes: number): void {
     this.bytes += bytes;
-    if (bytes < 0) this.onFreed?.(-bytes);
     this.reserveFromBytes = Math.max(this.limitBytes, Math.min(this.reserveFromBytes, this.bytes));
-    const isExceeded = this.isFull ? this.bytes > this.ceilingBytes : this.bytes >= this.limitBytes;
-    if (isExceeded && !this.isRelieving) this.relieve();
-    if (this.bytes >= this.limitBytes) {
-      if (!this.isRelieving) this.setFull(true);
-    } else if (this.isFull && !this.isOpenScheduled) {
-      // The connection that has freed the room is still at work, and must not take it before those that wait.
-      this.isOpenScheduled = true;
-      process.nextTick(() => this.open());
-    }
+    if (this.isRelieving) return;
+    const hasReachedLimit = this.bytes >= this.limitBytes && !this.isAtLimit;
+    if (hasReachedLimit || this.bytes > this.ceilingBytes || this.isOverflowing()) this.relieve();
+    this.isAtLimit = this.bytes >= this.limitBytes;
+    this.connectionLimitBytes = this.isAtLimit
+      ? Math.min(this.unsentLimitBytes, LARGE_REPLY_BYTES)
+      : this.unsentLimitBytes;
+    if (bytes <= 0) this.waiting.scheduleStart();
   }
 
   private get ceilingBytes(): number {
     return this.reserveFromBytes + this.reserveBytes;
   }
 
-  private setFull(isFull: boolean): void {
-    this.isFull = isFull;
-    this.connectionLimitBytes = isFull
-      ? Math.min(this.unsentLimitBytes, LARGE_REPLY_BYTES)
-      : this.unsentLimitBytes;
-  }
-
-  private open(): void {
-    this.isOpenScheduled = false;
-    this.setFull(this.bytes >= this.limitBytes);
-    for (const onRoom of this.waiters) {
-      if (this.isFull) return;
-      this.waiters.delete(onRoom);
-      onRoom();
-    }
-  }
-
   private relieve(): void {
     this.isRelieving = true;
     // Flush first, because recent replies may not have been written to their sockets yet.
     for (const output of this.outputs) output.flush();
-    if (this.bytes > this.ceilingBytes) {
-      const enoughBytes = this.ceilingBytes * (1 - FREED_SHARE);
+    if (this.bytes > this.ceilingBytes || this.isOverflowing()) {
+      const enoughBytes = Math.min(this.ceilingBytes, this.bytes) * (1 - FREED_SHARE);
       this.givenUp += giveUpWorst(this.outputs, () => this.bytes <= enoughBytes);
     }
     this.isRelieving = false;
+    this.waiting.scheduleStart();
   }
 }

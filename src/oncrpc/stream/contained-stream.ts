@@ -3,6 +3,7 @@ import { isPromise } from "../late-result.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver } from "./byte-stream.ts";
+import { isOwn, markOwn } from "./own-sockets.ts";
 
 /**
  * Wraps a stream to catch exceptions from both the stream and its receiver. After `start`, they go to `fail`, and never
@@ -20,6 +21,7 @@ export class ContainedStream implements ByteStream {
     this.peer = stream.peer;
     this.stream = stream;
     this.fail = fail;
+    if (isOwn(stream)) markOwn(this);
   }
 
   get tls(): TlsSession | undefined {

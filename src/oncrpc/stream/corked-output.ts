@@ -1,6 +1,8 @@
+import { freeBuffer } from "../../base/free-buffer.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
 import { type WriterLeniency, writerWith } from "../message/lenient-writer.ts";
 import type { ByteStream } from "./byte-stream.ts";
+import { isOwn } from "./own-sockets.ts";
 
 export const NEW_BUFFER_BYTES = 4096;
 /**
@@ -29,6 +31,10 @@ export class CorkedOutput {
   private rest: Uint8Array = NO_BYTES;
   /** The whole size of that write. */
   private splitBytes = 0;
+  /** Whether the stream is known to keep no reference to the bytes that it has sent. */
+  private readonly freesBuffers: boolean;
+  /** The buffer that has left `writer`, until the stream has sent all of it. */
+  private taken: ArrayBufferLike | undefined;
   private closed = false;
   private flushScheduled = false;
   private readonly flushTurn: () => void = () => {
@@ -39,6 +45,7 @@ export class CorkedOutput {
   constructor(stream: ByteStream, leniency: WriterLeniency = {}) {
     this.writer = writerWith(leniency, NEW_BUFFER_BYTES);
     this.stream = stream;
+    this.freesBuffers = isOwn(stream);
   }
 
   /** The number of written bytes that the operating system has not accepted yet. */
@@ -106,13 +113,17 @@ export class CorkedOutput {
     this.closed = true;
     this.keptBytes = 0;
     this.rest = NO_BYTES;
+    // The stream may still be writing these bytes, so leave them to the garbage collector.
+    this.taken = undefined;
     this.writer.truncate(0);
     for (const { listener } of this.waiters.splice(0)) listener(false);
   }
 
   /** Empties `writer`, and returns its bytes. The stream has sent them before this method is called again. */
   protected takeWritten(): Uint8Array {
-    return this.writer.take(NEW_BUFFER_BYTES);
+    const written = this.writer.take(NEW_BUFFER_BYTES);
+    if (this.freesBuffers) this.taken = written.buffer;
+    return written;
   }
 
   /** The maximum size of one write to the stream. */
@@ -137,6 +148,9 @@ export class CorkedOutput {
       this.waitsForPart(this.keptBytes);
     }
     if (this.rest.length === 0) this.rest = NO_BYTES;
-    if (this.keptBytes === 0) this.splitBytes = 0;
+    if (this.keptBytes > 0) return;
+    this.splitBytes = 0;
+    if (this.taken !== undefined) freeBuffer(this.taken);
+    this.taken = undefined;
   }
 }

@@ -9,6 +9,7 @@ import { DuplexStream } from "./duplex-stream.ts";
 import { fromLocalPort, type LocalEnd } from "./local-end.ts";
 import { LOCALHOST } from "./localhost.ts";
 import { addressesOf } from "./look-up.ts";
+import { markOwn } from "./own-sockets.ts";
 import { startKeepAlive, type TcpKeepAlive } from "./tcp-keepalive.ts";
 
 export interface TcpOptions {
@@ -38,7 +39,7 @@ export function tcpTransport(server: HostPort, options: LocalEnd & TcpOptions = 
   return {
     target: formatAddress(server.host, server.port),
     connect: async (signal, timeoutMs) =>
-      tcpStream(await connectTcp(server, signal, timeoutMs, true, options), options),
+      markOwn(tcpStream(await connectTcp(server, signal, timeoutMs, true, options), options)),
   };
 }
 

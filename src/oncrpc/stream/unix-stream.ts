@@ -3,6 +3,7 @@ import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
 import { DuplexStream } from "./duplex-stream.ts";
+import { markOwn } from "./own-sockets.ts";
 import { showPath, unixPathProblem } from "./unix-path.ts";
 
 /** A {@link ByteStream} over a connected Unix-domain socket, whose file is `path`. */
@@ -19,7 +20,7 @@ export function unixTransport(path: string): ClientTransport {
     connect: async (signal) => {
       const problem = unixPathProblem(path);
       if (problem !== undefined) throw new Error(problem);
-      return unixStream(await connectSocket({ path }, signal), path);
+      return markOwn(unixStream(await connectSocket({ path }, signal), path));
     },
   };
 }

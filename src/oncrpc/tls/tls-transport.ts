@@ -22,6 +22,7 @@ import { avoidAddress } from "../stream/address-race.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { DuplexStream } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
+import { markOwn } from "../stream/own-sockets.ts";
 import { connectTcp, prepareTcp, type TcpOptions, tcpStream } from "../stream/tcp-stream.ts";
 import {
   ALPN_SUNRPC,
@@ -193,12 +194,12 @@ class TlsAttempt {
       onStep();
       await this.confirm(secured, session);
       this.reportOutcome({ outcome: "secured", peer: this.target, session });
-      return new DuplexStream(secured, "tcp", peer, true, session);
+      return markOwn(new DuplexStream(secured, "tcp", peer, true, session));
     }
     if (this.options.mode !== "try")
       throw this.failure("TLS_UNAVAILABLE", `TLS is required, and the server does not offer it: ${refusal}`);
     this.reportOutcome({ outcome: "plaintext", peer: this.target, reason: refusal });
-    return tcpStream(this.socket, this.options);
+    return markOwn(tcpStream(this.socket, this.options));
   }
 
   /** Asks whether the server has TLS. Returns the reason if it does not. */

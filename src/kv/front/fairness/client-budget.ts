@@ -1,6 +1,7 @@
 import type { ConnectionBudget, Upload } from "../../../oncrpc/connection-budget.ts";
 import { UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
+import type { UnreadReplies } from "../../../oncrpc/server/unread-replies.ts";
 import type { ThrottleReason } from "../../events/phrases.ts";
 import { KV_PROGRAM, KV_VALUE_MAX } from "../../gen/kv.ts";
 import type { Naming } from "../../platform/certs/identity.ts";
@@ -8,6 +9,7 @@ import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import { ClientActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
 import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
+import { LargeReplies } from "./large-replies.ts";
 import { RefusalPace } from "./refusal-pace.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";
 import type { UploadQueue } from "./upload-queue.ts";
@@ -52,6 +54,9 @@ export interface SharedBudgets {
 /** The CPU time and memory that one connection uses. */
 export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly activity: ClientActivity = new ClientActivity();
+  readonly hasUrgentCalls = true;
+  /** The limits on memory are lowered for clients, and that must not stop other servers. */
+  readonly exemptsKept = true;
   engineBytes = 0;
   /** The part of `engineBytes` that stands for expected results, which the engine's total does not include. */
   engineResultBytes = 0;
@@ -75,11 +80,14 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly connection: RpcConnection;
   private readonly share: TurnShare;
   private readonly resume: () => void;
+  private readonly unread: UnreadReplies;
+  private largeReplies: LargeReplies | undefined;
   private isOutOfMemory = false;
   private hasHadResult = false;
 
-  constructor(shared: SharedBudgets, connection: RpcConnection, resume: () => void) {
+  constructor(shared: SharedBudgets, connection: RpcConnection, resume: () => void, unread: UnreadReplies) {
     this.shared = shared;
+    this.unread = unread;
     this.connection = connection;
     this.resume = resume;
     this.share = shared.turns.newShare(() => this.report("cpu"), resume);
@@ -98,8 +106,25 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     return this.hasHadResult ? this.expectedResultBytes : KV_VALUE_MAX;
   }
 
-  takeStep(): boolean {
-    return this.shared.turns.takeStep(this.share);
+  mayStart(): boolean {
+    return this.hasMemory() && this.mayReply();
+  }
+
+  mayReply(): boolean {
+    return this.connection.isKept === true || this.shared.turns.takeStep(this.share);
+  }
+
+  /** Responses are built late, so they wait here instead of before their calls. */
+  reserveReply(bytes: number): Promise<() => void> | undefined {
+    const { unread } = this;
+    if (this.connection.isKept || !(unread.isAtLimit || unread.waiting.isStartScheduled)) return undefined;
+    this.largeReplies ??= new LargeReplies(unread);
+    return this.largeReplies.reserve(bytes);
+  }
+
+  /** The `UploadQueue` takes the room from stalled uploads without closing them. */
+  isWanted(kind: "calls" | "replies"): boolean {
+    return kind === "replies" && this.unread.isAtLimit && !this.unread.waiting.isEmpty;
   }
 
   endSteps(): void {
@@ -117,7 +142,9 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     return !isOutOfMemory;
   }
 
-  beginUpload(bytes: number): Upload {
+  beginUpload(bytes: number): Upload | undefined {
+    // A call that could not start would take the room of other connections' uploads.
+    if (!this.hasMemory()) return undefined;
     this.hasUploaded = true;
     // Room becomes free in the middle of other connections' work, so resume this connection afterwards.
     return this.shared.uploads.begin(bytes, () => queueMicrotask(this.resume));
@@ -148,6 +175,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
 
   closed(): void {
     this.isClosed = true;
+    this.largeReplies?.close();
     this.shared.forget(this);
   }
 }

@@ -109,9 +109,9 @@ export class Fairness {
     this.log = new ThrottleLog(clock, onHeavyClient);
   }
 
-  readonly budgetFor: BudgetFactory = (connection, resume) => {
+  readonly budgetFor: BudgetFactory = (connection, resume, unread) => {
     this.turns.noteConnection();
-    const client = new ClientBudget(this, connection, resume);
+    const client = new ClientBudget(this, connection, resume, unread);
     this.open.add(client);
     this.options.clients.add(connection, client.activity);
     return client;

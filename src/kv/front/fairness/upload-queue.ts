@@ -1,6 +1,7 @@
+import type { WaitClock } from "../../../base/wait-queue.ts";
+import { WaitQueue } from "../../../base/wait-queue.ts";
 import type { Upload } from "../../../oncrpc/connection-budget.ts";
 import { SLOWEST_BYTES_PER_MS } from "../../platform/liveness/policy.ts";
-import type { Clock } from "../../platform/ports.ts";
 import { baseCost } from "../../protocol/call-costs.ts";
 import type { WaitObserver } from "../../protocol/write-waits.ts";
 import {
@@ -35,28 +36,35 @@ export interface UploadLimits {
  * | stalled | what it has received, which its owner may discard | more data → waiting |
  */
 export class UploadQueue {
-  private readonly clock: Pick<Clock, "after">;
   private readonly limits: UploadLimits;
   private readonly onWait: WaitObserver | undefined;
-  private readonly waiting = new Set<QueuedUpload>();
+  private readonly waiting: WaitQueue<QueuedUpload, QueuedUpload>;
   /** The uploads that are fast or slow. */
   private readonly running = new Set<QueuedUpload>();
   private runningBytes = 0;
   private fastBytes = 0;
   private workingBytes = 0;
   private checksSinceStart = 0;
-  private isCheckScheduled = false;
-  private isStarting = false;
 
-  constructor(clock: Pick<Clock, "after">, limits: UploadLimits, onWait?: WaitObserver) {
+  constructor(clock: WaitClock, limits: UploadLimits, onWait?: WaitObserver) {
     this.onWait = onWait;
-    this.clock = clock;
     this.limits = limits;
+    this.waiting = new WaitQueue(clock, {
+      hasRoom: (upload) => this.hasRoomFor(upload),
+      start: (upload) => {
+        this.start(upload);
+        upload.onRoom();
+      },
+      keepsOrder: () => true,
+      checkMs: UPLOAD_CHECK_MS,
+      check: () => this.check(),
+      needsChecks: () => this.running.size > 0,
+    });
   }
 
   /** The number of uploads that wait for room. */
   get waitingCount(): number {
-    return this.waiting.size;
+    return this.waiting.ownerCount;
   }
 
   /**
@@ -72,15 +80,15 @@ export class UploadQueue {
     this.workingBytes += bytes;
     return () => {
       this.workingBytes -= bytes;
-      this.startWaiting();
+      this.waiting.startWaiting();
     };
   }
 
   /** Starts an upload, or queues it. */
   enter(upload: QueuedUpload): void {
-    if ((this.waiting.size === 0 || isModest(upload)) && this.hasRoomFor(upload)) this.start(upload);
-    else this.waiting.add(upload);
-    this.scheduleCheck();
+    if ((this.waiting.isEmpty || isModest(upload)) && this.hasRoomFor(upload)) this.start(upload);
+    else this.waiting.add(upload, upload);
+    this.waiting.scheduleCheck();
   }
 
   /** Frees an upload's room, or its place in the queue. */
@@ -89,7 +97,7 @@ export class UploadQueue {
     if (!this.running.delete(upload)) return;
     this.runningBytes -= upload.bytes;
     if (upload.isFast) this.fastBytes -= upload.bytes;
-    this.startWaiting();
+    this.waiting.startWaiting();
   }
 
   private hasRoomFor(upload: QueuedUpload): boolean {
@@ -97,7 +105,7 @@ export class UploadQueue {
     const receivingBytes = limits.receivingBytes() + (isModest(upload) ? MODEST_UPLOADS_ROOM_BYTES : 0);
     if (runningBytes > 0 && runningBytes + upload.bytes > receivingBytes) return false;
     // Requests that stay unanswered, because their clients do not read, must not stop all other uploads.
-    const isOverdue = this.waiting.size > 0 && this.checksSinceStart >= UPLOAD_STALLED_CHECKS;
+    const isOverdue = !this.waiting.isEmpty && this.checksSinceStart >= UPLOAD_STALLED_CHECKS;
     return isOverdue || this.workingBytes + baseCost(this.fastBytes) < limits.workingBytes();
   }
 
@@ -109,28 +117,8 @@ export class UploadQueue {
     upload.started();
   }
 
-  private startWaiting(): void {
-    // `onRoom` can end an upload, which calls this method again.
-    if (this.isStarting) return;
-    this.isStarting = true;
-    for (const upload of this.waiting) {
-      if (!this.hasRoomFor(upload)) break;
-      this.waiting.delete(upload);
-      this.start(upload);
-      upload.onRoom();
-    }
-    this.isStarting = false;
-  }
-
-  private scheduleCheck(): void {
-    if (this.isCheckScheduled || this.running.size + this.waiting.size === 0) return;
-    this.isCheckScheduled = true;
-    this.clock.after(UPLOAD_CHECK_MS, () => this.check());
-  }
-
   /** Time is counted in checks, so that a pause of this process is not blamed on a client. */
   private check(): void {
-    this.isCheckScheduled = false;
     this.checksSinceStart += 1;
     this.fastBytes = 0;
     const runningCount = this.running.size;
@@ -141,25 +129,15 @@ export class UploadQueue {
       this.running.delete(upload);
       this.runningBytes -= upload.bytes;
     }
-    if (this.running.size < runningCount) this.favourNewest();
-    this.startWaiting();
+    if (this.running.size < runningCount) this.waiting.favourNewest();
+    this.waiting.startWaiting();
     this.reportWait();
-    this.scheduleCheck();
   }
 
   private reportWait(): void {
     let checks = 0;
-    for (const upload of this.waiting) checks = Math.max(checks, ++upload.waitedChecks);
+    for (const upload of this.waiting.oldestItems()) checks = Math.max(checks, ++upload.waitedChecks);
     if (checks > 0) this.onWait?.("uploads", checks * UPLOAD_CHECK_MS);
-  }
-
-  /** Moves the newest waiting upload to the head of the queue. */
-  private favourNewest(): void {
-    const older = [...this.waiting].slice(0, -1);
-    for (const upload of older) {
-      this.waiting.delete(upload);
-      this.waiting.add(upload);
-    }
   }
 }
 
@@ -170,6 +148,7 @@ function isModest({ bytes }: QueuedUpload): boolean {
 class QueuedUpload implements Upload {
   readonly bytes: number;
   readonly onRoom: () => void;
+  readonly isCounted = false;
   isFast = false;
   waitedChecks = 0;
   private readonly queue: UploadQueue;

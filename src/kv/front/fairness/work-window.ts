@@ -1,5 +1,5 @@
+import { WaitQueue } from "../../../base/wait-queue.ts";
 import type { Clock } from "../../platform/ports.ts";
-import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
 import {
   ALONE_AFTER_MS,
   QUEUE_STALLED_MS,
@@ -39,7 +39,7 @@ export interface QueuedCall {
  */
 export class WorkWindow {
   private readonly clock: Clock;
-  private readonly queue = new RoundRobinQueue<WindowUser, QueuedCall>();
+  private readonly queue: WaitQueue<WindowUser, QueuedCall>;
   usedBytes = 0;
   /** The expected results of the calls in the engine, and their limit. One result always fits. */
   resultBytes = 0;
@@ -47,11 +47,20 @@ export class WorkWindow {
   private lastCaller: WindowUser | undefined;
   private sharedUntilMs = 0;
   private lastStartMs = Number.NEGATIVE_INFINITY;
-  private isStartScheduled = false;
-  private isExpiryScheduled = false;
 
   constructor(clock: Clock) {
     this.clock = clock;
+    this.queue = new WaitQueue(clock, {
+      hasRoom: ({ demand }, connection) =>
+        this.hasRoomForResult(demand.resultBytes) &&
+        (isGuaranteed(connection, demand.bytes) || this.hasRoomFor(connection)),
+      start: (call) => call.start(),
+      onStarted: () => {
+        this.lastStartMs = clock.nowMs();
+      },
+      checkMs: EXPIRY_CHECK_MS,
+      check: () => this.expireLate(),
+    });
   }
 
   /** Notes a new call, and returns whether it may start without waiting. */
@@ -62,7 +71,7 @@ export class WorkWindow {
     if (this.queue.has(connection) || !this.hasRoomForResult(resultBytes)) return false;
     // Beyond its connection's guaranteed allowance, a new call may not take capacity that queued calls are about to
     // get.
-    return isGuaranteed(connection, bytes) || (!this.isStartScheduled && this.hasRoomFor(connection));
+    return isGuaranteed(connection, bytes) || (!this.queue.isStartScheduled && this.hasRoomFor(connection));
   }
 
   enter(connection: WindowUser, bytes: number): void {
@@ -78,28 +87,12 @@ export class WorkWindow {
 
   /** Schedules the start of queued calls. Call it whenever capacity has become free. */
   scheduleStart(): void {
-    if (this.queue.isEmpty || this.isStartScheduled) return;
     // Start queued calls only once per event loop turn, so that calls that complete immediately cannot monopolize it.
-    this.isStartScheduled = true;
-    this.clock.endOfTurn(() => this.startQueued());
+    this.queue.scheduleStart();
   }
 
   enqueue(connection: WindowUser, call: QueuedCall): void {
     this.queue.add(connection, call);
-    this.scheduleExpiry();
-  }
-
-  private startQueued(): void {
-    this.isStartScheduled = false;
-    const mayStart = (connection: WindowUser, { demand }: QueuedCall): boolean =>
-      this.hasRoomForResult(demand.resultBytes) &&
-      (isGuaranteed(connection, demand.bytes) || this.hasRoomFor(connection));
-    let hasAdvanced = false;
-    for (const call of this.queue.takeWhile(mayStart)) {
-      call.start();
-      hasAdvanced = true;
-    }
-    if (hasAdvanced) this.lastStartMs = this.clock.nowMs();
   }
 
   private hasRoomFor({ engineBytes }: WindowUser): boolean {
@@ -111,18 +104,12 @@ export class WorkWindow {
     return bytes === 0 || this.resultBytes === 0 || this.resultBytes + bytes <= this.resultLimitBytes;
   }
 
-  private scheduleExpiry(): void {
-    if (this.isExpiryScheduled || this.queue.isEmpty) return;
-    this.isExpiryScheduled = true;
-    this.clock.after(EXPIRY_CHECK_MS, () => {
-      this.isExpiryScheduled = false;
-      const nowMs = this.clock.nowMs();
-      const isAdvancing = nowMs - this.lastStartMs < QUEUE_STALLED_MS;
-      const isLate = ({ deadlineMs, patienceMs }: QueuedCall): boolean =>
-        deadlineMs + (isAdvancing ? patienceMs : 0) <= nowMs;
-      for (const call of this.queue.takeOwnersWhere(isLate)) call.expire();
-      this.scheduleExpiry();
-    });
+  private expireLate(): void {
+    const nowMs = this.clock.nowMs();
+    const isAdvancing = nowMs - this.lastStartMs < QUEUE_STALLED_MS;
+    const isLate = ({ deadlineMs, patienceMs }: QueuedCall): boolean =>
+      deadlineMs + (isAdvancing ? patienceMs : 0) <= nowMs;
+    for (const call of this.queue.takeOwnersWhere(isLate)) call.expire();
   }
 }
 

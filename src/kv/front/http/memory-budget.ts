@@ -1,3 +1,4 @@
+import { WaitQueue } from "../../../base/wait-queue.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
@@ -24,6 +25,7 @@ export interface Transfer {
 }
 
 interface Waiter {
+  readonly response: ResponseMemory;
   readonly bytes: number;
   readonly sinceCheck: number;
   readonly resolve: (hasRoom: boolean) => void;
@@ -49,15 +51,22 @@ export class MemoryBudget {
   private readonly heldBytes = new Map<string, number>();
   private readonly receiving = new Set<Transfer>();
   private readonly sending = new Set<Transfer>();
-  private readonly waiters = new Map<ResponseMemory, Waiter>();
+  private readonly waiters: WaitQueue<ResponseMemory, Waiter>;
   private refusals = 0;
   /** The check at which a large response last made progress. */
   private progressCheck = 0;
-  private isCheckScheduled = false;
-  private isStartScheduled = false;
 
   constructor(clock: Pick<Clock, "after" | "endOfTurn">) {
     this.clock = clock;
+    this.waiters = new WaitQueue(clock, {
+      hasRoom: ({ response, bytes }) => response.fits(bytes),
+      start: ({ response, bytes, resolve }) => resolve(response.tryHold(bytes)),
+      onStarted: () => this.noteProgress(),
+      keepsOrder: () => this.isShort,
+      checkMs: UPLOAD_CHECK_MS,
+      check: () => this.check(),
+      needsChecks: () => this.receiving.size + this.sending.size > 0,
+    });
     this.uploads = new UploadQueue(
       clock,
       {
@@ -85,7 +94,7 @@ export class MemoryBudget {
     this.pool.usedBytes += bytes;
     if (heldBytes === 0) this.heldBytes.delete(caller);
     else this.heldBytes.set(caller, heldBytes);
-    if (bytes < 0) this.scheduleStart();
+    if (bytes < 0) this.waiters.scheduleStart();
   }
 
   /** Whether the caller may take `bytes` more. */
@@ -101,13 +110,13 @@ export class MemoryBudget {
 
   /** Whether new large responses must wait behind the others, which might otherwise never find enough room. */
   get isQueueing(): boolean {
-    return this.waiters.size > 0 && this.isShort;
+    return !this.waiters.isEmpty && this.isShort;
   }
 
   /** Watches a transfer for a stall, until the returned function is called. */
   watch(direction: "receiving" | "sending", transfer: Transfer): () => void {
     this[direction].add(transfer);
-    this.scheduleCheck();
+    this.waiters.scheduleCheck();
     return () => void this[direction].delete(transfer);
   }
 
@@ -117,17 +126,15 @@ export class MemoryBudget {
 
   /** Resolves to true once `response` holds `bytes`, or to false if the wait is hopeless or was cancelled. */
   enqueue(response: ResponseMemory, bytes: number): Promise<boolean> {
-    if (this.waiters.size === 0) this.noteProgress();
+    if (this.waiters.isEmpty) this.noteProgress();
     return new Promise((resolve) => {
-      this.waiters.set(response, { bytes, sinceCheck: this.checks, resolve });
-      this.scheduleStart();
-      this.scheduleCheck();
+      this.waiters.add(response, { response, bytes, sinceCheck: this.checks, resolve });
+      this.waiters.scheduleStart();
     });
   }
 
-  dequeue(response: ResponseMemory, hasRoom: boolean): void {
-    this.waiters.get(response)?.resolve(hasRoom);
-    this.waiters.delete(response);
+  cancelWait(response: ResponseMemory): void {
+    for (const { resolve } of this.waiters.delete(response)) resolve(false);
   }
 
   /** Whether the account has lowered the pool's limit. */
@@ -135,54 +142,27 @@ export class MemoryBudget {
     return this.pool.limitBytes < HTTP_POOL_BYTES;
   }
 
-  private scheduleStart(): void {
-    if (this.isStartScheduled || this.waiters.size === 0) return;
-    this.isStartScheduled = true;
-    this.clock.endOfTurn(() => {
-      this.isStartScheduled = false;
-      this.startWaiting();
-    });
-  }
-
-  private startWaiting(): void {
-    for (const [response, { bytes }] of this.waiters) {
-      if (response.tryHold(bytes)) {
-        this.dequeue(response, true);
-        this.noteProgress();
-      } else if (this.isShort) return;
-    }
-  }
-
-  private scheduleCheck(): void {
-    if (this.isCheckScheduled || this.waiters.size + this.receiving.size + this.sending.size === 0) return;
-    this.isCheckScheduled = true;
-    this.clock.after(UPLOAD_CHECK_MS, () => this.check());
-  }
-
   private check(): void {
     const { limitBytes } = this.pool;
-    this.isCheckScheduled = false;
     this.checks += 1;
-    this.startWaiting();
-    this.giveUpStalled(this.receiving, this.waiters.size > 0 ? limitBytes / 4 : limitBytes, 1);
+    this.waiters.startWaiting();
+    this.giveUpStalled(this.receiving, this.waiters.isEmpty ? limitBytes : limitBytes / 4, 1);
     // With the full pool, unread responses stay until `HTTP_STALLED_MS`, and requests that need their room are refused.
     if (this.isQueueing) this.giveUpStalled(this.sending, limitBytes / 4, 0);
     else if (this.isShort) this.giveUpStalled(this.sending, limitBytes, 1);
     this.refuseHopeless();
-    this.scheduleCheck();
   }
 
   /** Refuses the responses that have waited too long, or all of them if only stalled clients hold the room. */
   private refuseHopeless(): void {
-    if (this.waiters.size === 0) return;
+    if (this.waiters.isEmpty) return;
     // A response that is still being read or encoded does not depend on its client.
     const sent = [...this.sending].filter(({ bytes }) => bytes > HTTP_FREE_BYTES);
     if (this.largeResponses > sent.length) this.noteProgress();
     const isStalled = this.checks - this.progressCheck >= HTTP_QUEUE_STALLED_CHECKS;
-    for (const [response, { sinceCheck }] of this.waiters) {
-      if (!isStalled && (this.checks - sinceCheck) * UPLOAD_CHECK_MS < HTTP_ROOM_WAIT_MS) break;
-      this.dequeue(response, false);
-    }
+    const isHopeless = ({ sinceCheck }: Waiter): boolean =>
+      isStalled || (this.checks - sinceCheck) * UPLOAD_CHECK_MS >= HTTP_ROOM_WAIT_MS;
+    for (const { resolve } of this.waiters.takeOwnersWhere(isHopeless)) resolve(false);
   }
 
   /**
@@ -214,13 +194,19 @@ export class ResponseMemory {
     this.caller = caller;
   }
 
-  /** Changes the reserved memory, if it fits. A small response always fits, and so does the only large one. */
-  tryHold(bytes: number): boolean {
+  /** A small response always fits, and so does the only large one. */
+  fits(bytes: number): boolean {
     const { budget } = this;
-    const fits =
+    return (
       bytes <= Math.max(this.bytes, HTTP_FREE_BYTES) ||
       budget.largeResponses === Number(this.isLarge) ||
-      budget.admits(this.caller, bytes - this.bytes);
+      budget.admits(this.caller, bytes - this.bytes)
+    );
+  }
+
+  /** Changes the reserved memory, if it fits. */
+  tryHold(bytes: number): boolean {
+    const fits = this.fits(bytes);
     if (fits) this.hold(bytes);
     return fits;
   }
@@ -259,7 +245,7 @@ export class ResponseMemory {
   end(): void {
     this.hold(0);
     this.hasEnded = true;
-    this.budget.dequeue(this, false);
+    this.budget.cancelWait(this);
   }
 
   private get isLarge(): boolean {

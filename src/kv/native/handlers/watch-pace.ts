@@ -1,7 +1,7 @@
+import { RoundRobinQueue } from "../../../base/round-robin-queue.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { THIS_SERVER } from "../../protocol/handlers.ts";
-import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
 import {
   WATCH_BURST_MS,
   WATCH_GATHER_MAX_MS,

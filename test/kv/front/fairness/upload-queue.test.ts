@@ -21,7 +21,7 @@ class Bench {
       return () => {};
     };
     this.queue = new UploadQueue(
-      { after },
+      { after, endOfTurn: queueMicrotask },
       { receivingBytes: () => receiving * MIB, workingBytes: () => working * 2 * MIB },
       (cause, ms) => this.waits.push([cause, ms]),
     );

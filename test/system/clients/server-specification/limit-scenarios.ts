@@ -11,6 +11,7 @@ import { withRpcbindProgram } from "../../../support/rpcbind-programs.ts";
 import { until } from "../../../support/until.ts";
 import { IS_ALL } from "../../../support/variants.ts";
 import { SPEC, SPEC_OPEN, SPEC_SIZE, SPEC_ZEROS } from "./gen/spec.ts";
+import { stockClient } from "./implementations.ts";
 import { BUSY_SERVER, LOADS, peakMib } from "./loads.ts";
 import type { Scenario, Scenarios } from "./scenario.ts";
 import {
@@ -55,6 +56,19 @@ async function uploadAtOnce(server: SpecServer, count: number, bytes: number): P
   await server.untilReadingStops();
   server.release();
   for (const client of clients) await expectFirstReply(client, success(bytes));
+}
+
+/** Each client sends all but the end of its call, as far as the server reads it. */
+async function leaveUploadsUnfinished(server: SpecServer, count: number, bytes: number): Promise<void> {
+  const message = fragmented(upload(bytes), LIBTIRPC_FRAGMENT_BYTES).subarray(0, -4);
+  for (const client of await server.connectMany(count)) client.send(message);
+  let sentBytes: string | undefined;
+  await eventually("the server has read what it takes", async () => {
+    const before = sentBytes;
+    const sockets = await succeed(["ss", "-Htni", "state", "established", `sport = :${server.tcp.port}`]);
+    sentBytes = String(sockets.match(/^\d+|bytes_received:\d+/gm));
+    return sentBytes === before || undefined;
+  });
 }
 
 async function leaveReplyUnread(server: SpecServer): Promise<void> {
@@ -132,6 +146,59 @@ export const LIMIT_SCENARIOS: Scenarios = {
     await expectFirstReply(slow, success(15 * MIB));
   },
 
+  async "Large messages: below the limit, unfinished calls delay no other call"(serve) {
+    const server = await serve();
+    await leaveUploadsUnfinished(server, 4, 50 * MIB);
+    await expectReply(await server.connect(), upload(50 * MIB), success(50 * MIB));
+    assert.not.match(server.program.stderr(), /has waited|no progress/);
+  },
+
+  async "Large messages: below the limit, unread replies delay no other reply"(serve) {
+    const server = await serve();
+    for (let count = 0; count < 10; count++) await leaveReplyUnread(server);
+    await expectReply(await server.connect(), call(SPEC_ZEROS, words(4)), success(4, 0));
+    assert.not.match(server.program.stderr(), /has waited|no progress/);
+  },
+
+  async "Large messages: at the limit, modest messages do not wait for slow peers"(serve) {
+    const server = await serve({ record: 32 * MIB, buffered: 64 * MIB });
+    const client = await server.connect();
+    const zeros = call(SPEC_ZEROS, words(MIB));
+    assert.is((await client.exchange(zeros)).length, MIB + REPLY_BYTES);
+    await leaveUploadsUnfinished(server, 12, 24 * MIB);
+    // Loopback's buffers hold several of these replies.
+    (await server.connect(false)).send(concat(...Array(20).fill(record(zeros))));
+    await expectReply(client, upload(500_000), success(500_000));
+    assert.is((await client.exchange(zeros)).length, MIB + REPLY_BYTES);
+    assert.not.match(server.program.stderr(), "no progress");
+  },
+
+  async "Large messages: in 512 MiB, 72 concurrent handlers of 3 MB wait for each other"(serve, language) {
+    // Python has no concurrent handlers, so its calls only queue.
+    const how = language === "python" || language === "c" ? "put" : "meet";
+    const server = await serve({ concurrent: 1 }, new MemoryCgroup(512 * MIB).wrap([]));
+    const command = [stockClient(), String(server.tcp.port), how, "3000000", "1", "72"];
+    await Promise.all(Array.from({ length: 72 }, () => succeed(command)));
+    console.log(`${language}: at most ${peakMib(server)} MiB resident`);
+  },
+
+  async "Large messages: in 512 MiB, beside the program's own data"(serve, language) {
+    const server = await serve({ heapMib: 150 }, new MemoryCgroup(512 * MIB).wrap([]));
+    await LOADS["16 uploads of 34 MB"]!(server, 1);
+    await LOADS["120 downloads of 8 MB"]!(server, 1);
+    console.log(`${language}: at most ${peakMib(server)} MiB resident`);
+  },
+
+  async "Large messages: in 512 MiB, no collection is forced"(serve) {
+    // Go's trace marks each forced collection.
+    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GODEBUG=gctrace=1"];
+    const server = await serve({ heapMib: 100, reportsForcedCollections: 1 }, wrapper);
+    for (const operation of ["put", "get"])
+      await succeed([stockClient(), String(server.tcp.port), operation, "1000000", "300", "0"]);
+    await ping(await server.connect());
+    assert.not.match(server.program.stderr(), "forced");
+  },
+
   async "Large messages: many replies"(serve) {
     const bytes = 8 * MIB;
     const server = await serve({ record: bytes + MIB, buffered: 2 * (bytes + MIB) });
@@ -168,13 +235,16 @@ export const LIMIT_SCENARIOS: Scenarios = {
 
   async "Stalled clients: uploads wait"(serve) {
     const server = await serve({ record: 4 * MIB, buffered: 8 * MIB });
-    const stalled = await server.connectMany(3);
+    const stalled = await server.connectMany(8);
     for (const client of stalled) client.send(record(upload(3 * MIB)).subarray(0, -4));
     await server.untilReadingStops();
     await expectReply(await server.connect(), upload(60_000), success(60_000));
     assert.not.match(server.program.stderr(), "buffers are full");
     const waiting = await server.connect();
     waiting.send(record(upload(4 * MIB - CALL_BYTES)));
+    await server.logs(
+      /waited for more than a second.*raise \S*(unfinishedLimitBytes|buffered_bytes|BufferedBytes)/,
+    );
     await server.logs(/no progress.*buffers are full/);
     for (const client of stalled) client.destroy();
     await expectFirstReply(waiting, success(4 * MIB - CALL_BYTES));
@@ -188,12 +258,16 @@ export const LIMIT_SCENARIOS: Scenarios = {
     const trickle = setInterval(() => slow.socket.read(), 100);
     try {
       await leaveReplyUnread(server);
+      await leaveReplyUnread(server);
       const waiting = await server.connect();
       send(waiting, call(SPEC_ZEROS, words(HUGE_BYTES)));
       await server.untilReadingStops();
       for (const client of await server.bothTransports()) await ping(client);
       assert.is(waiting.socket.bytesRead, 0);
       assert.is((await waiting.receive(1))[0]!.length, HUGE_BYTES + REPLY_BYTES);
+      await server.logs(
+        /waited for more than a second.*raise \S*(allUnsentLimitBytes|buffered_bytes|BufferedBytes)/,
+      );
       await server.logs(/no progress.*buffers are full/);
     } finally {
       clearInterval(trickle);

@@ -2,6 +2,7 @@
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { devNull } from "node:os";
 import { join } from "node:path";
+import { constants, PerformanceObserver } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   AuthStat,
@@ -92,11 +93,21 @@ const service = specV1Service({
   },
 });
 
+function reportForcedCollections(): void {
+  new PerformanceObserver((list) => {
+    for (const entry of list.getEntries()) {
+      const { flags } = Reflect.get(entry, "detail");
+      if (flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED) console.error("a collection was forced");
+    }
+  }).observe({ type: "gc" });
+}
+
 async function serve(args: readonly string[]): Promise<void> {
   const given = Object.fromEntries(
     args.map((arg) => arg.split("=")).map(([name, value]) => [name, Number(value)]),
   );
   createOwnData(given.heapMib ?? 0);
+  if (given.reportsForcedCollections === 1) reportForcedCollections();
   const certs = process.env["SPEC_CERTS"];
   const pem = (name: string): Buffer => readFileSync(join(certs!, name));
   const options = {
@@ -106,7 +117,7 @@ async function serve(args: readonly string[]): Promise<void> {
     limits: {
       recordLimitBytes: given.record,
       unfinishedLimitBytes: given.buffered,
-      allUnsentLimitBytes: given.buffered && given.buffered / 2,
+      allUnsentLimitBytes: given.buffered,
       connectionsLimit: given.connections,
       recordTimeoutMs: given.stallMs,
       writeTimeoutMs: given.stallMs,

@@ -22,8 +22,8 @@ const LACK =
 const SCENARIOS: Scenarios = { ...CALL_SCENARIOS, ...LIMIT_SCENARIOS };
 /** These scenarios need the machine's memory, the network or rpcbind for themselves. */
 const ONE_AT_A_TIME = /in 512 MiB|Idle connections|File descriptors/;
-/** libtirpc reads one call at a time, so these take it too long. */
-const NOT_IN_C = /a slow call|silent uploader/;
+/** libtirpc handles one message at a time, so a slow peer delays all others. It also has no garbage. */
+const NOT_IN_C = /a slow call|silent uploader|the limit,|own data|no collection/;
 
 const page = readFileSync(join(ROOT, "docs/reference/rpc-servers.md"), "utf8");
 const rows = [...page.matchAll(/^\| \*\*(.+?)\*\* \|.*\| (.+) \|$/gm)].map(([, topic, libtirpc]) => ({

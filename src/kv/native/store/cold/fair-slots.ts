@@ -1,4 +1,4 @@
-import { RoundRobinQueue } from "../../../protocol/model/round-robin-queue.ts";
+import { RoundRobinQueue } from "../../../../base/round-robin-queue.ts";
 
 export interface SlotLimits<Owner> {
   readonly total: number;

@@ -66,12 +66,13 @@ test("uploads do not pile up behind a slow call", async () => {
     finish = resolve;
   });
   const { server, served } = serverWithSlots(2, ready);
-  const clients = [1, 2, 3, 4, 5].map((id) => upload(server, call(id)));
+  const clients = Array.from({ length: 20 }, (_, id) => upload(server, call(id)));
   await until(() => served.length === 1, "the first call has started");
-  await turns((3 * CALL_BYTES) / CHUNK_BYTES);
-  assert.is(clients.filter((client) => client.isSent()).length, 2);
+  await turns((10 * CALL_BYTES) / CHUNK_BYTES);
+  const sent = clients.filter((client) => client.isSent()).length;
+  assert.ok(sent <= 5, `${sent} calls fit into a limit of four, and the one that may finish beyond it`);
   finish();
-  await until(() => served.length === 5, "all calls have run");
+  await until(() => served.length === 20, "all calls have run");
   await server.close();
 });
 
@@ -83,17 +84,16 @@ test("long batches take turns", async () => {
   await server.close();
 });
 
-test("a stalled upload delays no small call, and its room passes on when it disconnects", async () => {
+test("stalled uploads delay no small call, and their room passes on when they disconnect", async () => {
   const { server, served } = serverWithSlots(1);
-  const stalled = upload(server, call(1).subarray(0, CALL_BYTES / 2));
-  await until(stalled.isSent, "half of the call is sent");
+  const stalled = Array.from({ length: 12 }, () => upload(server, call(1).subarray(0, CALL_BYTES - 4)));
+  await turns((10 * CALL_BYTES) / CHUNK_BYTES);
   const impatient = upload(server, call(2));
   upload(server, call(3));
   upload(server, call(4, 100));
   await turns((3 * CALL_BYTES) / CHUNK_BYTES);
   assert.equal(served, [4]);
-  impatient.stream.destroy();
-  stalled.stream.destroy();
+  for (const { stream } of [impatient, ...stalled]) stream.destroy();
   await until(() => served.includes(3), "the waiting call has run");
   await server.close();
 });

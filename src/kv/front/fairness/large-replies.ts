@@ -1,9 +1,4 @@
-import type { UnreadReplies } from "./unread-replies.ts";
-
-interface WaitingReply {
-  readonly bytes: number;
-  readonly onReserved: (release: () => void) => void;
-}
+import type { UnreadReplies } from "../../../oncrpc/server/unread-replies.ts";
 
 /**
  * One connection's large replies that wait for the server's room. Each gets a reservation, and is then built. A
@@ -11,7 +6,6 @@ interface WaitingReply {
  */
 export class LargeReplies {
   private readonly unread: UnreadReplies;
-  private readonly waiting: WaitingReply[] = [];
   private hasReservation = false;
 
   constructor(unread: UnreadReplies) {
@@ -20,34 +14,29 @@ export class LargeReplies {
 
   /** Resolves when `bytes` are reserved, with the function that frees them. */
   reserve(bytes: number): Promise<() => void> {
+    const { unread } = this;
     return new Promise((onReserved) => {
-      this.waiting.push({ bytes, onReserved });
-      this.advance();
+      unread.waiting.add(this, {
+        hasRoom: () => !this.hasReservation && !unread.isAtLimit,
+        start: () => onReserved(this.take(bytes)),
+        cancel: () => onReserved(() => {}),
+      });
     });
   }
 
   /** Ends all waits, because the connection has closed. */
   close(): void {
-    this.unread.cancelWait(this.advance);
-    for (const { onReserved } of this.waiting.splice(0)) onReserved(() => {});
+    for (const waiter of this.unread.waiting.delete(this)) waiter.cancel?.();
   }
 
-  private readonly advance = (): void => {
+  private take(bytes: number): () => void {
     const { unread } = this;
-    if (this.hasReservation || this.waiting.length === 0) return;
-    if (unread.isFull) {
-      unread.wait(this.advance);
-      return;
-    }
-    const { bytes, onReserved } = this.waiting.shift()!;
     const countedBytes = Math.min(bytes, unread.shareLimitBytes);
     this.hasReservation = true;
     unread.changed(countedBytes);
-    onReserved(() => {
+    return () => {
       this.hasReservation = false;
       unread.changed(-countedBytes);
-      // Let the reply that replaces the reservation be counted first.
-      queueMicrotask(this.advance);
-    });
-  };
+    };
+  }
 }

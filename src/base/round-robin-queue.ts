@@ -7,6 +7,16 @@ export class RoundRobinQueue<Owner, Item> {
     return this.queues.size === 0;
   }
 
+  /** The number of owners that have items. */
+  get ownerCount(): number {
+    return this.queues.size;
+  }
+
+  /** Yields the oldest item of each owner, in the order of their turns. */
+  *oldestItems(): Generator<Item> {
+    for (const items of this.queues.values()) yield items[0]!;
+  }
+
   has(owner: Owner): boolean {
     return this.queues.has(owner);
   }
@@ -17,17 +27,36 @@ export class RoundRobinQueue<Owner, Item> {
     else items.push(item);
   }
 
+  /** Removes and returns all items of an owner. */
+  delete(owner: Owner): Item[] {
+    const items = this.queues.get(owner) ?? [];
+    this.queues.delete(owner);
+    return items;
+  }
+
+  /** Gives the next turn to the owner that would have had the last. */
+  favourNewest(): void {
+    for (const [owner, items] of [...this.queues].slice(0, -1)) {
+      this.queues.delete(owner);
+      this.queues.set(owner, items);
+    }
+  }
+
   /** Removes and returns the next item. The queue must not be empty. */
   take(): Item {
     const [owner, items] = this.queues.entries().next().value!;
     return this.takeFrom(owner, items);
   }
 
-  /** Removes and yields items in turn. An owner whose next item is not ready is skipped, and keeps its position. */
-  *takeWhile(isReady: (owner: Owner, item: Item) => boolean): Generator<Item> {
+  /**
+   * Removes and yields items in turn. An owner whose next item is not ready keeps its position.
+   * @param keepsOrder  whether to stop at such an owner, instead of skipping it
+   */
+  *takeWhile(isReady: (owner: Owner, item: Item) => boolean, keepsOrder: boolean = false): Generator<Item> {
     // An owner that has had its turn moves to the end of the map, where the loop finds it again.
     for (const [owner, items] of this.queues) {
       if (isReady(owner, items[0]!)) yield this.takeFrom(owner, items);
+      else if (keepsOrder) return;
     }
   }
 
