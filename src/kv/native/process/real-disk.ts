@@ -5,12 +5,6 @@ import { syncDirectory, syncOpenDirectory } from "../../../base/os/sync.ts";
 import type { Disk, DiskFile, DiskSpace } from "../../platform/ports.ts";
 
 /**
- * Writes up to this size are done on the calling thread: they only copy into the kernel's memory, which takes
- * less time than the way to the thread pool and back.
- */
-const SYNCHRONOUS_WRITE_BYTES = 65536;
-
-/**
  * How long a check of the directory lock stays valid for writes. Another process can always take over between a check
  * and a write, so a fresher check would be no safer. Safety depends on the check after each sync.
  */
@@ -139,10 +133,8 @@ class RealFile implements DiskFile {
       this.requireHeld(HELD_MS);
       const from = written;
       const left = bytes.length - written;
-      written +=
-        left <= SYNCHRONOUS_WRITE_BYTES
-          ? fs.writeSync(this.fd, bytes, from, left, position + from)
-          : await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
+      // Even a small write can wait for the disk: to read the rest of a page, or for the file system's journal.
+      written += await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
     }
   }
 
