@@ -1,5 +1,6 @@
 import { AFTER_FAILOVER, measureAfterFailover } from "./harness/after-failover.ts";
 import type { Comparison, Target } from "./harness/comparison.ts";
+import { withoutStalls } from "./harness/disk-probe.ts";
 import {
   type Acknowledgement,
   type Contestant,
@@ -11,7 +12,7 @@ import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll, sleep } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
 import type { WorkFigures } from "./harness/work.ts";
-import { compareWork, type WorkResults } from "./harness/work-results.ts";
+import { compareWork, describeRepeats, type WorkResults } from "./harness/work-results.ts";
 import { kvWork } from "./harness/work-servers.ts";
 import { buildWorkers, ROOT } from "./harness/workers.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
@@ -47,13 +48,15 @@ const TERMINATION: Ending = {
   target: { kind: "within", value: 100 },
 };
 
+/** @param measured  receives what else the figures depend on */
+type Measurement = (context: PartContext, sides: Sides, measured: string[]) => Promise<Comparison[]>;
+
 /** The measurements, by their names for `--only`. */
-const MEASUREMENTS: Readonly<Record<string, (context: PartContext, sides: Sides) => Promise<Comparison[]>>> =
-  {
-    sigkill: (context, sides) => compareOutages(context, sides, KILL),
-    sigterm: (context, sides) => compareOutages(context, sides, TERMINATION),
-    "new-leader": compareNewLeaders,
-  };
+const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
+  sigkill: (context, sides) => compareOutages(context, sides, KILL),
+  sigterm: (context, sides) => compareOutages(context, sides, TERMINATION),
+  "new-leader": compareNewLeaders,
+};
 
 /** What clients notice when the leader ends, with default time-outs. */
 export const failover: Part = {
@@ -68,10 +71,11 @@ export const failover: Part = {
     const etcd = await prepareEtcd(workspace);
     const sides = { sundial, etcd: typeof etcd === "string" ? undefined : etcd };
     const comparisons: Comparison[] = [];
-    for (const name of only) comparisons.push(...(await MEASUREMENTS[name]!(context, sides)));
+    const measured: string[] = [];
+    for (const name of only) comparisons.push(...(await MEASUREMENTS[name]!(context, sides, measured)));
     return {
       comparisons,
-      measured: [],
+      measured,
       missing: typeof etcd === "string" ? [etcd] : [],
     };
   },
@@ -110,7 +114,11 @@ async function compareOutages(
 }
 
 /** Compares the latency in the first seconds of a leader that has not led before. Each round has a new cluster. */
-async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides): Promise<Comparison[]> {
+async function compareNewLeaders(
+  context: PartContext,
+  { sundial, etcd }: Sides,
+  measured: string[],
+): Promise<Comparison[]> {
   const { workspace, quick, progress, rounds = quick ? 1 : LATENCY_ROUNDS } = context;
   const times = quick ? QUICK_LATENCY_TIMES : LATENCY_TIMES;
   await buildWorkers(workspace);
@@ -119,15 +127,19 @@ async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides)
     clientOf: (cluster: Cluster, address: string) => readonly string[],
   ): WorkResults & { runRound(): Promise<void> } => {
     const figures: WorkFigures[] = [];
+    const measure = async (): Promise<WorkFigures> => {
+      const cluster = await start();
+      const round = await measureAfterFailover(workspace, cluster, (at) => clientOf(cluster, at), times);
+      await cluster.stop();
+      await runProgram(workspace, "sync", []);
+      return round;
+    };
     return {
       name,
       figures: new Map([[AFTER_FAILOVER, figures]]),
       async runRound() {
         progress(`failover, new leader, round ${figures.length + 1}: ${name}`);
-        const cluster = await start();
-        figures.push(await measureAfterFailover(workspace, cluster, (at) => clientOf(cluster, at), times));
-        await cluster.stop();
-        await runProgram(workspace, "sync", []);
+        figures.push(await withoutStalls(measure));
       },
     };
   };
@@ -135,6 +147,7 @@ async function compareNewLeaders(context: PartContext, { sundial, etcd }: Sides)
   const theirs = etcd && sideOf(etcd, (cluster, address) => cluster.worker(address));
   for (let round = 1; round <= rounds; round++)
     for (const side of round % 2 === 1 ? [ours, theirs] : [theirs, ours]) await side?.runRound();
+  measured.push(...describeRepeats(theirs === undefined ? [ours] : [ours, theirs]));
   return compareWork(ours, theirs, AFTER_FAILOVER, undefined);
 }
 

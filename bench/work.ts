@@ -2,7 +2,9 @@ import { freePorts } from "../test/support/free-ports.ts";
 import { RealGateway } from "../test/support/real-server.ts";
 import type { Comparison, Target } from "./harness/comparison.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
-import { compareWork } from "./harness/work-results.ts";
+import { runFromStart, runInTurns } from "./harness/steady-rounds.ts";
+import { findTool } from "./harness/tool.ts";
+import { compareWork, describeRepeats } from "./harness/work-results.ts";
 import {
   roundsOf,
   runOn,
@@ -49,13 +51,17 @@ export const work: Part = {
     const { workspace, base, without = [] } = context;
     if (without.some((name) => name !== "etcd" && name !== "gateway"))
       throw new Error(`--without accepts etcd and gateway; got ${without.join()}`);
-    const workloads = selectWorkloads(context.only);
+    const missing = findTool("strace") === undefined ? ["syncs of 50 ms: apt install strace"] : [];
+    const workloads = selectWorkloads(context.only).filter(
+      (one) => one.syncDelayMs === undefined || missing.length === 0,
+    );
     await prepareSundial(workspace);
     await buildWorkers(workspace);
     const etcd = without.includes("etcd") ? undefined : await prepareEtcd(workspace);
     const sides: Sides = { ours: sideOf("Sundial", workloads, () => startBuild(workspace, ROOT)) };
     const measured = ["3 kv_servers, or one gateway before etcd, driven by KvClient"];
-    if (base !== undefined) sides.base = sideOf("base", workloads, () => startBuild(workspace, base));
+    if (base !== undefined)
+      sides.base = sideOf("base", workloads, () => startBuild(workspace, base, "base-"));
     if (typeof etcd === "object") {
       measured.push(etcd.measured);
       sides.etcd = sideOf(etcd.name, workloads, async () => {
@@ -66,21 +72,33 @@ export const work: Part = {
       if (!without.includes("gateway"))
         sides.gateway = sideOf("gateway", forGateway, async () => gatewayTo(workspace, await etcd.start()));
     }
-    for (const { round, order } of roundsOf(context, Object.values(sides)))
-      for (const [group, members] of Object.entries(GROUPS))
-        for (const side of order) {
-          const selected = members.filter((one) => side.figures.has(one));
-          if (selected.length === 0) continue;
-          context.progress(`work, round ${round}, ${group}: ${side.name}`);
-          const peakMib = await runOnNewCluster(context, side, selected, (servers) =>
-            warmUp(context, servers, selected[0]!),
-          );
-          // The peak includes mapped files, so for a large store it only shows the size of the data.
-          if (group !== "uncached") side.peakMib[round - 1] = Math.max(side.peakMib[round - 1] ?? 0, peakMib);
-        }
-    return { comparisons: compare(sides), measured, missing: typeof etcd === "string" ? [etcd] : [] };
+    if (typeof etcd === "string") missing.push(etcd);
+    await measureThroughput(context, Object.values(sides));
+    const stores = Object.values(sides).filter((side) => side !== sides.gateway);
+    for (const one of workloads.filter(isSteady))
+      await (one.isCold ? runFromStart : runInTurns)(context, stores, one);
+    return { comparisons: compare(sides), measured: [...measured, ...describeRepeats(stores)], missing };
   },
 };
+
+function isSteady({ work: { kind } }: Workload): boolean {
+  return kind === "steady";
+}
+
+async function measureThroughput(context: PartContext, sides: readonly Side[]): Promise<void> {
+  for (const { round, order } of roundsOf(context, sides))
+    for (const [group, members] of Object.entries(GROUPS))
+      for (const side of order) {
+        const selected = members.filter((one) => side.figures.has(one) && !isSteady(one));
+        if (selected.length === 0) continue;
+        context.progress(`work, round ${round}, ${group}: ${side.name}`);
+        const peakMib = await runOnNewCluster(context, side, selected, (servers) =>
+          warmUp(context, servers, selected[0]!),
+        );
+        // The peak includes mapped files, so for a large store it only shows the size of the data.
+        if (group !== "uncached") side.peakMib[round - 1] = Math.max(side.peakMib[round - 1] ?? 0, peakMib);
+      }
+}
 
 async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Servers> {
   const [port] = await freePorts(1);
@@ -99,8 +117,7 @@ async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Serve
 }
 
 async function warmUp(context: PartContext, servers: Servers, first: Workload): Promise<void> {
-  // The latency workload has its own warm-up. This one would leave a faster contestant more history to compact.
-  if (first.isCold || first.work.kind === "steady") return;
+  if (first.isCold) return;
   const warmUps = WARM_UP.map((one) => ({ ...workOf(one, WARM_UP_TIMES), prefix: `warm-up/${one.id}/` }));
   for (const one of [...warmUps.flatMap(fillsFor), ...warmUps]) await runOn(context, servers, one);
 }
@@ -112,7 +129,7 @@ function atLeast(ratio: number | undefined): Target | undefined {
 function compare({ ours, base, etcd, gateway }: Sides): Comparison[] {
   const rows: Comparison[] = [];
   for (const one of ours.figures.keys()) {
-    const isLatency = one.work.kind === "steady";
+    const isLatency = isSteady(one);
     const target = isLatency && !one.isCold ? LATENCY_TO_ETCD : atLeast(one.sundial);
     if (etcd !== undefined || base === undefined) rows.push(...compareWork(ours, etcd, one, target));
     if (base !== undefined)

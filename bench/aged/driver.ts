@@ -1,3 +1,5 @@
+import type { Probed } from "../harness/disk-probe.ts";
+import { probeDisk, withoutStalls } from "../harness/disk-probe.ts";
 import { prepareClient } from "../harness/fairness-client.ts";
 import { sleep } from "../harness/poll.ts";
 import type { Workspace } from "../harness/workspace.ts";
@@ -36,6 +38,18 @@ export class Driver {
         await sleep(POLL_MS);
         await this.poll(job);
       } while (!isDone((performance.now() - startMs) / 1_000));
+    });
+  }
+
+  /** Runs the steady job, and probes the disk after its warm-up. It is repeated if the disk stalls. */
+  steady(): Promise<AgedResult & Probed> {
+    return withoutStalls(async () => {
+      let probed!: Probed;
+      const result = await this.run("steady", async ({ warmUpMs, steadyMs }) => {
+        await sleep(warmUpMs);
+        probed = await probeDisk(this.workspace, sleep(steadyMs));
+      });
+      return { ...result, ...probed };
     });
   }
 

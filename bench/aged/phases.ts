@@ -1,4 +1,6 @@
 /** The two measurements of the `aged` part: a new store, and the same store with a full history. */
+
+import { probeP99Ms } from "../harness/disk-probe.ts";
 import { cpuMicroseconds, diskReads } from "../harness/machine.ts";
 import type { Workspace } from "../harness/workspace.ts";
 import { MIB } from "../large/plan.ts";
@@ -81,9 +83,12 @@ async function measureWriters(
 
 async function measureSteady({ driver, valueBytes }: Run, report: Report): Promise<void> {
   if (valueBytes > STEADY_VALUE_BYTES_MAX) return;
-  const result = await driver.run("steady");
+  const result = await driver.steady();
   report("1,000 calls a second: p50", result.medianMs, "ms");
   report("1,000 calls a second: p99", result.p99Ms, "ms");
+  report("1,000 calls a second: p99.9", result.p999Ms, "ms");
+  report("a bare sync beside them: p99", probeP99Ms(result), "ms");
+  report("repeats after a stall of the disk", result.repeats, "count");
   reportFailures("1,000 calls a second: failed", result, report);
 }
 

@@ -49,5 +49,6 @@ export interface AgedResult {
   readonly seconds: number;
   readonly medianMs: number;
   readonly p99Ms: number;
+  readonly p999Ms: number;
   readonly slowestMs: number;
 }

@@ -1,4 +1,5 @@
 import type { Comparison, Target } from "./comparison.ts";
+import { probeP99Ms } from "./disk-probe.ts";
 import { percentile } from "./percentile.ts";
 import type { CallTiming, WorkFigures } from "./work.ts";
 import type { Workload } from "./workloads.ts";
@@ -37,6 +38,18 @@ export function compareWork(
     ["  processor time of the client", "µs", ({ clientUs }) => clientUs],
     ["  memory of a server, without files", "MiB", ({ memoryMib }) => memoryMib],
   ]);
+}
+
+/** Returns a line for each steady workload, which says how many measurements were repeated. */
+export function describeRepeats(sides: readonly WorkResults[]): string[] {
+  const workloads = [...sides[0]!.figures.keys()].filter(({ work }) => work.kind === "steady");
+  return workloads.map((one) => {
+    const counts = sides.map(({ name, figures }) => {
+      const repeats = figures.get(one)!.reduce((sum, round) => sum + round.repeats, 0);
+      return `${repeats} for ${name}`;
+    });
+    return `${one.name}: measurements repeated after a stall of the disk: ${counts.join(", ")}`;
+  });
 }
 
 /** Like `compareWork`, but returns only two rows. */
@@ -87,5 +100,6 @@ function latencyRows(name: string, target: Target | undefined): Row[] {
     ...rows("  puts", (calls) => latencies(calls).filter((_, index) => index % 2 === 0)),
     ...rows("  gets", (calls) => latencies(calls).filter((_, index) => index % 2 === 1)),
     ...rows("  late start in the client", (calls) => calls.map(({ startedMs }) => startedMs)),
+    ["  a bare sync beside it: p99", "ms", probeP99Ms],
   ];
 }

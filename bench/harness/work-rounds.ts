@@ -11,8 +11,7 @@ import { fillsFor, type Times, type Workload, workOf } from "./workloads.ts";
 const ROUNDS = 3;
 /** Under these loads, a server writes a checkpoint at least once a second. */
 const TIMES = { warmUpMs: 2_000, measureMs: 5_000 };
-const STEADY_TIMES = { warmUpMs: 20_000, measureMs: 25_000 };
-const COLD_TIMES = { warmUpMs: 0, measureMs: 3_000 };
+export const COLD_TIMES: Times = { warmUpMs: 0, measureMs: 3_000 };
 /** Lets the servers finish the background work of one workload before the next begins. */
 const PAUSE_MS = 1_000;
 const QUICK_TIMES = { warmUpMs: 50, measureMs: 200 };
@@ -75,12 +74,11 @@ export async function runOnNewCluster(
   return peakBytes / MIB;
 }
 
-function timesOf({ isCold, warmUpMs = TIMES.warmUpMs, work: { kind } }: Workload): Times {
-  if (isCold) return COLD_TIMES;
-  return kind === "steady" ? STEADY_TIMES : { ...TIMES, warmUpMs };
+function timesOf({ isCold, warmUpMs = TIMES.warmUpMs }: Workload): Times {
+  return isCold ? COLD_TIMES : { ...TIMES, warmUpMs };
 }
 
-function shortened(full: Work): Work {
+export function shortened(full: Work): Work {
   return {
     ...full,
     ...QUICK_TIMES,

@@ -2,6 +2,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import type { Probed } from "./disk-probe.ts";
+import { probeDisk } from "./disk-probe.ts";
 import { cpuMicroseconds, ownMemoryBytes } from "./machine.ts";
 import { percentile } from "./percentile.ts";
 import type { Workspace } from "./workspace.ts";
@@ -58,7 +60,8 @@ export interface WorkDone {
   readonly calls?: readonly CallTiming[];
 }
 
-export interface WorkFigures {
+/** The disk is probed only beside `steady`. */
+export interface WorkFigures extends Probed {
   readonly operations: number;
   readonly rate: number;
   readonly p99Ms: number;
@@ -107,8 +110,11 @@ export async function startWork(
       const serversBeforeUs = cpuMicroseconds(serverPids);
       const clientBeforeUs = cpuMicroseconds([child.pid!]);
       child.stdin.write("\n");
-      const { operations, seconds, valueBytes, p99Ms, calls = [] } = JSON.parse(await nextLine()) as WorkDone;
+      const line = nextLine();
+      const probed = work.kind === "steady" ? await probeDisk(workspace, line) : { syncsMs: [], repeats: 0 };
+      const { operations, seconds, valueBytes, p99Ms, calls = [] } = JSON.parse(await line) as WorkDone;
       return {
+        ...probed,
         operations,
         rate: operations / seconds,
         p99Ms:

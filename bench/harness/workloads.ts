@@ -14,6 +14,8 @@ export interface Workload {
   readonly isCold?: boolean;
   /** A longer warm-up for a workload with few calls per second. V8 optimises a function after thousands of calls. */
   readonly warmUpMs?: number;
+  /** The time that is added to each sync of the servers. It needs strace. */
+  readonly syncDelayMs?: number;
 }
 
 export type Times = Pick<Work, "warmUpMs" | "measureMs">;
@@ -22,6 +24,7 @@ export type Times = Pick<Work, "warmUpMs" | "measureMs">;
 const SINGLY_FILLED_KEYS_MAX = 10_000;
 
 const SMALL = { keys: 10_000, valueBytes: 256 };
+const STEADY = { kind: "steady", clients: 64, keys: 5_000, valueBytes: 256 } as const;
 const SHORT = { keys: 10_000, valueBytes: 100 };
 const LARGE = { keys: 500, valueBytes: 65_536 };
 /** The records take more than 640 MiB, which is ten times the record cache. */
@@ -81,11 +84,9 @@ export const GROUPS: Readonly<Record<string, readonly Workload[]>> = {
     workload("spread-64", "put to all servers", { ...FRESH.work, connections: 8 }, 3),
   ],
   latency: [
-    {
-      id: "steady",
-      name: "1,000 calls a second",
-      work: { kind: "steady", clients: 64, keys: 5_000, valueBytes: 256, historyPuts: 5_000 },
-    },
+    { id: "steady-new", name: "new store: 1,000 calls a second", work: STEADY },
+    { id: "steady", name: "1,000 calls a second", work: { ...STEADY, historyPuts: 5_000 } },
+    { id: "slow-sync", name: "syncs of 50 ms: 1,000 calls a second", work: STEADY, syncDelayMs: 50 },
   ],
   "cold-throughput": [
     { ...workload("cold-put-1", "first seconds: put", { kind: "put", clients: 1, ...SMALL }), isCold: true },

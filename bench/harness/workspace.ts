@@ -32,6 +32,7 @@ export class Workspace {
   readonly directory: string;
   private readonly children = new Set<ChildProcess>();
   private logs = 0;
+  private wrapper: readonly string[] = [];
 
   /** @param parent  the directory in which the workspace is created */
   constructor(parent?: string) {
@@ -77,7 +78,8 @@ export class Workspace {
 
   /** Returns the `launch` option that runs a server of test/support through `start`. Its whole log counts as `stderr`. */
   launcher(name: string): Launch {
-    return ([command, ...args]) => {
+    return (commandLine) => {
+      const [command, ...args] = [...this.wrapper, ...commandLine];
       const { pid, process: child, output } = this.start(name, command!, args);
       const ended = once(child, "exit").then(([code, signal]) => ({
         code,
@@ -90,6 +92,16 @@ export class Workspace {
       }));
       return { pid, process: child, ended, stdout: () => "", stderr: output };
     };
+  }
+
+  /** Puts a command in front of each server that `start` launches. It must keep the server's process id. */
+  async wrapping<T>(wrapper: readonly string[], start: () => Promise<T>): Promise<T> {
+    this.wrapper = wrapper;
+    try {
+      return await start();
+    } finally {
+      this.wrapper = [];
+    }
   }
 
   /** Returns the options that put a server's data and process into the workspace. */

@@ -31,13 +31,13 @@ const STORE: readonly Section[] = [
   {
     name: "latency",
     args: "work --without=gateway --only=latency,cold-latency",
-    rows: /a second: p(50|99)$|without files$/,
+    rows: /a second: p|gets: p50$|bare sync|without files$/,
   },
   {
     name: "aged",
     args: "aged --only=overwrites --limit=180",
     runs: 3,
-    rows: /: (puts|slowest put|.* p50|.* p99|data directory)$/,
+    rows: /: (puts|slowest put|.* p50|.* p99|.* p99\.9|repeats .*|data directory)$/,
   },
   { name: "rivals", args: "rivals --without=etcd", rows: MAIN_ROWS, omitsOwnFigures: true },
   { name: "jobs", args: "jobs", rows: /update|caches show/ },

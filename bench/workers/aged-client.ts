@@ -98,6 +98,7 @@ const result: AgedResult = {
   seconds: (performance.now() - startMs) / 1_000,
   medianMs: latencies.percentile(50) / MICROSECONDS_PER_MS,
   p99Ms: latencies.percentile(99) / MICROSECONDS_PER_MS,
+  p999Ms: latencies.percentile(99.9) / MICROSECONDS_PER_MS,
   slowestMs: latencies.max / MICROSECONDS_PER_MS,
 };
 process.stdout.write(`${JSON.stringify(result)}\n`, () => process.exit(0));

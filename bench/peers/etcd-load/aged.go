@@ -128,6 +128,7 @@ func runAged(ctx context.Context, s settings) (any, error) {
 		"seconds":    seconds,
 		"medianMs":   j.latenciesMs[calls/2],
 		"p99Ms":      j.latenciesMs[calls*99/100],
+		"p999Ms":     j.latenciesMs[calls*999/1000],
 		"slowestMs":  j.latenciesMs[calls-1],
 	}, nil
 }
