@@ -226,12 +226,26 @@ struct store_history {
 /*
  * The file store.keys is an image of the in-memory key index (src/kv/native/store/index/key-image.ts), which saves reading all
  * records at start-up. It can be removed at any time. It holds, in order: pieces of memory of up to 1 MiB each; the
- * places of the keys in key order, as native unsigned ints, in pieces of the same size; the CRC-32 of the rest and a
- * store_keys; and the size of these last two, as an unsigned int.
+ * places of the keys in key order, as native unsigned ints, in pieces of the same size; optionally, a store_hash_marks
+ * after its CRC-32; a store_keys after its CRC-32; and the size of these last two, as an unsigned int.
  */
 struct store_piece {
     unsigned int bytes;
     unsigned int checksum;              /* CRC-32 */
+};
+
+struct store_hash_mark {
+    unsigned hyper revision;
+    unsigned int hash_low;              /* two words: the state of the store's hash at revision */
+    unsigned int hash_high;
+};
+
+/*
+ * Earlier states of the hash in store_keys, which spare the removal of history a scan. They hold for a store only if
+ * that hash does. Releases up to 1.3.0 do not write them, and read past them.
+ */
+struct store_hash_marks {
+    store_hash_mark marks<>;
 };
 
 struct store_keys {

@@ -640,9 +640,9 @@ export const storeHistoryCodec: Codec<StoreHistory> = {
  * saves reading all
  * records at start-up. It can be removed at any time. It holds, in order: pieces of memory of up to 1 MiB
  * each; the
- * places of the keys in key order, as native unsigned ints, in pieces of the same size; the CRC-32 of the
- * rest and a
- * store_keys; and the size of these last two, as an unsigned int.
+ * places of the keys in key order, as native unsigned ints, in pieces of the same size; optionally, a
+ * store_hash_marks
+ * after its CRC-32; a store_keys after its CRC-32; and the size of these last two, as an unsigned int.
  */
 export interface StorePiece {
   readonly bytes: number;
@@ -656,6 +656,49 @@ export const storePieceCodec: Codec<StorePiece> = {
   },
   decode(reader) {
     return { bytes: reader.uint32("store_piece.bytes"), checksum: reader.uint32("store_piece.checksum") };
+  },
+};
+
+/** struct store_hash_mark */
+export interface StoreHashMark {
+  readonly revision: number;
+  /** two words: the state of the store's hash at revision */
+  readonly hashLow: number;
+  readonly hashHigh: number;
+}
+export const storeHashMarkCodec: Codec<StoreHashMark> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.revision, "store_hash_mark.revision");
+    writer.uint32(value.hashLow, "store_hash_mark.hash_low");
+    writer.uint32(value.hashHigh, "store_hash_mark.hash_high");
+  },
+  decode(reader) {
+    return {
+      revision: reader.uhyperNumber("store_hash_mark.revision"),
+      hashLow: reader.uint32("store_hash_mark.hash_low"),
+      hashHigh: reader.uint32("store_hash_mark.hash_high"),
+    };
+  },
+};
+
+/**
+ * Earlier states of the hash in store_keys, which spare the removal of history a scan. They hold for a store
+ * only if
+ * that hash does. Releases up to 1.3.0 do not write them, and read past them.
+ */
+export interface StoreHashMarks {
+  readonly marks: readonly StoreHashMark[];
+}
+export const storeHashMarksCodec: Codec<StoreHashMarks> = {
+  encode(writer, value) {
+    writer.arrayLength(value.marks, UNBOUNDED, "store_hash_marks.marks");
+    for (const item of value.marks) storeHashMarkCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const marks: StoreHashMark[] = [];
+    for (let left = reader.arrayLength(UNBOUNDED, 16, "store_hash_marks.marks"); left > 0; left--)
+      marks.push(storeHashMarkCodec.decode(reader));
+    return { marks };
   },
 };
 

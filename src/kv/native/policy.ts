@@ -271,6 +271,11 @@ export const CHECKPOINT_DUE_MS = 10_000;
 export const CHECKPOINT_STEADY_BYTES: number = 64 << 10;
 /** The time after the last checkpoint from which `CHECKPOINT_STEADY_BYTES` of changes trigger the next. */
 export const CHECKPOINT_STEADY_MS = 1_000;
+/**
+ * The times and sizes above are shortened at random by up to this part, anew for each checkpoint. All members apply the
+ * same entries, so they would otherwise write their checkpoints together, and no quorum would be free of one.
+ */
+export const CHECKPOINT_JITTER: number = 1 / 4;
 /** How long to wait before retrying a checkpoint that failed on a full disk. */
 export const CHECKPOINT_RETRY_MS = 1_000;
 /** The minimum number of changes between two saves of the key index. Start-up replays fewer in under two seconds. */
@@ -351,11 +356,15 @@ export const HISTORY_SPARED_SHARE: number = 1 / 4;
 export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
 /** The most records that one pass removes. Their list takes 4 MiB. Shorter passes would rewrite a page more often. */
 export const REMOVAL_LIST_RECORDS: number = 1 << 19;
-/** The most records, and about the most bytes, that one commit removes. Checking them takes a few milliseconds. */
-export const REMOVAL_STEP_RECORDS = 1_000;
-export const REMOVAL_STEP_BYTES: number = 4 << 20;
+/** The most records, and about the most bytes, that a short step of the removal reads. That takes a millisecond or two. */
+export const REMOVAL_STEP_RECORDS = 200;
+export const REMOVAL_STEP_BYTES: number = 800 << 10;
+/** An urgent step does the work of this many short ones, because each commit costs two syncs. */
+export const REMOVAL_URGENT_SCALE = 5;
 /** The share of the time that the removal takes beside clients, while it has no debt. */
 export const REMOVAL_TIME_SHARE_MIN: number = 1 / 32;
+/** The same for steps that only plan, and after a compaction of most of the history, for which someone usually waits. */
+export const REMOVAL_BRISK_TIME_SHARE: number = 1 / 2;
 /** The limit of the removal's debt, as a share of the history's limit. It is clamped between the next two values. */
 export const DEBT_LIMIT_SHARE: number = 1 / 4;
 /** Writers can add this much between a compaction and the checkpoint from which its history can be removed. */

@@ -34,6 +34,7 @@ export type ResourceName =
   | "key_memory"
   | "held_key_memory"
   | "history"
+  | "compacted_history"
   | "history_debt"
   | "stamps"
   | "leases"
@@ -173,6 +174,7 @@ export const RESOURCES: Readonly<Record<ResourceName, Resource>> = {
     isSlowToRead: true,
   },
   history: { title: "history", unit: "bytes", isShared: true, isNormallyFull: true },
+  compacted_history: { title: "compacted history that is still on disk", unit: "bytes" },
   history_debt: {
     title: "history that awaits removal",
     unit: "bytes",

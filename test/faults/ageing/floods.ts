@@ -174,6 +174,7 @@ export const FLOODS: Readonly<Record<ResourceName, StartFlood | string>> = {
   key_memory: keyMemory,
   held_key_memory: NO_LIMIT,
   history: MAKES_ROOM,
+  compacted_history: NO_LIMIT,
   history_debt: MAKES_ROOM,
   stamps: NO_LIMIT,
   leases: "these servers run out of lease_memory first",

@@ -11,9 +11,12 @@ import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
 import {
   age,
   assertContent,
+  COMPACTED,
+  checkpoint,
   FINAL_RECORDS,
   REVISION,
   step,
+  writeUpTo,
 } from "../../kv/native/store/removal/aged-store.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { SimulatedDisk } from "../../support/simulated/disk.ts";
@@ -30,7 +33,7 @@ async function storeOf(version: string): Promise<typeof CURRENT> {
   return Object.assign({}, ...modules);
 }
 
-for (const version of ["1.2.0", "1.1.0"])
+for (const version of ["1.3.0", "1.2.0", "1.1.0"])
   for (const [from, to] of [
     ["this version", version],
     [version, "this version"],
@@ -61,5 +64,36 @@ for (const version of ["1.2.0", "1.1.0"])
         }
       await records.close();
     });
+
+for (const savesImage of [false, true])
+  test(`hash marks stay right through a downgrade to 1.3.0 that ${savesImage ? "replaces" : "keeps"} the key image`, async () => {
+    const path = join(scratchDirectory(), "store.mdb");
+    const disk = new SimulatedDisk({ random: () => 0 }).mount();
+    let file = await disk.create("none");
+    const runs = [
+      { version: "this version", revision: 5_000, compacted: 1_200, saves: true },
+      { version: "1.3.0", revision: 6_000, compacted: 2_700, saves: savesImage },
+      { version: "this version", revision: REVISION, compacted: 4_200, saves: false },
+      { version: "this version", revision: REVISION, compacted: COMPACTED, saves: false },
+    ];
+    for (const [at, { version, revision, compacted, saves }] of runs.entries()) {
+      const build = await storeOf(version);
+      const records = await build.LmdbRecordStore.open(path);
+      const store = build.MvccStore.open(records, { image: await build.readKeyImage(file) });
+      assert.is(store.imageRevision > 0, at > 0);
+      if (at === 2)
+        assert.is(store.reclaimer.marks.latestUpTo(compacted)?.revision, savesImage ? undefined : 4_000);
+      await writeUpTo(store, revision);
+      store.compact(compacted);
+      await checkpoint(store);
+      while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+      if (saves) file = await disk.create(`image ${at}`);
+      if (saves) await store.writeImage(file, async () => {});
+      await records.close();
+    }
+    const finished = await LmdbRecordStore.open(path);
+    assertContent(MvccStore.open(finished));
+    await finished.close();
+  });
 
 test.run();

@@ -1,3 +1,4 @@
+import { sizeText } from "../../../base/size-text.ts";
 import { isGateway, type ServerReport, type UpReport } from "../../../kv/client/admin/server-report.ts";
 import {
   alarmsOf,
@@ -115,6 +116,9 @@ function notesOf(report: UpReport): string[] {
     ...resources
       .filter(({ refusing }) => refusing)
       .map(({ name }) => `at the limit on ${resourceNamed(name).title}`),
+    ...resources
+      .filter(({ name, used }) => name === "compacted_history" && used > 0)
+      .map(({ used }) => `removing about ${sizeText(used)} of compacted history`),
     ...unreachableNotes(status.members, header.server),
     ...(isUnformed(report) ? ["not an active cluster member yet"] : []),
     ...(!isUnformed(report) && status.leader === 0 ? ["knows no leader"] : []),

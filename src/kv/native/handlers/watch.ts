@@ -11,6 +11,7 @@ import {
   kvWatchResCodec,
 } from "../../gen/kv.ts";
 import { StoreRecordKind } from "../../gen/store.ts";
+import { shortenedAtRandom } from "../../platform/jitter.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import { keyOrSpan } from "../../protocol/key-prefix.ts";
@@ -48,7 +49,6 @@ const INDEX_LOOKS_MAX = 1_000;
 const COLD_INDEX_LOOKS_MAX = 10_000;
 /** While large reads queue for the disk, a response is kept to a small read, even with previous values. */
 const SMALL_RESPONSE = { limitBytes: COLD_SMALL_READ_BYTES / 3, limitCount: 2 * COLD_BATCH_RECORDS };
-const RANDOM_RANGE = 2 ** 53;
 
 const TOO_MANY = "too many clients are watching at this server; try another server";
 const STOPPING = "this server is stopping; try another server";
@@ -144,7 +144,7 @@ async function changesFrom(
     hasKey ??= spanMatcher(args.spans);
     return hasKey(change.key) && interest.wants(change) && !isLeap(change);
   };
-  const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (WAIT_JITTER * random.identifier()) / RANDOM_RANGE);
+  const waitMs = PROCEDURES.watch.waitMs!(args) * shortenedAtRandom(random, WAIT_JITTER);
   const arrivedMs = clock.nowMs();
   const deadlineMs = arrivedMs + waitMs;
   const mustGather = (): boolean => mayGather && waitMs > 0 && pace.mustGather(context.peer, arrivedMs);

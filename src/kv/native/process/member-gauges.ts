@@ -41,6 +41,7 @@ export function memberGauges(parts: MemberGaugeParts): Gauges {
     }),
     held_key_memory: () => useOfHeldKeys(parts.heldKeys()),
     history: () => ({ used: machine.store.historyBytes, limit: limitOf(machine, KV_HISTORY_BYTES) }),
+    compacted_history: () => ({ used: machine.store.compactedBytes }),
     history_debt: () => ({ used: parts.debt.bytes, limit: parts.debt.limitBytes }),
     stamps: () => ({ used: machine.stamps.table.closedBytes }),
     leases: () => leaseCapacity.leases,

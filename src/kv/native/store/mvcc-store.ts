@@ -125,6 +125,7 @@ export class MvccStore {
       this.cold,
       this.checkpoints,
       this.index,
+      recovered.marks,
       onRemoved,
       purgedMin,
     );
@@ -180,6 +181,14 @@ export class MvccStore {
   /** `historyBytes`, plus the bytes that have been removed since the store was opened. */
   get historyBytesEver(): number {
     return this.historyBytes + this.removedBytes;
+  }
+
+  /** The part of `historyBytes` that has been compacted and awaits removal. It is estimated from the revisions. */
+  get compactedBytes(): number {
+    const { cleanedRevision } = this.reclaimer;
+    if (this.oldestRevision <= cleanedRevision) return 0;
+    const share = (this.oldestRevision - cleanedRevision) / (this.currentRevision - cleanedRevision);
+    return Math.round(Math.min(1, share) * Math.max(0, this.historyBytes - this.deletedBytes));
   }
 
   /** The memory used by the key index. */
@@ -426,7 +435,7 @@ export class MvccStore {
     const { index, currentRevision: revision, recordsBytes: recordBytes } = this;
     const origin = { revision, ...this.rollingHash.state, recordBytes };
     const { cleaned } = this.checkpoints.history;
-    return writeKeyImage(index, file, { origin, cleaned, pause, sliceKeys });
+    return writeKeyImage(index, file, { origin, marks: this.reclaimer.marks.all, cleaned, pause, sliceKeys });
   }
 
   /** The revision of the last durable checkpoint. */
@@ -509,6 +518,7 @@ export class MvccStore {
     });
     if (count === 0 && this.currentRevision < saved.revision)
       throw new StoreDamagedError(path, this.currentRevision + 1, "the record is missing");
+    if (!this.snapshotChain!.isInGaps) this.reclaimer.marks.note(this.snapshotChain!);
     if (this.currentRevision < saved.revision) return true;
     this.snapshotChain = null;
     if (this.hash !== saved.hash.value)

@@ -13,11 +13,13 @@ import { StateItemSum } from "./format/state-item-sum.ts";
 import type { HashKey } from "./index/key-hash.ts";
 import type { KeyImage } from "./index/key-image.ts";
 import { KeyIndex } from "./index/key-index.ts";
+import { HashMarks } from "./removal/hash-marks.ts";
 
 /** What the last checkpoint holds. */
 export interface RecoveredStore {
   readonly index: KeyIndex;
   readonly hash: StoreHash;
+  readonly marks: HashMarks;
   readonly revision: number;
   /** The revision of the saved key index that was loaded, or 0 if the index was rebuilt from the records. */
   readonly imageRevision: number;
@@ -72,6 +74,7 @@ export interface RecoveryOptions {
 interface Indexed {
   readonly index: KeyIndex;
   readonly chain: RecordChain;
+  readonly marks: HashMarks;
   readonly history: StoreHistory;
 }
 
@@ -85,7 +88,7 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
   const { indexLimitBytes = Number.POSITIVE_INFINITY, hashKey, image } = options;
   const meta = readMeta(records);
   const later = yield* indexFrom(image, records, meta, indexLimitBytes);
-  const { index, chain, history } =
+  const { index, chain, marks, history } =
     later ?? (yield* indexAll(emptyIndex(image, hashKey), records, meta, indexLimitBytes));
   const { hash } = chain;
   if (hash.value !== meta.storeHash) {
@@ -95,6 +98,7 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
   return {
     index,
     hash,
+    marks,
     revision: meta.revision,
     imageRevision: later === undefined ? 0 : image!.revision,
     position: { logId, appliedIndex, appliedTerm, logTimeMs },
@@ -121,12 +125,15 @@ function* indexFrom(
   const { index, revision, recordBytes } = image;
   yield* forgetRemoved(index, records, meta.history);
   const chain = new RecordChain(meta.history, revision, StoreHash.of(image));
-  const { bytes } = yield* readInto(index, chain, records, meta.revision, limitBytes);
+  // Up to `gapsUntil`, the chain does not verify the image's hash.
+  const marks = new HashMarks(image.marks);
+  marks.forgetUpTo(meta.history.gapsUntil);
+  const { bytes } = yield* readInto({ index, chain, marks }, records, meta.revision, limitBytes);
   if (chain.revision !== meta.revision || chain.hash.value !== meta.storeHash) return undefined;
   // The metadata of a store that was never compacted lacks the total record size, so compute it.
   const isWhole = meta.history.compacted === 0 && meta.history.gapsUntil === 0;
   const history = isWhole ? { ...meta.history, recordBytes: recordBytes + bytes } : meta.history;
-  return { index, chain, history };
+  return { index, chain, marks, history };
 }
 
 /**
@@ -166,19 +173,20 @@ function* indexAll(
   limitBytes: number,
 ): Steps<Indexed> {
   const chain = new RecordChain(meta.history);
-  const { count, bytes, xor } = yield* readInto(index, chain, records, meta.revision, limitBytes);
+  const marks = new HashMarks();
+  const { count, bytes, xor } = yield* readInto({ index, chain, marks }, records, meta.revision, limitBytes);
   if (chain.revision !== meta.revision) throw missing(records, chain.revision + 1);
   const { records: noted, recordsXor } = meta.history;
   const areAll = noted === 0 || (noted === count && recordsXor === xor);
   if (!areAll)
     throw new StoreDamagedError(records.path, null, "records that compaction should have kept are missing");
-  return { index, chain, history: { ...meta.history, recordBytes: bytes, records: count, recordsXor: xor } };
+  const history = { ...meta.history, recordBytes: bytes, records: count, recordsXor: xor };
+  return { index, chain, marks, history };
 }
 
 /** Verifies and indexes the records after `chain.revision`. Stops at `last`, or at the first missing record. */
 function* readInto(
-  index: KeyIndex,
-  chain: RecordChain,
+  { index, chain, marks }: Omit<Indexed, "history">,
   records: RecordStore,
   last: number,
   limitBytes: number,
@@ -204,6 +212,7 @@ function* readInto(
   while (bytes >= stepEnd) {
     stepEnd = bytes + STEP_BYTES;
     records.scan(chain.revision + 1, last, take);
+    if (!chain.isInGaps) marks.note(chain);
     yield;
   }
   return { count, bytes, xor: xor >>> 0 };

@@ -1,3 +1,4 @@
+import { REMOVAL_URGENT_SCALE } from "../policy.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { ColdReads } from "./cold/cold-reads.ts";
 import { FileShrinker } from "./file-shrinker.ts";
@@ -5,11 +6,13 @@ import type { RecordStore } from "./format/record-store.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { RecordCheck } from "./record-check.ts";
 import { DeletionPurger } from "./removal/deletion-purger.ts";
-import { HashMarks } from "./removal/hash-marks.ts";
+import type { HashMarks } from "./removal/hash-marks.ts";
 import { HistoryCleaner } from "./removal/history-cleaner.ts";
 import { RemovalList } from "./removal/removal-list.ts";
+import type { StepResult, StepTerms } from "./removal/removal-step.ts";
 
 const ALWAYS = (): boolean => true;
+const AT_FULL_SPEED: StepTerms = { scale: REMOVAL_URGENT_SCALE, mayRemove: ALWAYS };
 
 /**
  * Frees the space of data that is no longer visible. Each step is atomic, and durable when it resolves. Steps
@@ -22,7 +25,7 @@ export class SpaceReclaimer {
   straysRemoved = 0;
   /** The number of steps of cleaning and purging since startup. */
   steps = 0;
-  readonly marks: HashMarks = new HashMarks();
+  readonly marks: HashMarks;
   private readonly cold: ColdReads;
   private readonly checkpoints: CheckpointWriter;
   private readonly cleaner: HistoryCleaner;
@@ -39,13 +42,15 @@ export class SpaceReclaimer {
     cold: ColdReads,
     checkpoints: CheckpointWriter,
     index: KeyIndex,
+    marks: HashMarks,
     onRemoved: (bytes: number) => void,
     purgedMin?: number,
   ) {
     this.check = new RecordCheck(cold, checkpoints, index);
+    this.marks = marks;
     this.cold = cold;
     this.checkpoints = checkpoints;
-    this.cleaner = new HistoryCleaner({ records: cold, index, marks: this.marks }, checkpoints);
+    this.cleaner = new HistoryCleaner({ records: cold, index, marks }, checkpoints);
     this.purger = new DeletionPurger(cold, checkpoints, index, purgedMin);
     this.shrinker = new FileShrinker(records, cold, checkpoints);
     this.onRemoved = onRemoved;
@@ -78,10 +83,10 @@ export class SpaceReclaimer {
   }
 
   /** Takes one step in removing compacted history. See `HistoryCleaner.step`. */
-  async clean(mayRemove: () => boolean = ALWAYS): Promise<number> {
+  async clean(terms: StepTerms = AT_FULL_SPEED): Promise<StepResult> {
     // Cleaning removes the deletions of keys that were written again, and an interrupted purge may have listed them.
     if (this.purger.isInPass) this.purger.abandonPass();
-    const step = this.check.strays.size > 0 ? this.removeStrays(mayRemove) : this.cleaner.step(mayRemove);
+    const step = this.check.strays.size > 0 ? this.removeStrays(terms) : this.cleaner.step(terms);
     return this.noteStep(await step);
   }
 
@@ -109,8 +114,8 @@ export class SpaceReclaimer {
   }
 
   /** Takes one step in purging deleted keys. See `DeletionPurger.step`. */
-  async purge(known: number, mayRemove: () => boolean = ALWAYS): Promise<number> {
-    return this.noteStep(await this.purger.step(known, mayRemove));
+  async purge(known: number, terms: StepTerms = AT_FULL_SPEED): Promise<StepResult> {
+    return this.noteStep(await this.purger.step(known, terms));
   }
 
   /** The file is much larger than its contents need. */
@@ -123,22 +128,22 @@ export class SpaceReclaimer {
     return this.shrinker.run(pause);
   }
 
-  private async removeStrays(mayRemove: () => boolean): Promise<number> {
+  private async removeStrays({ scale, mayRemove }: StepTerms): Promise<StepResult> {
     const { strays } = this.check;
     const listed = [...strays];
     const list = new RemovalList(this.cold, Number.POSITIVE_INFINITY);
     for (const stray of listed) list.add(stray);
-    const batch = await list.nextBatch(ALWAYS);
-    if (!mayRemove()) return 0;
+    const batch = await list.nextBatch(scale, ALWAYS);
+    if (!mayRemove()) return { listedBytes: 0, removedBytes: 0 };
     await this.checkpoints.remove(batch, {});
     for (const stray of listed) if (stray < batch.next) strays.delete(stray);
     this.straysRemoved += batch.removed.length;
-    return batch.removedBytes;
+    return { listedBytes: 0, removedBytes: batch.removedBytes };
   }
 
-  private noteStep(removedBytes: number): number {
+  private noteStep(result: StepResult): StepResult {
     this.steps += 1;
-    this.onRemoved(removedBytes);
-    return removedBytes;
+    this.onRemoved(result.removedBytes);
+    return result;
   }
 }

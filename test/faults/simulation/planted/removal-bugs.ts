@@ -2,7 +2,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 
 const FOLDER = "src/kv/native/store/removal";
 
-/** Bugs in the order of a pass. They need a cold store, whose passes take several commits. */
+/** Bugs in the plan and the order of a pass. Most need a cold store, whose passes take several commits. */
 export const REMOVAL_BUGS: readonly PlantedBug[] = [
   {
     name: "compaction in passes: a batch is not the oldest part of the list",
@@ -45,5 +45,17 @@ export const REMOVAL_BUGS: readonly PlantedBug[] = [
     find: "revision >= next",
     replace: "revision > next",
     isCold: true,
+  },
+  {
+    name: "hash marks: a mark follows the hash from which it was taken",
+    file: `${FOLDER}/hash-marks.ts`,
+    find: "hash: hash.copy()",
+    replace: "hash",
+  },
+  {
+    name: "hash marks: the key image saves each hash under the next revision",
+    file: "src/kv/native/store/index/key-image.ts",
+    find: "({ revision, ...hash.state })",
+    replace: "({ revision: revision + 1, ...hash.state })",
   },
 ];

@@ -42,6 +42,34 @@ async function writeFor(cluster: SimulatedCluster, durationMs: number) {
   return longestMs;
 }
 
+for (const slow of ["all servers", "the followers", "the leader"] as const)
+  test(`a get waits for no other client's sync, with syncs of 500 ms on ${slow}`, async () => {
+    const { cluster, leader } = await start();
+    const reader = cluster.kvClient(cluster.random, { servers: [leader.address] });
+    await cluster.complete(reader.put("key0", "old"), "put");
+    const servers = {
+      "all servers": cluster.servers,
+      "the followers": cluster.followers(),
+      "the leader": [leader],
+    };
+    slowDown(servers[slow], 500);
+    const { clock } = cluster;
+    const read = async () => {
+      const timesMs = [];
+      for (const endMs = clock.nowMs + 3_000; clock.nowMs < endMs; ) {
+        const beganMs = clock.nowMs;
+        await reader.get("key0");
+        timesMs.push(clock.nowMs - beganMs);
+      }
+      return Math.max(...timesMs);
+    };
+    const longestGet = read();
+    const longestPutMs = await writeFor(cluster, 3_000);
+    const longestGetMs = await cluster.complete(longestGet, "the gets end");
+    assert.ok(longestGetMs < 25, `a get took ${longestGetMs} ms`);
+    assert.is(longestPutMs >= 500, slow !== "the leader");
+  });
+
 test("a lock and a lease with a TTL of 10 s survive syncs of 1.5 s on both followers", async () => {
   const { cluster, kv } = await start();
   const lock = await cluster.complete(kv.lock("job", { ttlMs: 10_000 }), "lock");

@@ -7,6 +7,7 @@ export const AMPLE_MEMORY = { hasRoomForCopy: true, hasRoomForAnotherCopy: true 
 
 export const CHECKPOINTER_DEFAULTS = {
   images: { poll(): void {}, savedRevision: Number.POSITIVE_INFINITY as number },
+  random: { identifier: (): number => 0 },
   savedElsewhere: (): number => 0,
   lacksRoom: (): boolean => false,
   readCount: (): number => 0,

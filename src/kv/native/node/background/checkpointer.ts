@@ -7,12 +7,15 @@ import { logFor } from "../../../../base/debug-log.ts";
 import { type Shortage, shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
 import { violated } from "../../../platform/invariant.ts";
+import { shortenedAtRandom } from "../../../platform/jitter.ts";
+import type { Random } from "../../../platform/ports.ts";
 import type { Log } from "../../log/log.ts";
 import type { Membership } from "../../members/membership.ts";
 import {
   CHECKPOINT_BACKLOG_SHARE,
   CHECKPOINT_DUE_BYTES,
   CHECKPOINT_DUE_MS,
+  CHECKPOINT_JITTER,
   CHECKPOINT_RETRY_MS,
   CHECKPOINT_STEADY_BYTES,
   CHECKPOINT_STEADY_MS,
@@ -29,6 +32,7 @@ const debug = logFor("kv:checkpointer");
 export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly raft: Pick<Raft, "discardThrough">;
   readonly log: Log;
+  readonly random: Pick<Random, "identifier">;
   readonly membership: Pick<Membership, "retainedIndex">;
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
@@ -71,6 +75,8 @@ export class Checkpointer {
   private checkpointIndex: LogIndex;
   private discardedIndex: LogIndex;
   private lastMs: number;
+  /** The share of the usual times and sizes at which the next checkpoint is due. See `CHECKPOINT_JITTER`. */
+  private dueShare: number;
   private running: Promise<void> | null = null;
   private lack: Shortage | null = null;
   /** Whether a snapshot is being installed. The state in memory must not be checkpointed until that is done. */
@@ -88,6 +94,7 @@ export class Checkpointer {
     this.checkpointIndex = parts.machine.appliedIndex;
     this.discardedIndex = parts.log.firstIndex - 1;
     this.lastMs = parts.clock.nowMs();
+    this.dueShare = shortenedAtRandom(parts.random, CHECKPOINT_JITTER);
   }
 
   /** The last entry that is in a durable checkpoint. */
@@ -177,19 +184,27 @@ export class Checkpointer {
     const elapsedMs = clock.nowMs() - this.lastMs;
     if (this.lack !== null) return elapsedMs >= CHECKPOINT_RETRY_MS;
     if (this.awaited.length > 0) return true;
+    return this.isRoutinelyDue(elapsedMs) || this.excessIndex() > this.checkpointIndex;
+  }
+
+  private isRoutinelyDue(elapsedMs: number): boolean {
+    const { reclaiming, dueShare } = this;
+    const { store } = this.parts.machine;
+    if (elapsedMs >= dueShare * CHECKPOINT_DUE_MS) return true;
+    const hasRested = elapsedMs >= dueShare * CHECKPOINT_STEADY_MS;
     // History can be removed only after a checkpoint has recorded its compaction.
-    if (machine.store.hasUnsavedCompaction && !this.reclaiming.hasWork) return true;
-    const usualBytes = elapsedMs >= CHECKPOINT_STEADY_MS ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES;
+    if (store.hasUnsavedCompaction && !reclaiming.hasWork && (hasRested || reclaiming.isUrgent)) return true;
+    const usualBytes = dueShare * (hasRested ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES);
     const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes();
-    const dueBytes = this.reclaiming.debt.needsFullSpeed ? mostBytes : Math.min(usualBytes, mostBytes);
-    if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= CHECKPOINT_DUE_MS) return true;
-    return this.excessIndex() > this.checkpointIndex;
+    const dueBytes = reclaiming.debt.needsFullSpeed ? mostBytes : Math.min(usualBytes, mostBytes);
+    return store.uncheckpointedBytes >= dueBytes;
   }
 
   private begin(): void {
     this.running = this.run().finally(() => {
       this.running = null;
       this.lastMs = this.parts.clock.nowMs();
+      this.dueShare = shortenedAtRandom(this.parts.random, CHECKPOINT_JITTER);
       this.settleAwaited();
     });
   }

@@ -1,4 +1,5 @@
 import { DEBT_BYTES_MAX, DEBT_BYTES_MIN, DEBT_LIMIT_SHARE, REMOVAL_TIME_SHARE_MIN } from "../../policy.ts";
+import type { StepResult } from "../../store/removal/removal-step.ts";
 
 /** The removal reaches its full speed at this share of the debt's limit. */
 const FULL_SPEED_SHARE = 1 / 4;
@@ -8,7 +9,9 @@ const SLOWING_SHARE = 1 / 2;
 const RELEASED_SHARE = 1 / 16;
 /** Whatever the debt, they may replace this share of what a step has removed. */
 const REPLACED_SHARE = 1 / 2;
-/** They may also add this much, because a step can remove nothing. */
+/** A scan can take as long as the removal after it, so they may also replace this share of what it has listed. */
+const LISTED_SHARE = 1 / 4;
+/** They may at least add this much, because a step can remove nothing. */
 const STEP_BYTES_MIN = 4 << 10;
 /** The most further steps for which they wait after a write that has added more history than they were allowed. */
 const OWED_STEPS_MAX = 8;
@@ -59,9 +62,14 @@ export class HistoryDebt {
     return this.startBytes !== Number.POSITIVE_INFINITY;
   }
 
+  /** Whether the debt calls for a removal at full speed. */
+  get isHigh(): boolean {
+    return this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
+  }
+
   /** Whether the removal has work, and should do it without rests. */
   get needsFullSpeed(): boolean {
-    return this.hasWork && this.bytes >= FULL_SPEED_SHARE * this.limitBytes;
+    return this.hasWork && this.isHigh;
   }
 
   /** How many more bytes writers may add now. They must wait while it is not positive. */
@@ -76,7 +84,7 @@ export class HistoryDebt {
   }
 
   /** Sets the room of writers until the next step of the removal has ended. */
-  noteStep(removedBytes: number): void {
+  noteStep({ removedBytes, listedBytes }: StepResult): void {
     const { bytes, limitBytes } = this;
     if (bytes < SLOWING_SHARE * limitBytes) {
       this.releaseWriters();
@@ -84,7 +92,7 @@ export class HistoryDebt {
     }
     const earnedBytes = Math.max(
       RELEASED_SHARE * (limitBytes - bytes),
-      REPLACED_SHARE * removedBytes,
+      REPLACED_SHARE * removedBytes + LISTED_SHARE * listedBytes,
       STEP_BYTES_MIN,
     );
     const balanceBytes = Math.max(this.roomBytes, -OWED_STEPS_MAX * earnedBytes) + earnedBytes;

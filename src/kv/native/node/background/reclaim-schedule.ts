@@ -3,6 +3,7 @@ import { shortageOf } from "../../../../base/shortage.ts";
 import { KV_HISTORY_BYTES } from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { endOfTurn, sleep } from "../../../platform/sleep.ts";
+import { REMOVAL_BRISK_TIME_SHARE, REMOVAL_URGENT_SCALE } from "../../policy.ts";
 import { limitOf } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import { historyLimitBytes } from "./history-budget.ts";
@@ -51,8 +52,8 @@ export class ReclaimSchedule {
   private readonly parts: ReclaimScheduleParts;
   private readonly mustStop: () => boolean;
   private readonly isCheckpointDue: () => boolean;
-  /** When the last step of the removal ended, and how long it took. */
-  private lastStep = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  /** When the last step of the removal ended, how long it took, and whether it only planned. */
+  private lastStep = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0, wasPlanning: false };
   /** The number of reads and changes so far, and when it was last seen to rise. */
   private useCount = 0;
   private usedMs = Number.NEGATIVE_INFINITY;
@@ -86,6 +87,11 @@ export class ReclaimSchedule {
   get writableBytes(): number {
     const { roomBytes } = this.debt;
     return this.isCleaning ? roomBytes : Math.max(1, roomBytes);
+  }
+
+  /** Whether the removal should be fast, rather than easy on the latency of clients. */
+  get isUrgent(): boolean {
+    return this.debt.isHigh || this.parts.lacksRoom() || this.isUnused();
   }
 
   /** Call whenever the store may have changed. */
@@ -174,17 +180,23 @@ export class ReclaimSchedule {
     }
   }
 
-  /** Returns whether the removal has used up its share of the time. It needs no rest if that would help no client. */
+  /** Returns whether the removal has used up its share of the time. */
   private mustRest(): boolean {
-    const { machine, clock, readCount, lacksRoom } = this.parts;
+    const { machine, clock } = this.parts;
+    const { endMs, tookMs, wasPlanning } = this.lastStep;
+    const isBrisk = wasPlanning || machine.store.compactedBytes > machine.store.historyBytes / 2;
+    const timeShare = Math.max(this.debt.timeShare, isBrisk ? REMOVAL_BRISK_TIME_SHARE : 0);
+    const restMs = Math.min(tookMs / timeShare - tookMs, REST_MS_MAX);
+    return !this.isUrgent && clock.nowMs() < endMs + restMs;
+  }
+
+  private isUnused(): boolean {
+    const { machine, clock, readCount } = this.parts;
     const nowMs = clock.nowMs();
     const useCount = machine.revision + readCount();
     if (useCount !== this.useCount) this.usedMs = nowMs;
     this.useCount = useCount;
-    const { endMs, tookMs } = this.lastStep;
-    const restMs = tookMs / this.debt.timeShare - tookMs;
-    const restsUntilMs = Math.min(endMs + restMs, endMs + REST_MS_MAX, this.usedMs + REST_MS_MAX);
-    return nowMs < restsUntilMs && !lacksRoom();
+    return nowMs >= this.usedMs + REST_MS_MAX;
   }
 
   /** Cleans or purges. They take turns by passes, so that a continuous cleaning cannot keep deleted keys in memory. */
@@ -192,18 +204,19 @@ export class ReclaimSchedule {
     const { debt } = this;
     const { machine, clock, wake } = this.parts;
     const { reclaimer } = machine.store;
-    const mayRemove = (): boolean => this.mayRemove;
+    const terms = { scale: this.isUrgent ? REMOVAL_URGENT_SCALE : 1, mayRemove: () => this.mayRemove };
     const beganMs = clock.nowMs();
-    const removedBytes =
+    const result =
       this.isToBePurged && !reclaimer.cleansFirst
-        ? await reclaimer.purge(this.knownRevision, mayRemove)
-        : await reclaimer.clean(mayRemove);
+        ? await reclaimer.purge(this.knownRevision, terms)
+        : await reclaimer.clean(terms);
     const endMs = clock.nowMs();
-    this.lastStep = { endMs, tookMs: endMs - beganMs };
+    const wasPlanning = result.removedBytes === 0;
+    this.lastStep = { endMs, tookMs: endMs - beganMs, wasPlanning };
     if (debt.needsFullSpeed) this.shrinkFromMs = endMs + SHRINK_RETRY_MS;
-    debt.noteStep(removedBytes);
+    debt.noteStep(result);
     // A step that has only planned may not have yielded to the event loop.
-    if (removedBytes === 0) await endOfTurn(clock);
+    if (wasPlanning) await endOfTurn(clock);
     wake();
   }
 

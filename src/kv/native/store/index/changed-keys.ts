@@ -1,8 +1,8 @@
 import type { Steps } from "../../../../base/steps.ts";
 import type { KeyIndex } from "./key-index.ts";
 
-/** The keys that one step visits, which takes a few milliseconds. */
-const SLICE_KEYS = 4000;
+/** The keys that one step visits, which takes about a millisecond. */
+const SLICE_KEYS = 1000;
 const FIRST_KEY = new Uint8Array(0);
 
 /** Visits each key that has a record after `revision` once, deleted or not. The index can change between the steps. */

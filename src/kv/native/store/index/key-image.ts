@@ -7,9 +7,18 @@
  */
 import { endianness } from "node:os";
 import { crc32 } from "node:zlib";
-import { STORE_KEYS_FORMAT, type StoreKeys, type StorePiece, storeKeysCodec } from "../../../gen/store.ts";
+import type { Codec } from "../../../../xdr/codec.ts";
+import {
+  STORE_KEYS_FORMAT,
+  type StoreKeys,
+  type StorePiece,
+  storeHashMarksCodec,
+  storeKeysCodec,
+} from "../../../gen/store.ts";
 import type { DiskFile } from "../../../platform/ports.ts";
 import { SealError, seal, unseal } from "../../../record-format/record-codec.ts";
+import { StoreHash } from "../../../record-format/store-hash.ts";
+import type { HashedRevision } from "../checkpoint-writer.ts";
 import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries } from "./key-entries.ts";
@@ -32,6 +41,8 @@ const FIRST_KEY = new Uint8Array(0);
 export type ImageOrigin = Pick<StoreKeys, "revision" | "hashLow" | "hashHigh" | "recordBytes">;
 
 export interface KeyImage extends ImageOrigin {
+  /** The store's hash at earlier revisions. It can be trusted only if the hash at `revision` has been verified. */
+  readonly marks: readonly HashedRevision[];
   /** The latest revision whose change may be included in the image. */
   readonly until: number;
   /** Recovery takes the index over. If the image does not match the store, recovery replaces the index. */
@@ -55,17 +66,21 @@ class PieceWriter {
     if (this.written.length % SYNC_PIECES === 0) await this.file.sync();
   }
 
-  async end(about: Omit<StoreKeys, "pieces">): Promise<void> {
+  async end(marks: readonly HashedRevision[], about: Omit<StoreKeys, "pieces">): Promise<void> {
+    const states = marks.map(({ revision, hash }) => ({ revision, ...hash.state }));
+    const marksItem = seal(storeHashMarksCodec, { marks: states });
     const item = seal(storeKeysCodec, { ...about, pieces: this.written });
     const length = Buffer.alloc(LENGTH_BYTES);
     length.writeUInt32BE(item.length);
-    await this.file.write(this.sizeBytes, Buffer.concat([item, length]));
+    await this.file.write(this.sizeBytes, Buffer.concat([marksItem, item, length]));
     await this.file.sync();
   }
 }
 
 export interface ImageWriting {
   readonly origin: ImageOrigin;
+  /** The store's hash at revisions up to the origin. */
+  readonly marks: readonly HashedRevision[];
   /** Changes superseded up to this revision can be omitted. */
   readonly cleaned: number;
   /** Yields to other work. It receives the number of keys that have been copied so far. */
@@ -80,7 +95,7 @@ export interface ImageWriting {
 export async function writeKeyImage(
   index: KeyIndex,
   file: DiskFile,
-  { origin, cleaned, pause, sliceKeys = SLICE_KEYS }: ImageWriting,
+  { origin, marks, cleaned, pause, sliceKeys = SLICE_KEYS }: ImageWriting,
 ): Promise<number> {
   const pieces = new PieceWriter(file);
   const arena = new Arena();
@@ -115,7 +130,7 @@ export async function writeKeyImage(
     const count = Math.min(REFS_IN_PIECE, keys - at * REFS_IN_PIECE);
     await pieces.write(new Uint8Array(refs.buffer, 0, count * Uint32Array.BYTES_PER_ELEMENT));
   }
-  await pieces.end({
+  await pieces.end(marks, {
     ...origin,
     format: STORE_KEYS_FORMAT,
     littleEndian: IS_LITTLE,
@@ -128,7 +143,9 @@ export async function writeKeyImage(
 
 /** Loads an image that `writeKeyImage` wrote. Returns undefined if it is incomplete, damaged or incompatible. */
 export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<KeyImage | undefined> {
-  const about = await readEnd(file);
+  const end = await findEnd(file);
+  if (end === undefined) return undefined;
+  const about = await readItem(storeKeysCodec, file, end);
   if (about === undefined || about.format !== STORE_KEYS_FORMAT || about.littleEndian !== IS_LITTLE)
     return undefined;
   const { arenaPieces, keys, pieces } = about;
@@ -151,16 +168,32 @@ export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<K
       index.adopt(new Uint32Array(buffer));
     }
   }
-  return { ...about, index };
+  const saved = await readItem(storeHashMarksCodec, file, { position, bytes: end.position - position });
+  const marks = (saved?.marks ?? []).map((mark) => ({ revision: mark.revision, hash: StoreHash.of(mark) }));
+  return { ...about, marks, index };
 }
 
-async function readEnd(file: DiskFile): Promise<StoreKeys | undefined> {
-  const size = await file.size();
-  if (size < LENGTH_BYTES) return undefined;
-  const length = Buffer.from(await file.read(size - LENGTH_BYTES, LENGTH_BYTES)).readUInt32BE();
-  if (length > size - LENGTH_BYTES) return undefined;
+interface Extent {
+  readonly position: number;
+  readonly bytes: number;
+}
+
+/** Returns the place of the `StoreKeys`, or undefined if the file is too short for it. */
+async function findEnd(file: DiskFile): Promise<Extent | undefined> {
+  const lengthAt = (await file.size()) - LENGTH_BYTES;
+  if (lengthAt < 0) return undefined;
+  const bytes = Buffer.from(await file.read(lengthAt, LENGTH_BYTES)).readUInt32BE();
+  return bytes > lengthAt ? undefined : { position: lengthAt - bytes, bytes };
+}
+
+/** Returns undefined if the item is absent or damaged. */
+async function readItem<T>(
+  codec: Codec<T>,
+  file: DiskFile,
+  { position, bytes }: Extent,
+): Promise<T | undefined> {
   try {
-    return unseal(storeKeysCodec, await file.read(size - LENGTH_BYTES - length, length));
+    return bytes > 0 ? unseal(codec, await file.read(position, bytes)) : undefined;
   } catch (error) {
     if (error instanceof SealError) return undefined;
     throw error;

@@ -3,7 +3,7 @@ import type { StoreHistory } from "../../../gen/store.ts";
 import { type Gaps, RecordChain } from "../../../record-format/record-chain.ts";
 import { checksumOf } from "../../../record-format/record-codec.ts";
 import { StoreHash } from "../../../record-format/store-hash.ts";
-import { REMOVAL_LIST_RECORDS } from "../../policy.ts";
+import { REMOVAL_LIST_RECORDS, REMOVAL_STEP_RECORDS } from "../../policy.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
 import { REMOVING } from "../cold/disk-queue.ts";
 import { StoreDamagedError } from "../format/errors.ts";
@@ -14,8 +14,7 @@ import { requireRecord } from "../recover-store.ts";
 import type { HashMarks } from "./hash-marks.ts";
 import { RemovalList } from "./removal-list.ts";
 
-/** The records that one step scans, which takes a few milliseconds. */
-const SLICE_RECORDS = 1000;
+/** The most that one step scans, even if it is urgent: writers wait for its end, and the disk may be slow. */
 const SLICE_BYTES = 1 << 20;
 /** Visiting this many keys in the index costs about as much as scanning one record. */
 const KEYS_PER_RECORD = 16;
@@ -69,11 +68,16 @@ export class CleaningPlan {
     return { gapsUntil: this.chain.revision, ...this.chain.hash.state };
   }
 
-  /** Continues a plan that is not complete. Rejects with StoreDamagedError. */
-  async step(): Promise<void> {
-    if (this.walk?.next().done === false) return;
-    this.walk = undefined;
-    if (!this.isComplete) await this.scanSlice();
+  /**
+   * Continues a plan that is not complete. Rejects with StoreDamagedError.
+   * @param scale see `StepTerms`
+   * @returns the estimated size of the records that a scan has listed
+   */
+  async step(scale: number): Promise<number> {
+    for (let slices = 0; slices < scale && this.walk !== undefined; slices++)
+      if (this.walk.next().done) this.walk = undefined;
+    if (this.walk !== undefined || this.isComplete) return 0;
+    return this.scanSlice(scale * REMOVAL_STEP_RECORDS);
   }
 
   private *walkUpTo(revision: number): Steps<void> {
@@ -85,7 +89,7 @@ export class CleaningPlan {
     this.horizon = revision;
   }
 
-  private async scanSlice(): Promise<void> {
+  private async scanSlice(recordsMax: number): Promise<number> {
     const { chain, end } = this;
     const { records, index } = this.sources;
     /** Maps the ref of each scanned key to the revision of its last record in this slice. */
@@ -103,18 +107,22 @@ export class CleaningPlan {
       scanned = revision;
       count += 1;
       bytes += item.length;
-      isFull = count >= SLICE_RECORDS || bytes >= SLICE_BYTES;
+      isFull = count >= recordsMax || bytes >= SLICE_BYTES;
       return !isFull;
     };
     await records.read(REMOVING, () => records.scan(scanned + 1, end, visit));
-    for (const [ref, successor] of successors) this.listRecordsBefore(ref, successor);
+    let listed = 0;
+    for (const [ref, successor] of successors) listed += this.listRecordsBefore(ref, successor);
     this.horizon = isFull ? scanned : end;
+    // A record is usually as large as its successor.
+    return listed === 0 ? 0 : (listed * bytes) / count;
   }
 
-  /** Lists the records of a key that were superseded after the horizon, up to its record `successor`. */
-  private listRecordsBefore(ref: number, successor: number): void {
+  /** Lists the records of a key that were superseded after the horizon, up to its record `successor`. Returns their number. */
+  private listRecordsBefore(ref: number, successor: number): number {
     const replaced = this.sources.index.replacedIn(ref, this.horizon, successor);
     // The list takes ascending revisions fastest.
     for (let at = replaced.length - 1; at >= 0; at--) this.list.add(replaced[at]!);
+    return replaced.length;
   }
 }

@@ -6,9 +6,10 @@ import type { CheckpointWriter } from "../checkpoint-writer.ts";
 import type { ColdReads } from "../cold/cold-reads.ts";
 import type { KeyIndex } from "../index/key-index.ts";
 import { RemovalList } from "./removal-list.ts";
+import type { StepResult, StepTerms } from "./removal-step.ts";
 
-/** The deleted keys that one step examines, which takes a few milliseconds. */
-const SLICE_KEYS = 10_000;
+/** The deleted keys that a short step examines, which takes about a millisecond. */
+const SLICE_KEYS = 2_000;
 /** The minimum number of deleted keys that justifies a purge pass. */
 const KEYS_MIN = 1000;
 const FIRST_KEY = new Uint8Array(0);
@@ -98,10 +99,8 @@ export class DeletionPurger {
   /**
    * Continues to list deleted keys, or purges a batch of them, atomically and durably. Rejects with StoreDamagedError or
    * CheckpointError.
-   * @param mayRemove see `HistoryCleaner.step`
-   * @returns the size of the removed records
    */
-  async step(known: number, mayRemove: () => boolean): Promise<number> {
+  async step(known: number, terms: StepTerms): Promise<StepResult> {
     this.pass ??= {
       end: this.endFor(known),
       list: new RemovalList(this.records, this.checkpoints.history.purgedUntil),
@@ -109,8 +108,8 @@ export class DeletionPurger {
       isRemoving: false,
     };
     const { pass } = this;
-    if (!pass.isRemoving) this.listSlice(pass);
-    return pass.isRemoving ? this.removeBatch(pass, mayRemove) : 0;
+    if (!pass.isRemoving) this.listSlice(pass, terms.scale * SLICE_KEYS);
+    return { listedBytes: 0, removedBytes: pass.isRemoving ? await this.removeBatch(pass, terms) : 0 };
   }
 
   /** Returns the last revision that may be purged. The newest record is kept, since it marks the store's revision. */
@@ -119,13 +118,13 @@ export class DeletionPurger {
     return !this.hasEnough ? 0 : Math.min(known, history.cleaned, saved.revision - 1);
   }
 
-  private listSlice(pass: Pass): void {
+  private listSlice(pass: Pass, keysMax: number): void {
     const { index } = this;
     const from = pass.nextKey!;
     let looked = 0;
     pass.nextKey = null;
     index.walkDeleted(from, (ref) => {
-      if (looked++ === SLICE_KEYS) {
+      if (looked++ === keysMax) {
         pass.nextKey = index.entries.key(ref).slice();
         return false;
       }
@@ -136,13 +135,13 @@ export class DeletionPurger {
     pass.isRemoving = pass.nextKey === null || pass.list.isFull;
   }
 
-  private async removeBatch(pass: Pass, mayRemove: () => boolean): Promise<number> {
+  private async removeBatch(pass: Pass, { scale, mayRemove }: StepTerms): Promise<number> {
     const { checkpoints, index } = this;
     const { list, end } = pass;
     const { cleaned } = checkpoints.history;
     /** Maps the ref of each key in the batch to the revision of its deletion. */
     const deletions = new Map<number, number>();
-    const batch = await list.nextBatch((record, item) => {
+    const batch = await list.nextBatch(scale, (record, item) => {
       const { kind, key } = decodeVerified(changeCodec, item, 0, item.length);
       if (kind !== StoreRecordKind.STORE_DELETE) violated("only deletions are purged", { record });
       if (record > cleaned)

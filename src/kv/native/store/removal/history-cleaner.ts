@@ -6,6 +6,7 @@ import { violated } from "../../../platform/invariant.ts";
 import type { CheckpointWriter } from "../checkpoint-writer.ts";
 import { keyOfRecord } from "../format/wire-pair.ts";
 import { CleaningPlan, type CleaningSources } from "./cleaning-plan.ts";
+import type { StepResult, StepTerms } from "./removal-step.ts";
 
 /**
  * Removes the records that compaction has made unreadable: those superseded by a later record of the same key, up to
@@ -49,20 +50,19 @@ export class HistoryCleaner {
   /**
    * Continues the plan, or removes a batch of records, atomically and durably. Rejects with StoreDamagedError or
    * CheckpointError.
-   * @param mayRemove returns whether records may still be removed, after the step has waited for the disk
-   * @returns the size of the removed records
    */
-  async step(mayRemove: () => boolean): Promise<number> {
+  async step(terms: StepTerms): Promise<StepResult> {
     this.pass ??= {
       plan: new CleaningPlan(this.sources, this.checkpoints.history, this.end),
       isRemoving: false,
     };
     const { pass } = this;
+    let listedBytes = 0;
     if (!pass.isRemoving) {
-      await pass.plan.step();
+      listedBytes = await pass.plan.step(terms.scale);
       pass.isRemoving = pass.plan.isComplete;
     }
-    return pass.isRemoving ? this.removeBatch(pass.plan, mayRemove) : 0;
+    return { listedBytes, removedBytes: pass.isRemoving ? await this.removeBatch(pass.plan, terms) : 0 };
   }
 
   private get end(): number {
@@ -72,14 +72,14 @@ export class HistoryCleaner {
 
   private async removeBatch(
     { list, horizon, gaps }: CleaningPlan,
-    mayRemove: () => boolean,
+    { scale, mayRemove }: StepTerms,
   ): Promise<number> {
     const { checkpoints } = this;
     const { index } = this.sources;
     const { compacted } = checkpoints.history;
     /** Maps the ref of each key in the batch to the revision of its oldest record that the pass keeps. */
     const successors = new Map<number, number>();
-    const batch = await list.nextBatch((record, item) => {
+    const batch = await list.nextBatch(scale, (record, item) => {
       const ref = index.find(keyOfRecord(item));
       const successor = successors.get(ref) ?? Math.abs(index.changeAt(ref, horizon));
       if (record >= successor || successor > compacted)

@@ -44,17 +44,23 @@ export class RemovalList {
 
   /**
    * Reads and verifies the oldest records. They stay on the list until `drop`. Rejects with StoreDamagedError.
+   * @param scale see `StepTerms`
    * @param accept returns whether a record is to be removed. The item is valid only during that call.
    */
-  async nextBatch(accept: (revision: number, item: Uint8Array) => boolean): Promise<RemovalBatch> {
+  async nextBatch(
+    scale: number,
+    accept: (revision: number, item: Uint8Array) => boolean,
+  ): Promise<RemovalBatch> {
     const { records, heap, oldest } = this;
-    while (oldest.length < REMOVAL_STEP_RECORDS && heap.size > 0) oldest.push(heap.take());
-    const loaded = await records.loadForRemoval(oldest, REMOVAL_STEP_BYTES);
+    const recordsMax = scale * REMOVAL_STEP_RECORDS;
+    const bytesMax = scale * REMOVAL_STEP_BYTES;
+    while (oldest.length < recordsMax && heap.size > 0) oldest.push(heap.take());
+    const loaded = await records.loadForRemoval(oldest.slice(0, recordsMax), bytesMax);
     const removed: number[] = [];
     let removedXor = 0;
     let removedBytes = 0;
     let count = 0;
-    for (; count < loaded && removedBytes < REMOVAL_STEP_BYTES; count++) {
+    for (; count < loaded && removedBytes < bytesMax; count++) {
       const revision = oldest[count]!;
       const item = records.view(revision);
       if (item === undefined && revision > this.missingUntil)

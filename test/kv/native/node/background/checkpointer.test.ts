@@ -69,6 +69,8 @@ class Bench {
   readonly disk: SimulatedDisk;
   private batchId = 0;
 
+  readonly random = { identifier: (): number => 0 };
+
   static async start(logRetainBytes: number = Number.POSITIVE_INFINITY): Promise<Bench> {
     const clock = new SimulatedClock();
     const hanging = new Hanging(clock);
@@ -98,6 +100,7 @@ class Bench {
       backlogLimitBytes: () => 256 << 20,
       raft: { discardThrough: (index) => this.discarded.push(index) },
       log,
+      random: this.random,
       machine: this.machine,
       clock: new ProcessClock(clock, 123),
       membership: this.membership,
@@ -189,6 +192,31 @@ test("a steady load is checkpointed every second", async () => {
   await bench.pass(300);
   assert.is(bench.checkpointIndex, 64);
 });
+
+for (const [name, valueBytes, compacts] of [
+  ["a light load", 10, false],
+  ["a steady load", 10_000, false],
+  ["a steady load with compactions", 10_000, true],
+] as const)
+  test(`under ${name}, two members rarely write their checkpoints at the same time`, async () => {
+    const stepsWithCheckpoint = async (seed: number) => {
+      const bench = await Bench.start();
+      bench.random.identifier = randomPort(seededRandom(seed)).identifier;
+      const { checkpointer, machine } = bench;
+      const steps = [];
+      for (let step = 0; steps.length < 20; step++) {
+        const { savedIndex } = checkpointer;
+        await bench.write(1, valueBytes);
+        if (compacts && step % 60 === 0) machine.store.compact(machine.revision);
+        await bench.pass(CHECKPOINT_MS);
+        if (checkpointer.savedIndex > savedIndex) steps.push(step);
+      }
+      return steps;
+    };
+    const [first, second] = [await stepsWithCheckpoint(1), await stepsWithCheckpoint(2)];
+    const together = first.filter((step) => second.includes(step));
+    assert.ok(together.length <= 5, `${together.length} of 20 coincided`);
+  });
 
 test("much that is new does not wait for the time", async () => {
   const bench = await Bench.start();

@@ -14,9 +14,9 @@ function debtAt(historyMib: number, limitMib = 1024) {
     debt.update(true);
   };
   /** Returns the room that writers have afterwards. */
-  const remove = (mib: number) => {
+  const remove = (mib: number, listedMib = 0) => {
     store.historyBytes -= mib * MIB;
-    debt.noteStep(mib * MIB);
+    debt.noteStep({ removedBytes: mib * MIB, listedBytes: listedMib * MIB });
     return debt.roomBytes / MIB;
   };
   return { debt, write, remove };
@@ -60,6 +60,13 @@ test("far above the limit, writers still get half of what is removed, and a litt
   assert.equal([remove(0), remove(2)], [16, 16], "moderate writers do not wait at all");
   write(16);
   assert.equal([remove(2), remove(0)], [1, 1 + 4 / 1024]);
+});
+
+test("at the limit, a scan earns writers a quarter of what it lists", () => {
+  const { write, remove } = debtAt(1024 + 256);
+  assert.is(remove(0, 1), 1 / 4);
+  write(1 / 4);
+  assert.is(remove(0, 2), 1 / 2);
 });
 
 test("a write beyond the room is paid for by the next steps, but by at most eight", () => {

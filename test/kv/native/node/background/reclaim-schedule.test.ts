@@ -50,7 +50,7 @@ function withEndlessCopy() {
   });
   store.reclaimer.clean = async () => {
     state.isToBeCleaned = false;
-    return 0;
+    return { removedBytes: 0, listedBytes: 0 };
   };
   store.reclaimer.shrink = async (pause) => {
     state.isCopying = true;
@@ -95,21 +95,30 @@ test("shrinking does not start in the gap between two compactions whose removal 
 });
 
 let reads = 0;
-for (const [name, parts, expectedShare] of [
-  ["beside readers", { readCount: () => ++reads }, 1 / 32],
-  ["on an unused server", {}, 1],
-  ["while room is lacking", { readCount: () => ++reads, lacksRoom: () => true }, 1],
+const USED = { readCount: () => ++reads };
+for (const [name, parts, step, expectedShare, expectedScale] of [
+  ["beside readers", USED, {}, 1 / 32, 1],
+  ["while it plans", USED, { removedBytes: 0 }, 1 / 2, 1],
+  ["after most of the history was compacted", USED, { compactedBytes: 60 }, 1 / 2, 1],
+  ["on an unused server", {}, {}, 1, 5],
+  ["while room is lacking", { ...USED, lacksRoom: () => true }, {}, 1, 5],
 ] as const)
-  test(`${name}, a removal without debt takes ${expectedShare} of the time`, async () => {
+  test(`${name}, a removal without debt takes ${expectedShare} of the time, in steps of ${expectedScale}`, async () => {
     const time = new SimulatedClock();
     const clock = new ProcessClock(time, 0);
     const machine = openStateMachine(new MemoryRecordStore());
     let busyMs = 0;
     Object.defineProperty(machine.store.reclaimer, "isToBeCleaned", { value: true });
-    machine.store.reclaimer.clean = async () => {
+    const { removedBytes, compactedBytes } = { removedBytes: 1, compactedBytes: 40, ...step };
+    Object.defineProperties(machine.store, {
+      historyBytes: { value: 100 },
+      compactedBytes: { value: compactedBytes },
+    });
+    machine.store.reclaimer.clean = async (terms) => {
+      assert.is(terms!.scale, expectedScale);
       await sleep(clock, 20);
       busyMs += 20;
-      return 1;
+      return { removedBytes, listedBytes: 0 };
     };
     const onFailure = (error: unknown) => assert.unreachable(String(error));
     const schedule = new ReclaimSchedule(

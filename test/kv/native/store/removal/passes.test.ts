@@ -173,10 +173,34 @@ test("a step that may no longer remove keeps its records on the list", async () 
   const { store, records } = observedStore();
   await age(store);
   const { recordCount } = records;
-  for (let count = 0; count < 3; count++) assert.is(await store.reclaimer.clean(() => false), 0);
+  const terms = { scale: 5, mayRemove: () => false };
+  for (let count = 0; count < 3; count++) assert.is((await store.reclaimer.clean(terms)).removedBytes, 0);
   assert.is(records.recordCount, recordCount);
   while (await step(store));
   assert.is(records.recordCount, FINAL_RECORDS);
+});
+
+test("a short step reads at most 200 records, also after a longer one has been given up", async () => {
+  const { store, records, seen } = observedStore();
+  await age(store);
+  await store.reclaimer.clean({ scale: 5, mayRemove: () => false });
+  for (const terms = { scale: 1, mayRemove: () => true }; store.reclaimer.isToBeCleaned; ) {
+    seen.read = [];
+    await store.reclaimer.clean(terms);
+    assert.ok(seen.read.length <= 200, `${seen.read.length} reads`);
+  }
+  while (await step(store));
+  assert.is(records.recordCount, FINAL_RECORDS);
+});
+
+test("the store estimates how much compacted history is still on disk", async () => {
+  const { store } = observedStore();
+  await age(store);
+  const { compactedBytes, historyBytes } = store;
+  while (store.reclaimer.isToBeCleaned) await step(store);
+  const ratio = compactedBytes / (historyBytes - store.historyBytes);
+  assert.ok(ratio > 0.6 && ratio < 1.2, `the estimate was ${ratio} times the truth`);
+  assert.is(store.compactedBytes, 0);
 });
 
 test("a purge that is interrupted survives the cleaning of deletions on its list", async () => {
