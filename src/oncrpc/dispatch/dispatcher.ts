@@ -25,6 +25,7 @@ import { CallHeader, CallStatus } from "../message/call-header.ts";
 import { leniencyFor, withEnumRemedy, withRpcDefaults } from "../message/leniency.ts";
 import type { WriterLeniency } from "../message/lenient-writer.ts";
 import { encodeSuccessHeader, encodeVerifiedHeader } from "../message/reply-header.ts";
+import { PendingResult } from "../pending-result.ts";
 import { LARGE_REPLY_BYTES } from "../policy.ts";
 import { type Credential, type Procedure, Unanswered } from "../procedure.ts";
 import { hasEmptyVerifier, STARTTLS } from "../tls/tls-probe.ts";
@@ -293,8 +294,18 @@ export class Dispatcher {
       this.handlerFailed(procedure, call, error);
       return;
     }
-    if (isPromise(result)) void this.replyLater(procedure, call, result);
+    if (result instanceof PendingResult) this.replyWhenResolved(procedure, call, result);
+    else if (isPromise(result)) void this.replyLater(procedure, call, result);
     else this.reply(procedure, call, result);
+  }
+
+  private replyWhenResolved(
+    procedure: AnyProcedure,
+    call: ServedCall,
+    pending: PendingResult<unknown>,
+  ): void {
+    pending.listen((result) => this.replyInTurn(procedure, call, result));
+    callBegan(call);
   }
 
   private async replyLater(procedure: AnyProcedure, call: ServedCall, returned: unknown): Promise<void> {

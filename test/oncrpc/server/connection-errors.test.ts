@@ -22,6 +22,7 @@ import {
   tcpTransport,
   unixTransport,
 } from "../../../src/oncrpc/index.ts";
+import { PendingResult } from "../../../src/oncrpc/pending-result.ts";
 import { bytes, hex } from "../../support/bytes.ts";
 import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { echoCall, echoReply } from "../../support/echo-messages.ts";
@@ -94,6 +95,12 @@ function observed<Result>(context: CallContext, result: Result): Result {
   return result;
 }
 
+function pending(result: unknown): Promise<Uint8Array> {
+  const made = new PendingResult();
+  made.resolve(result);
+  return made as unknown as Promise<Uint8Array>;
+}
+
 /** Handlers after which answering itself throws. */
 const HANDLERS: Readonly<Record<string, EchoHandler>> = {
   "a refusal that cannot be written": () => {
@@ -101,7 +108,12 @@ const HANDLERS: Readonly<Record<string, EchoHandler>> = {
   },
   "such a refusal, promised": () => Promise.reject(unwritable()),
   "an observer of a promise": (_, context) => observed(context, rejecting()),
-  "an observer of a promised result": (_, context) => observed(context, Promise.resolve("no bytes" as never)),
+  "an observer of a pending result": (_, context) => observed(context, pending("no bytes")),
+  "a pending result that has a listener": (data) => {
+    const result = pending(data);
+    void result.then(() => {});
+    return result;
+  },
 };
 
 for (const [name, handler] of Object.entries(HANDLERS)) {
@@ -129,7 +141,7 @@ test("an error ends only its own connection on a Unix-domain socket", () =>
 test("an error is contained when its call had to wait for capacity or for authentication", async () => {
   const handler = HANDLERS["a refusal that cannot be written"]!;
   const services = [
-    echoService((data, context) => (data[0] === BAD[0] ? handler(data, context) : Promise.resolve(data))),
+    echoService((data, context) => (data[0] === BAD[0] ? handler(data, context) : pending(data))),
   ];
   await play(handler, { services, limits: { callsInFlightLimit: 1 } }, async ({ client }) => {
     const rpc = client();

@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { RpcServer, type RpcService, type ServerLimits } from "../../../src/oncrpc/index.ts";
+import { PendingResult } from "../../../src/oncrpc/pending-result.ts";
 import { bytes } from "../../support/bytes.ts";
 import { echoCall, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, type EchoHandler, echoService } from "../../support/echo-service.ts";
@@ -31,12 +32,25 @@ class CountedEcho {
   }
 }
 
+/** Returns what stands for the reply, and adds to `waiting` what makes it ready. */
+type Later = (waiting: (() => void)[]) => Promise<Uint8Array>;
+
+const LATER: Record<string, Later> = {
+  promises: (waiting) => new Promise((resolve) => waiting.push(() => resolve(REPLY))),
+  "pending results": (waiting) => {
+    const pending = new PendingResult<Uint8Array>();
+    waiting.push(() => pending.resolve(REPLY));
+    return pending as never;
+  },
+};
+
 /** Many calls of one client become ready in the same moment, while it does not read. */
 async function withReadyCalls(
+  later: Later,
   use: (peer: RawPeer, echo: CountedEcho, server: RpcServer) => Promise<void>,
 ): Promise<void> {
   const waiting: (() => void)[] = [];
-  const echo = new CountedEcho(() => new Promise((resolve) => waiting.push(() => resolve(REPLY))));
+  const echo = new CountedEcho(() => later(waiting));
   const server = new RpcServer({ services: [echo.service], limits: LIMITS });
   const peer = await RawPeer.connect(await server.listen(), false);
   try {
@@ -57,30 +71,32 @@ async function withReadyCalls(
   }
 }
 
-test(`promises: replies that become ready together are written as the client takes them, and none is lost`, () =>
-  withReadyCalls(async (peer, echo) => {
-    assert.ok(echo.written < CALLS / 2, `${echo.written} replies were written, and none was read`);
-    peer.socket.resume();
-    const xids = (await peer.receive(CALLS)).map(xidOf);
-    assert.equal(
-      xids.sort((a, b) => a - b),
-      Array.from({ length: CALLS }, (_, xid) => xid),
-    );
-  }));
+for (const [kind, later] of Object.entries(LATER)) {
+  test(`${kind}: replies that become ready together are written as the client takes them, and none is lost`, () =>
+    withReadyCalls(later, async (peer, echo) => {
+      assert.ok(echo.written < CALLS / 2, `${echo.written} replies were written, and none was read`);
+      peer.socket.resume();
+      const xids = (await peer.receive(CALLS)).map(xidOf);
+      assert.equal(
+        xids.sort((a, b) => a - b),
+        Array.from({ length: CALLS }, (_, xid) => xid),
+      );
+    }));
 
-test(`promises: replies that a client never took are not written when it is gone`, () =>
-  withReadyCalls(async (peer, echo, server) => {
-    const { written } = echo;
-    peer.destroy();
-    await until(() => server.stats.connections === 0, "the connection is closed");
-    const limit = written + LIMITS.unsentLimitBytes! / REPLY.length;
-    assert.ok(echo.written <= limit, `${echo.written} were written, ${written} of them while it was there`);
-  }));
+  test(`${kind}: replies that a client never took are not written when it is gone`, () =>
+    withReadyCalls(later, async (peer, echo, server) => {
+      const { written } = echo;
+      peer.destroy();
+      await until(() => server.stats.connections === 0, "the connection is closed");
+      const limit = written + LIMITS.unsentLimitBytes! / REPLY.length;
+      assert.ok(echo.written <= limit, `${echo.written} were written, ${written} of them while it was there`);
+    }));
 
-test(`promises: close: replies that wait for room are given up with the client that does not read`, () =>
-  withReadyCalls(async (_peer, _echo, server) => {
-    await server.close();
-    assert.is(server.stats.connections, 0);
-  }));
+  test(`${kind}: close: replies that wait for room are given up with the client that does not read`, () =>
+    withReadyCalls(later, async (_peer, _echo, server) => {
+      await server.close();
+      assert.is(server.stats.connections, 0);
+    }));
+}
 
 test.run();

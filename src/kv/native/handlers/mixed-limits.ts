@@ -24,7 +24,7 @@ export interface LockRequest {
   /** Whether an earlier attempt has been applied. Repeating a refused request does not raise the level. */
   readonly isRetry: boolean;
   /** Queues a request. With `since`, it waits until the cluster has that level. */
-  readonly submit: (argBytes: Uint8Array, since?: number) => Promise<WriteAnswer>;
+  readonly submit: (argBytes: Uint8Array, since?: number) => PromiseLike<WriteAnswer>;
 }
 
 /** Submits a request that is willing to wait, and resolves with its outcome. */

@@ -1,5 +1,6 @@
 import { AcceptStat, CallRefusal } from "../../../oncrpc/index.ts";
 import { encodeResult } from "../../../oncrpc/late-result.ts";
+import { madeOf } from "../../../oncrpc/pending-result.ts";
 import type { CallContext, Procedure } from "../../../oncrpc/procedure.ts";
 import type { AppendRequest, Raft, VoteResponse } from "../../../raft/index.ts";
 import type { ReadRequester } from "../../../raft/read-index.ts";
@@ -274,7 +275,7 @@ function answerForwarded(
   const handler: AnyHandler = kv[name];
   const onGone: KvContext["onGone"] = (listener) => context.onGone(listener);
   const forwarded = { peer: context.peer, onGone, argBytes: args, rightsVersion, user };
-  return Promise.resolve(handler(decodeXdr(call.args, args), forwarded)).then((returned) => ({
+  return madeOf(handler(decodeXdr(call.args, args), forwarded), (returned) => ({
     status: RAFT_OK,
     ok: { leads: true, result: encodeResult(call.result, returned) },
   }));

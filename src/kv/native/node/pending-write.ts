@@ -1,3 +1,4 @@
+import type { PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { Term } from "../../../raft/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
@@ -31,7 +32,9 @@ export interface PendingWrite {
   readonly deadlineMs: number;
   /** The wall-clock time at which the write was received. */
   readonly takenAtMs: number;
-  readonly resolve: (answer: WriteAnswer) => void;
+  /** The caller's pending result, which is resolved with the return value of `reply`. */
+  readonly result: Pick<PendingResult<unknown>, "resolve">;
+  readonly reply: (answer: WriteAnswer) => unknown;
   /** The term in which this server last proposed the write, or 0 if it never did. */
   term: Term;
   /** Whether an earlier attempt may have been applied. */
@@ -39,7 +42,7 @@ export interface PendingWrite {
 }
 
 export function answer(write: PendingWrite, answered: WriteAnswer): void {
-  write.resolve(answered);
+  write.result.resolve(write.reply(answered));
 }
 
 export function giveUpUncertain(write: PendingWrite, cause?: WaitCause): void {

@@ -1,3 +1,4 @@
+import { PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { LogIndex, Raft, ServerId, Term } from "../../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
@@ -164,11 +165,11 @@ export class WriteQueue {
     exactlyOnce: boolean,
     rightsVersion: number = 0,
     user: string = "",
-  ): Promise<WriteAnswer> {
+  ): PromiseLike<WriteAnswer> {
     return this.submitFor(unchanged, procedure, argBytes, exactlyOnce, rightsVersion, user);
   }
 
-  /** Like `submit(…).then(reply)`, but `reply` runs at once, before any later entry is applied. */
+  /** The same as `submit(…).then(reply)`, without a promise. */
   submitFor<Reply>(
     reply: (answer: WriteAnswer) => Reply,
     procedure: WriteCall,
@@ -176,7 +177,7 @@ export class WriteQueue {
     exactlyOnce: boolean,
     rightsVersion: number,
     user: string = "",
-  ): Promise<Reply> {
+  ): PromiseLike<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = DEFAULT_WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.queuedBytes > waitingBytesLimit) {
@@ -190,21 +191,22 @@ export class WriteQueue {
       );
     this.turn ??= { deadlineMs: clock.nowMs() + requestTimeoutMs, takenAtMs: clock.timeOfDayMs() };
     const { deadlineMs, takenAtMs } = this.turn;
-    return new Promise((resolve) => {
-      this.enqueue({
-        procedure,
-        rightsVersion,
-        user,
-        command,
-        exactlyOnce,
-        deadlineMs,
-        takenAtMs,
-        resolve: (answered) => resolve(reply(answered)),
-        term: 0,
-        uncertain: false,
-      });
-      wake();
+    const result = new PendingResult<Reply>();
+    this.enqueue({
+      procedure,
+      rightsVersion,
+      user,
+      command,
+      exactlyOnce,
+      deadlineMs,
+      takenAtMs,
+      result,
+      reply,
+      term: 0,
+      uncertain: false,
     });
+    wake();
+    return result;
   }
 
   /** Proposes the queued writes if this server is the leader, or forwards them if another leader is known. */
