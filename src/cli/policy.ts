@@ -110,12 +110,13 @@ export const GARBAGE_SHARE_MAX: number = 1 / 32;
 export const LAST_GARBAGE_SHARE: number = 1 / 128;
 /** The least time between two releases of the heap's free pages. Each stops the server for about 200 ms. */
 export const PAGE_RELEASE_PAUSE_MS = 10_000;
-/** glibc maps each allocation of this size separately, and so returns it when it is freed. */
-export const ALLOCATOR_MMAP_BYTES: number = 128 << 10;
-/** The free memory that glibc may keep at the end of each of its heaps. */
-export const ALLOCATOR_TRIM_BYTES: number = 1 << 20;
-/** The number of glibc's heaps. By default, each thread has a heap with free memory of its own. */
-export const ALLOCATOR_ARENAS = 2;
+/**
+ * glibc maps each allocation of this size separately. That costs a page fault for each page, so it must not apply to
+ * values and ordinary responses: with 128 KiB, range reads were a quarter slower.
+ */
+export const ALLOCATOR_MMAP_BYTES: number = 1280 << 10;
+/** The free memory that glibc may keep at the end of each thread's heap, which a trim does not reach. */
+export const ALLOCATOR_TRIM_BYTES: number = 2 << 20;
 /** The memory that Node.js and LMDB use outside V8's heap and buffers, apart from connections. */
 export const NATIVE_BYTES: number = 16 << 20;
 /** The least time between two attempts to return free memory to the system. */

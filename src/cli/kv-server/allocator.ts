@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { ALLOCATOR_ARENAS, ALLOCATOR_MMAP_BYTES, ALLOCATOR_TRIM_BYTES } from "../policy.ts";
+import { ALLOCATOR_MMAP_BYTES, ALLOCATOR_TRIM_BYTES } from "../policy.ts";
 
 /** The server's own copy of koffi. It has another name so that Kerberos keeps using the program's version. */
 const KOFFI = "sundial-koffi";
@@ -15,7 +15,6 @@ const GLIBC_FILE = /\/libc(\.so\.6|-2\.\d+\.so)\b/;
 const SETTINGS = [
   { name: "trim_threshold", parameter: -1, value: ALLOCATOR_TRIM_BYTES },
   { name: "mmap_threshold", parameter: -3, value: ALLOCATOR_MMAP_BYTES },
-  { name: "arena_max", parameter: -8, value: ALLOCATOR_ARENAS },
 ] as const;
 
 export interface Glibc {

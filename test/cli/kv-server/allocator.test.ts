@@ -7,7 +7,7 @@ import { processHeap } from "../../../src/cli/kv-server/buffer-collection.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 
 const MIB = 1 << 20;
-const NAMES = { [-1]: "trim", [-3]: "mmap", [-8]: "arenas" };
+const NAMES = { [-1]: "trim", [-3]: "mmap" };
 
 function tunedWith(environment: NodeJS.ProcessEnv) {
   const changed: string[] = [];
@@ -17,9 +17,9 @@ function tunedWith(environment: NodeJS.ProcessEnv) {
 }
 
 test("an operator's own settings of the allocator stay, and the others are applied", () => {
-  assert.equal(tunedWith({}), { changed: ["trim", "mmap", "arenas"], mayTrimRoutinely: true });
+  assert.equal(tunedWith({}), { changed: ["trim", "mmap"], mayTrimRoutinely: true });
   assert.equal(tunedWith({ MALLOC_ARENA_MAX: "8" }).changed, ["trim", "mmap"]);
-  assert.equal(tunedWith({ MALLOC_MMAP_THRESHOLD_: "0" }).changed, ["trim", "arenas"]);
+  assert.equal(tunedWith({ MALLOC_MMAP_THRESHOLD_: "0" }).changed, ["trim"]);
   assert.equal(
     tunedWith({ GLIBC_TUNABLES: "glibc.malloc.arena_max=4:glibc.malloc.trim_threshold=0x8000000" }),
     {
