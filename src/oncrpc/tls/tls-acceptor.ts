@@ -25,6 +25,8 @@ export interface TlsAcceptorOptions extends TlsCommonOptions {
 
 /** An effectively infinite handshake timeout. The connection enforces the real timeout, but Node needs a number. */
 const NEVER_MS = 0x7fff_ffff;
+/** The size of a TLS record. A client sends much less before the server has responded. */
+const WAITING_BYTES_MAX = 16 << 10;
 
 /**
  * The server's side of TLS handshakes, on connections that have been used in plaintext before.
@@ -69,10 +71,11 @@ export class TlsAcceptor {
    */
   accept(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
     let stopWaiting = (): void => {};
+    let received: Buffer = Buffer.alloc(0);
     const unlisten = (): void => {
       plain.off("close", closed);
       plain.off("end", closed);
-      plain.off("data", begun);
+      plain.off("data", onData);
     };
     const settle = (error: Error): void => {
       unlisten();
@@ -80,23 +83,34 @@ export class TlsAcceptor {
       events.onFailed(error);
     };
     const closed = (): void => settle(plain.errored ?? new Error("the peer ended the connection"));
-    const begun = (first: Buffer): void => {
-      // RFC 9289 §5.1.1: data other than a handshake is discarded without a response. TLS would answer with an alert.
-      if (first[0] !== TLS_HANDSHAKE_BYTE) {
-        settle(new Error("received plaintext after the AUTH_TLS probe"));
-        return;
-      }
-      plain.off("data", begun);
+    const begin = (): void => {
+      unlisten();
       plain.pause();
-      plain.unshift(first);
-      stopWaiting = this.semaphore.take(() => {
-        unlisten();
-        this.handshake(plain, events, fail);
+      plain.unshift(received);
+      this.handshake(plain, events, fail);
+    };
+    // A busy server accepts many connections whose clients have already left. Their end arrives in the next pass of the
+    // event loop, and only if reading continues.
+    const queueAfterNextRead = (): void => {
+      let immediate = setImmediate(() => {
+        immediate = setImmediate(() => {
+          stopWaiting = this.semaphore.take(begin);
+        });
       });
+      stopWaiting = () => clearImmediate(immediate);
+    };
+    const onData = (chunk: Buffer): void => {
+      const isFirst = received.length === 0;
+      received = isFirst ? chunk : Buffer.concat([received, chunk]);
+      if (received.length > WAITING_BYTES_MAX) plain.pause();
+      if (!isFirst) return;
+      if (chunk[0] === TLS_HANDSHAKE_BYTE) queueAfterNextRead();
+      // RFC 9289 §5.1.1: data other than a handshake is discarded without a response. TLS would answer with an alert.
+      else settle(new Error("received plaintext after the AUTH_TLS probe"));
     };
     plain.on("close", closed);
     plain.on("end", closed);
-    plain.on("data", begun);
+    plain.on("data", onData);
     plain.resume();
   }
 

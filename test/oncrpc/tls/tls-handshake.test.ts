@@ -281,6 +281,20 @@ testThatNeeds(LACK, "handshakesLimit: a client waits until another handshake is 
   ),
 );
 
+testThatNeeds(LACK, "a client that leaves while it waits for its handshake gets none", () =>
+  TlsEcho.serveInStoppedTime(
+    async (echo) => {
+      const [first, ...waiting] = await halfDone(echo, 3);
+      await until(() => echo.server.stats.tlsHandshakesWaiting === 2, "two have to wait");
+      for (const peer of waiting) peer.socket.end();
+      await until(() => echo.server.stats.tlsHandshakesWaiting === 0, "they have left the queue");
+      assert.is(echo.server.stats.tlsHandshakesFailed, 2, "the first still has its turn");
+      for (const peer of [first!, ...waiting]) peer.destroy();
+    },
+    { handshakesLimit: 1 },
+  ),
+);
+
 testThatNeeds(
   LACK,
   "handshakeTimeoutMs: whoever waits for others is disconnected with them, and others are served",
