@@ -36,7 +36,9 @@ func (c *Client) replaceOutdatedConns(s *server) error {
 	chain := c.certs.Load().Chain
 	for _, l := range s.links() {
 		if old := l.openConn(); old != nil && old.CertificateChain() != chain {
-			renewed, err := c.dial(s, func(error) {})
+			var connector liveness.Connector
+			renewed, err := c.dial(s, &connector)
+			connector.Close()
 			if err != nil {
 				return err
 			}

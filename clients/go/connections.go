@@ -37,9 +37,11 @@ type link struct {
 	conn    atomic.Pointer[liveness.Conn]
 	mu      sync.Mutex
 	dialing *dialing
+	// connector belongs to the attempt in progress.
+	connector liveness.Connector
 }
 
-// dialing is a wait for a connection. Its other fields are set when done is closed.
+// dialing is an attempt to connect. Its other fields are set when done is closed.
 type dialing struct {
 	done chan struct{}
 	conn *liveness.Conn
@@ -101,37 +103,21 @@ func (c *Client) startConnecting(l *link) *dialing {
 	if l.dialing != nil && (!isClosed(l.dialing.done) || l.openConn() != nil) {
 		return l.dialing
 	}
-	l.dialing = &dialing{done: make(chan struct{})}
-	go c.connectLink(l)
-	return l.dialing
-}
-
-// connectLink dials, and ends the link's wait. A slow handshake ends several waits, so that their calls can move on.
-func (c *Client) connectLink(l *link) {
-	isDialing := true
-	endWait := func(conn *liveness.Conn, err error, continues bool) {
-		if err != nil {
+	attempt := &dialing{done: make(chan struct{})}
+	l.dialing = attempt
+	go func() {
+		defer close(attempt.done)
+		attempt.conn, attempt.err = c.dial(l.server, &l.connector)
+		l.conn.Store(attempt.conn)
+		if attempt.err != nil {
 			c.leave(l.server)
 		}
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if !isDialing {
-			return
-		}
-		isDialing = continues
-		l.conn.Store(conn)
-		l.dialing.conn, l.dialing.err = conn, err
-		close(l.dialing.done)
-		if continues {
-			l.dialing = &dialing{done: make(chan struct{})}
-		}
-	}
-	conn, err := c.dial(l.server, func(err error) { endWait(nil, err, true) })
-	endWait(conn, err, false)
+	}()
+	return attempt
 }
 
 // dial connects and checks the server's cluster id, so that no write is sent to another cluster.
-func (c *Client) dial(server *server, onSilence func(error)) (*liveness.Conn, error) {
+func (c *Client) dial(server *server, connector *liveness.Connector) (*liveness.Conn, error) {
 	c.resolveServers.Do(func() {
 		for _, other := range c.servers() {
 			if other != server {
@@ -139,18 +125,8 @@ func (c *Client) dial(server *server, onSilence func(error)) (*liveness.Conn, er
 			}
 		}
 	})
-	conn, err := server.Dial(server.listed, onSilence)
+	conn, err := connector.Connect(server.listed, &server.Peer, c.confirm)
 	if err != nil {
-		return nil, err
-	}
-	if _, err = c.status(conn, max(c.config.Timeout, defaultTimeout)); err != nil {
-		conn.LeaveAddress()
-		conn.Close()
-		// A server rejects a certificate by closing the connection, but so does a server that stops (rule 9.6).
-		if c.certs != nil && errors.Is(err, oncrpc.ErrConnectionLost) {
-			err = fmt.Errorf("%w (right after the TLS handshake; the server may not accept the client's certificate, "+
-				"and its log has the reason)", err)
-		}
 		return nil, err
 	}
 	if c.certs != nil {
@@ -158,6 +134,22 @@ func (c *Client) dial(server *server, onSilence func(error)) (*liveness.Conn, er
 	}
 	c.discovery.signal()
 	return conn, nil
+}
+
+// confirm makes the first call of a connection, and closes the connection if that fails.
+func (c *Client) confirm(conn *liveness.Conn) error {
+	_, err := c.status(conn, max(c.config.Timeout, defaultTimeout)+liveness.SlowConnectTimeout)
+	if err == nil {
+		return nil
+	}
+	conn.LeaveAddress()
+	conn.Close()
+	// A server rejects a certificate by closing the connection, but so does a server that stops (rule 9.6).
+	if c.certs != nil && errors.Is(err, oncrpc.ErrConnectionLost) {
+		return fmt.Errorf("%w (right after the TLS handshake; the server may not accept the client's certificate, "+
+			"and its log has the reason)", err)
+	}
+	return err
 }
 
 // status reads a server's status. It fails if the server belongs to no cluster, or the client is bound to another.

@@ -34,6 +34,8 @@ export class TcpProxy {
   isHung = false;
   /** How long a new connection waits until its bytes are read, as at a busy server. */
   acceptDelayMs = 0;
+  /** The first connections, up to this number, stay silent for ever. */
+  silentConnections = 0;
   /** The port that new connections go to. */
   targetPort: number | undefined;
   /** Can change the server's bytes in place before they are passed on. */
@@ -109,6 +111,7 @@ export class TcpProxy {
   }
 
   private join(client: Socket, server: Socket): void {
+    if (this.connections <= this.silentConnections) this.dropped.add(client);
     if (this.acceptDelayMs > 0) {
       client.pause();
       setTimeout(() => client.resume(), this.acceptDelayMs).unref();

@@ -5,8 +5,9 @@ import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
 import type { CertifiedTransport } from "../platform/certs/transport.ts";
+import type { LivenessClock } from "../platform/liveness/racing-link.ts";
 import { RpcLinks } from "../platform/liveness/rpc-links.ts";
-import type { LivenessClock, Silence } from "../platform/liveness/watched-link.ts";
+import type { Silence } from "../platform/liveness/watched-link.ts";
 import type { Clock, Link } from "../platform/ports.ts";
 import { processClock } from "../platform/process-clock.ts";
 import { RECONNECT_BACKOFF } from "./policy.ts";
@@ -28,8 +29,8 @@ export interface ServerLink extends Link {
   readonly callsInFlight: number;
   /** When response data last arrived, apart from the few bytes of pings and other small responses. */
   readonly lastDataMs: number;
-  /** Whether the link gives a new connection more time, because the server may be slow. */
-  readonly isPatient?: boolean | undefined;
+  /** Whether a silent new connection is still open, because the server may just be slow. */
+  readonly hasSlowConnection?: boolean | undefined;
   /** The IP address and port of the latest connection. */
   readonly peer?: string | undefined;
   /** Whether the client's certificate was replaced after the latest connection had presented it. */

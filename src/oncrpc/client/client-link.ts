@@ -4,6 +4,7 @@ import { timerDelay } from "../../base/timer-delay.ts";
 import { contain } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
 import { isPromise } from "../late-result.ts";
+import { avoidAddress } from "../stream/address-race.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { type BackoffOptions, backoffDelayMs } from "./backoff.ts";
 import { ClientConnection, type ClientConnectionOptions } from "./client-connection.ts";
@@ -60,6 +61,8 @@ export class ClientLink {
   private notBeforeMs = 0;
   /** The round trips that the current attempt has finished. */
   private steps = 0;
+  /** The IP address and port that have accepted the current attempt, if the transport has reported them. */
+  private peer: string | undefined;
 
   constructor(transport: ClientTransport, options: ClientLinkOptions, owner: ClientLinkOwner) {
     this.transport = transport;
@@ -115,6 +118,7 @@ export class ClientLink {
     const message = `cannot connect to ${this.transport.target}: no answer within ${connectTimeoutMs} ms`;
     const error = new RpcTransportError("CONNECT_TIMEOUT", message, false);
     if (this.steps > 0 && keepsHandshake?.() === true) {
+      if (this.peer !== undefined) avoidAddress(this.peer);
       this.timer?.refresh();
       this.owner.onLinkDown(error, false);
     } else {
@@ -123,12 +127,13 @@ export class ClientLink {
     }
   }
 
-  private stepReporter(attempt: AbortController): () => void {
+  private stepReporter(attempt: AbortController): (peer?: string) => void {
     const { onConnectStep } = this.options;
     this.steps = 0;
     let startedMs = performance.now();
-    return () => {
+    return (peer) => {
       if (onConnectStep === undefined || attempt !== this.attempt) return;
+      this.peer = peer ?? this.peer;
       this.timer?.refresh();
       const returned: unknown = onConnectStep(this.steps++, performance.now() - startedMs);
       // If `onConnectStep` returns a promise, only report its rejection. Unlike an exception, it may come too late to

@@ -340,7 +340,8 @@ export class RpcClient implements RpcCaller, RpcSender {
   /** @internal Fails the calls in flight as if the connection were lost, but keeps the connection. */
   failCalls(cause: Error): void {
     const message = `connection to ${this.target} lost: ${cause.message}`;
-    this.failAll((name) => new RpcTransportError("CONNECTION_LOST", `${name}: ${message}`, true, cause));
+    const wasSent = this.connection !== undefined;
+    this.failAll((name) => new RpcTransportError("CONNECTION_LOST", `${name}: ${message}`, wasSent, cause));
   }
 
   private linkDown(error: RpcTransportError, wasUp: boolean): void {

@@ -84,8 +84,9 @@ export interface ClientTransport {
    *
    * @param signal  cancels the attempt; if it is already aborted, no attempt is made
    * @param timeoutMs  the total timeout, which a transport divides among the addresses that it tries
-   * @param onStep  a transport that needs several round trips calls it after each one except the last
+   * @param onStep  a transport that needs several round trips calls it after each one except the last. It can pass
+   *   the IP address and port that it has reached.
    * @throws Error from the operating system, with the errno in `code`
    */
-  connect(signal: AbortSignal, timeoutMs?: number, onStep?: () => void): Promise<ByteStream>;
+  connect(signal: AbortSignal, timeoutMs?: number, onStep?: (peer?: string) => void): Promise<ByteStream>;
 }

@@ -124,9 +124,9 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
     (sendsProbe: boolean): ClientTransport["connect"] =>
     async (signal, timeoutMs, onStep = () => {}) => {
       const socket = await connectTcp(server, signal, timeoutMs, false, options);
-      onStep();
       const attempt = new TlsAttempt(socket, server.host, target, options, context);
       const peer = prepareTcp(socket, options);
+      onStep(peer);
       const giveUp = (): void => {
         avoidAddress(peer);
         socket.destroy();

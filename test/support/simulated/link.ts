@@ -1,4 +1,5 @@
-import type { RawLink, RawLinkEvents } from "../../../src/kv/platform/liveness/watched-link.ts";
+import type { RawLink, RawLinkEvents } from "../../../src/kv/platform/liveness/racing-link.ts";
+import type { ClientState } from "../../../src/oncrpc/client/client-link.ts";
 import type { ExtendableCallOptions } from "../../../src/oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
 import type { Procedure } from "../../../src/oncrpc/procedure.ts";
@@ -60,6 +61,12 @@ export class SimulatedLink implements RawLink {
 
   get connected(): boolean {
     return this.traffic !== undefined;
+  }
+
+  get state(): ClientState {
+    if (this.closed) return "closed";
+    if (this.connected) return "connected";
+    return this.connecting ? "connecting" : "idle";
   }
 
   /** How many calls wait for their reply. */

@@ -1,9 +1,6 @@
 import { PeerPath } from "../../../src/kv/platform/liveness/peer-path.ts";
-import {
-  type RawLinkEvents,
-  WatchedLink,
-  type WatchedLinkEvents,
-} from "../../../src/kv/platform/liveness/watched-link.ts";
+import type { RawLinkEvents } from "../../../src/kv/platform/liveness/racing-link.ts";
+import { WatchedLink, type WatchedLinkEvents } from "../../../src/kv/platform/liveness/watched-link.ts";
 import type { Network } from "../../../src/kv/platform/ports.ts";
 import { RpcAcceptedError } from "../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";

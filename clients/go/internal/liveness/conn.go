@@ -160,17 +160,9 @@ func (c *Conn) monitor() {
 			}
 		}
 		if err := c.awaitData(); err != nil {
-			if c.socket.receivedBytes.Load() == 0 {
-				c.peer.silentConnections.Add(1)
-			}
-			c.abandon(err)
+			c.socket.giveUp(err)
 		}
 	}
-}
-
-func (c *Conn) abandon(reason error) {
-	c.peer.host.Avoid(c.socket.RemoteAddr())
-	c.socket.abandon(reason)
 }
 
 // awaitData follows one period of silence. It returns an error if the server hangs or the connection is dead.
@@ -227,7 +219,7 @@ func (c *Conn) inquire(ctx context.Context, signsBeforePing uint64) {
 	c.peer.Inquire(ctx, id, func() {
 		if isSilent() {
 			c.peer.OnHang()
-			c.abandon(errServerHangs)
+			c.socket.giveUp(errServerHangs)
 		}
 	})
 	for isSilent() {

@@ -20,8 +20,6 @@ import (
 const (
 	// connectStepTimeout limits each round trip of connecting. It allows for one lost SYN.
 	connectStepTimeout = 2 * time.Second
-	// slowConnectTimeout is how much longer a new connection is kept if the server may be slow.
-	slowConnectTimeout = 15 * time.Second
 	// A longer sample comes from a pause or a queue, and does not reflect the distance.
 	maxRoundTrip = time.Second
 )
@@ -43,8 +41,6 @@ type Peer struct {
 	// signsOfLife increases whenever any connection receives data from the server.
 	signsOfLife atomic.Uint64
 	roundTrip   atomic.Int64
-	// silentConnections counts the new connections in a row that were closed because they stayed silent.
-	silentConnections atomic.Int32
 }
 
 // RoundTrip returns the estimated round-trip time, or 0 before the first sample.
@@ -57,35 +53,9 @@ func (p *Peer) addRoundTrip(elapsed time.Duration) {
 	p.roundTrip.Store(int64(min(sample, previous+(sample-previous)/4)))
 }
 
-// Dial opens a monitored connection, which is closed when ctx is done.
-//
-// The first new connection that stays silent is closed, because the next may reach another server behind the same name
-// or proxy. If that is silent too, the server may just be slow, and further handshakes would slow it more. Dial then
-// keeps waiting, and calls onSilence whenever the usual time has passed, so that calls can move on.
-func (p *Peer) Dial(ctx context.Context, onSilence func(error)) (*Conn, error) {
-	quickAttempts := int32(1)
-	if p.host.HasSeveralServers() {
-		quickAttempts = 2
-	}
-	isPatient := p.silentConnections.Load() >= quickAttempts
-	if !isPatient {
-		onSilence = nil
-	}
-	conn, err := p.open(ctx, "", onSilence)
-	if isPatient {
-		p.silentConnections.Store(0)
-	} else if errors.Is(err, errServerHangs) {
-		p.silentConnections.Add(1)
-	}
-	if err == nil {
-		go conn.monitor()
-	}
-	return conn, err
-}
-
 // open connects without monitoring. If resolved is not empty, it replaces the lookup of the server's host name.
-// With onSilence, it is patient, and also waits for the response to a first call.
-func (p *Peer) open(ctx context.Context, resolved string, onSilence func(error)) (*Conn, error) {
+// Without an attempt, a silent connection is closed after the usual time.
+func (p *Peer) open(ctx context.Context, resolved string, attempt *attempt) (*Conn, error) {
 	conn := &Conn{peer: p}
 	handshakeDone := make(chan struct{})
 	defer close(handshakeDone)
@@ -94,8 +64,8 @@ func (p *Peer) open(ctx context.Context, resolved string, onSilence func(error))
 		if err != nil {
 			return nil, err
 		}
-		conn.socket = newSocket(ctx, raw, p)
-		go conn.socket.limitHandshake(handshakeDone, onSilence)
+		conn.socket = newSocket(ctx, raw, p, attempt)
+		go conn.socket.limitHandshake(handshakeDone)
 		return conn.socket, nil
 	}
 	options := oncrpc.Options{Dialer: tcp.DialFunc(dial)}
@@ -106,12 +76,8 @@ func (p *Peer) open(ctx context.Context, resolved string, onSilence func(error))
 	}
 	var err error
 	conn.rpc, err = oncrpc.Dial(ctx, p.Address, wire.KV_PROGRAM, wire.KV_V1, options)
-	if err == nil && onSilence != nil {
-		// Any response will do. If the connection fails instead, so does the next call.
-		_ = wire.KvV1Client{RPC: conn.rpc}.Null(conn.socket.open)
-	}
 	if err != nil {
-		if conn.socket != nil && resolved == "" {
+		if conn.socket != nil && resolved == "" && ctx.Err() == nil {
 			p.host.Avoid(conn.socket.RemoteAddr())
 		}
 		return nil, err

@@ -11,6 +11,8 @@ import (
 type socket struct {
 	net.Conn
 	peer *Peer
+	// attempt has opened the socket. It is nil for a probe.
+	attempt *attempt
 	// open is done when the socket is closed. Its cause is the reason.
 	open    context.Context
 	abandon context.CancelCauseFunc
@@ -24,8 +26,8 @@ type socket struct {
 	owesReply atomic.Bool
 }
 
-func newSocket(ctx context.Context, raw net.Conn, peer *Peer) *socket {
-	s := &socket{Conn: raw, peer: peer, wrote: make(chan struct{}, 1), connectedAt: time.Now()}
+func newSocket(ctx context.Context, raw net.Conn, peer *Peer, attempt *attempt) *socket {
+	s := &socket{Conn: raw, peer: peer, attempt: attempt, wrote: make(chan struct{}, 1), connectedAt: time.Now()}
 	s.open, s.abandon = context.WithCancelCause(ctx)
 	context.AfterFunc(s.open, func() { raw.Close() })
 	return s
@@ -37,7 +39,6 @@ func (s *socket) Read(buffer []byte) (int, error) {
 		// The first response measures the whole path, whereas the TCP handshake may end at a proxy.
 		if s.receivedBytes.Load() == 0 {
 			s.peer.addRoundTrip(time.Since(s.connectedAt))
-			s.peer.silentConnections.Store(0)
 		}
 		s.receivedBytes.Add(int64(count))
 		s.owesReply.Store(false)
@@ -70,15 +71,20 @@ func (s *socket) explain(operation string, err error) error {
 	return &net.OpError{Op: operation, Err: context.Cause(s.open)}
 }
 
-// limitHandshake closes the socket if the server falls silent before done is closed. With onSilence, it calls that
-// instead, until slowConnectTimeout has passed too.
-func (s *socket) limitHandshake(done <-chan struct{}, onSilence func(error)) {
-	for waited := time.Duration(0); s.fallsSilent(done); waited += connectStepTimeout {
-		if onSilence == nil || waited >= slowConnectTimeout {
-			s.abandon(errServerHangs)
-			return
-		}
-		onSilence(errServerHangs)
+// limitHandshake gives the socket up if the server falls silent before done is closed.
+func (s *socket) limitHandshake(done <-chan struct{}) {
+	for s.open.Err() == nil && s.fallsSilent(done) {
+		s.giveUp(errServerHangs)
+	}
+}
+
+// giveUp closes a silent socket. A new connection first gets more time, and stays open if it responds.
+func (s *socket) giveUp(reason error) {
+	if s.attempt != nil {
+		s.peer.host.Avoid(s.RemoteAddr())
+	}
+	if s.attempt == nil || s.attempt.isDone() || !s.attempt.outlasts(s, reason) {
+		s.abandon(reason)
 	}
 }
 

@@ -19,7 +19,8 @@ from .attempt import Attempt
 from .call_queue import CallQueue
 from .certificates import chain_of
 from .cluster import other_cluster_failure
-from .dial import STATUS_XID, Dial, Link
+from .dial import STATUS_XID, Link
+from .dial_race import DialRace
 from .endpoint import Endpoint
 from .liveness import Liveness
 from .loan import Loan, Request
@@ -83,7 +84,7 @@ class Connection(asyncio.Protocol):
         self.is_closed = False
         self._link: Link | None = None
         self._attaching: asyncio.Task[object] | None = None
-        self._dial = Dial(endpoint, loop_delay, self._attach, self.close, self._fail_calls)
+        self._dials = DialRace(endpoint, loop_delay, self._attach, self.close, self._set_back)
 
     @property
     def is_available(self) -> bool:
@@ -92,7 +93,7 @@ class Connection(asyncio.Protocol):
     @property
     def waits_for_loop(self) -> bool:
         """Whether the connection is not ready because the event loop is busy."""
-        return self._liveness is None and self._loop_delay.is_busy and not self._dial.is_on_helper_thread
+        return self._liveness is None and self._loop_delay.is_busy and not self._dials.is_on_helper_thread
 
     def has_other_chain(self, chain: bytes) -> bool:
         return self._tls is not None and chain_of(self._tls.context) != chain
@@ -120,6 +121,7 @@ class Connection(asyncio.Protocol):
             self._send(attempt)
             return
         self.queue.add(attempt, goes_first)
+        self._dials.dial()
         if self.loan is not None:
             self.loan.recall()
         self._send_queued()
@@ -165,9 +167,9 @@ class Connection(asyncio.Protocol):
 
     def leave_address(self) -> None:
         """Moves new calls to another server of the same host name, if any. Calls in flight can still finish."""
-        if self._dial.is_patient:
+        if self._dials.has_slow_dial:
             return
-        if self.accepts_calls and self._dial.target is not None and self._endpoint.host.has_several_servers:
+        if self.accepts_calls and self._dials.target is not None and self._endpoint.host.has_several_servers:
             self.retire()
 
     def retire(self) -> None:
@@ -183,8 +185,8 @@ class Connection(asyncio.Protocol):
         self._close_if_drained()
 
     def _avoid_address(self) -> None:
-        if self.accepts_calls and self.replaces is None and self._dial.target is not None:
-            self._endpoint.host.avoid(self._dial.target)
+        if self.accepts_calls and self.replaces is None and self._dials.target is not None:
+            self._endpoint.host.avoid(self._dials.target)
 
     def _close_if_drained(self) -> None:
         if not self.accepts_calls and not self._sent and self.queue.size == 0 and self.loan is None:
@@ -211,7 +213,7 @@ class Connection(asyncio.Protocol):
         self.is_closed = True
         self._avoid_address()
         self.accepts_calls = False
-        self._dial.cancel()
+        self._dials.cancel()
         if self.loan is not None:
             self.loan.recall()
         if self._liveness is not None:
@@ -219,6 +221,13 @@ class Connection(asyncio.Protocol):
         if self._transport is not None:
             self._transport.abort()
         self._fail_calls(failure)
+
+    def _set_back(self, failure: RpcError) -> None:
+        # A replacement gets no call that would start a fresh dial.
+        if self.replaces is not None:
+            self.close(failure)
+        else:
+            self._fail_calls(failure)
 
     def _fail_calls(self, failure: RpcError) -> None:
         if failure.code == "TIMEOUT" and self.replaces is None:
@@ -231,11 +240,10 @@ class Connection(asyncio.Protocol):
 
     def close_without_loop(self) -> None:
         """Closes the socket after the event loop was closed, when the transport cannot do so any more."""
-        if self._dial.sock is not None and not self._dial.is_on_helper_thread:
-            self._dial.sock.close()
+        self._dials.close_without_loop()
 
     async def wait_closed(self) -> None:
-        await self._dial.wait_ended()
+        await self._dials.wait_ended()
         for task in (self._attaching, None if self._liveness is None else self._liveness.probing):
             if task is not None and not task.done():
                 await asyncio.wait([task])

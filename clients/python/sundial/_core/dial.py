@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import socket
 import time
-from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Protocol
 
 from .. import _rpc_messages as messages
 from .. import xdr
@@ -23,7 +23,7 @@ from .tls import Tls
 
 #: The transaction id of the last request of the handshakes.
 STATUS_XID = 1
-# In seconds. How much longer a new connection is kept if the server may be slow.
+# In seconds. How much longer a silent new connection stays open, in case the server is just slow.
 _SLOW_CONNECT_TIMEOUT = 15
 
 # A server rejects a certificate by closing the connection, but so does a server that stops (rule 9.6).
@@ -42,32 +42,33 @@ class Link:
     header: kv.KvHeader
 
 
+class DialOwner(Protocol):
+    """Receives the events of a dial, on the event loop that has created it."""
+
+    def on_link(self, dial: Dial, link: Link) -> None:
+        """Takes over the socket."""
+
+    def on_failure(self, dial: Dial, failure: RpcError) -> None:
+        """Must cancel the dial."""
+
+    def on_silence(self, dial: Dial, failure: RpcError) -> None:
+        """The server has not responded in the usual time. The handshakes continue unless the dial is cancelled."""
+
+    def on_resume(self, dial: Dial) -> None:
+        """The server has responded after a silence."""
+
+
 class Dial:
-    """Starts when it is created. `on_link` then takes over the socket, or `on_failure` must call `cancel`.
+    """Starts when it is created.
 
     The handshakes need about 25 iterations of an event loop, so they run on a helper thread if the loop is busy.
-
-    The first new connection that stays silent fails, because the next may reach another server behind the same name or
-    proxy. If that is silent too, the server may just be slow, and further handshakes would slow it more. The handshakes
-    then continue, and `on_silence` is called whenever the usual time has passed, so that calls can move on.
     """
 
-    def __init__(
-        self,
-        endpoint: Endpoint,
-        loop_delay: LoopDelay,
-        on_link: Callable[[Link], None],
-        on_failure: Callable[[RpcError], None],
-        on_silence: Callable[[RpcError], None],
-    ) -> None:
+    def __init__(self, endpoint: Endpoint, loop_delay: LoopDelay, owner: DialOwner) -> None:
         self._endpoint = endpoint
         self._loop_delay = loop_delay
-        self._on_link = on_link
-        self._on_failure = on_failure
-        self._on_silence = on_silence
-        #: Whether the handshakes get more time, because the server may be slow.
-        self.is_patient = endpoint.silent_connections >= (2 if endpoint.host.has_several_servers else 1)
-        self._patience_left: float = _SLOW_CONNECT_TIMEOUT
+        self._owner = owner
+        self._is_silent = False
         self._loop = asyncio.get_running_loop()
         self._timer: RoundTripTimer | None = None
         #: The connected socket, and the address that has accepted it.
@@ -87,8 +88,11 @@ class Dial:
         if self._helper is not None:
             self._helper.stop()
 
-    async def wait_ended(self) -> None:
-        await asyncio.wait([self._task] if self._helper is None else [self._task, self._helper.ended])
+    @property
+    def unfinished(self) -> list[asyncio.Future[None]]:
+        """The task and the thread, as far as they are still running."""
+        work = [self._task] if self._helper is None else [self._task, self._helper.ended]
+        return [one for one in work if not one.done()]
 
     def _start_helper_if_busy(self) -> HelperThread | None:
         return HelperThread.start(self._shake_hands) if self._loop_delay.is_busy else None
@@ -106,7 +110,7 @@ class Dial:
     def _fail_if_cancelled(self, task: asyncio.Task[None]) -> None:
         """Handles an application that cancels all tasks, as `asyncio.run` does at its end."""
         if task.cancelled() and not self._is_done:
-            self._on_failure(RpcError("CONNECT_FAILED", "connecting was cancelled"))
+            self._owner.on_failure(self, RpcError("CONNECT_FAILED", "connecting was cancelled"))
 
     async def _shake_hands(self) -> None:
         is_handed_over = False
@@ -115,9 +119,7 @@ class Dial:
             tls = await self._endpoint.secure(self.sock, self._restart_timer)
             self._restart_timer()
             link = Link(self.sock, self.target, tls, await self._confirm_cluster(self.sock, tls))
-            self._endpoint.silent_connections = 0
-            self.is_patient = False
-            is_handed_over = call_from_thread(self._loop, self._on_link, link)
+            is_handed_over = call_from_thread(self._loop, self._owner.on_link, self, link)
             self._is_done = True
         except RpcError as error:
             self._fail(error)
@@ -147,22 +149,21 @@ class Dial:
         return header
 
     def _fail(self, failure: RpcError) -> None:
-        call_from_thread(self._loop, self._on_failure, failure)
+        call_from_thread(self._loop, self._owner.on_failure, self, failure)
 
     def _restart_timer(self) -> None:
+        """Runs before each round trip."""
         self._stop_timer()
-        timeout = 2 + 2 * self._endpoint.rtt
-        self._timer = RoundTripTimer(timeout, lambda: self._time_out(timeout))
+        self._timer = RoundTripTimer(2 + 2 * self._endpoint.rtt, self._fall_silent)
+        if self._is_silent:
+            self._is_silent = False
+            call_from_thread(self._loop, self._owner.on_resume, self)
 
-    def _time_out(self, waited: float) -> None:
+    def _fall_silent(self) -> None:
         failure = RpcError("TIMEOUT", "the server hangs")
-        if self.is_patient and self._patience_left > 0:
-            self._patience_left -= waited
-            self._restart_timer()
-            call_from_thread(self._loop, self._on_silence, failure)
-        else:
-            self._endpoint.silent_connections = 0 if self.is_patient else self._endpoint.silent_connections + 1
-            self._fail(failure)
+        self._is_silent = True
+        self._timer = RoundTripTimer(_SLOW_CONNECT_TIMEOUT, lambda: self._fail(failure))
+        call_from_thread(self._loop, self._owner.on_silence, self, failure)
 
     def _stop_timer(self) -> None:
         if self._timer is not None:

@@ -34,8 +34,6 @@ class Endpoint:
         self.received_at = -math.inf
         #: When the server last completed a call.
         self.completed_at = -math.inf
-        #: The number of new connections in a row that were closed because they stayed silent.
-        self.silent_connections = 0
         self.host = Host(*parse_address(address))
 
     def record_rtt(self, sample: float) -> None:

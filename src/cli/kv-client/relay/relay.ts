@@ -3,11 +3,10 @@
  * Start reading at `Relay.accept`.
  */
 import { setMaxListeners } from "node:events";
-import { realClock } from "../../../kv/front/real-ports.ts";
-import { connectInSteps, StepTimeoutError } from "../../../kv/platform/liveness/connect-in-steps.ts";
-import { CONNECT_STEP_TIMEOUT_MS, SLOW_CONNECT_MS } from "../../../kv/platform/liveness/policy.ts";
 import { type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { ByteStream, ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
+import type { Reached } from "./reach-any.ts";
+import { reachAny } from "./reach-any.ts";
 import { RelayedSide } from "./relayed-side.ts";
 import type { HealthListener } from "./server-health.ts";
 
@@ -75,25 +74,17 @@ export class Relay implements HealthListener {
     return side;
   }
 
-  private async reach(): Promise<{ stream: ByteStream; at: number } | undefined> {
+  private async reach(): Promise<Reached | undefined> {
     const { transports, closing, preferred } = this;
-    const problems = new Map<number, string>();
     const order = transports.map((_, offset) => (preferred + offset) % transports.length);
-    const attempts = order.map((at) => ({ at, timeoutMs: CONNECT_STEP_TIMEOUT_MS }));
-    for (const { at, timeoutMs } of attempts) {
-      if (closing.signal.aborted || this.avoided.has(at)) continue;
-      try {
-        const stream = await connectInSteps(transports[at]!, realClock, timeoutMs, closing.signal);
-        this.preferred = at;
-        return { stream, at };
-      } catch (error) {
-        problems.set(at, `${transports[at]!.target}: ${(error as Error).message}`);
-        // A server that has accepted the connection may just be slow. It gets more time if no other server responds.
-        const maybeSlow = error instanceof StepTimeoutError && error.wasAccepted;
-        if (maybeSlow && timeoutMs < SLOW_CONNECT_MS) attempts.push({ at, timeoutMs: SLOW_CONNECT_MS });
-      }
+    const isAvoided = (at: number): boolean => this.avoided.has(at);
+    try {
+      const reached = await reachAny(transports, order, isAvoided, closing.signal);
+      this.preferred = reached.at;
+      return reached;
+    } catch (error) {
+      if (!closing.signal.aborted) this.events.onFailed((error as Error).message);
+      return undefined;
     }
-    if (!closing.signal.aborted) this.events.onFailed([...problems.values()].join("; "));
-    return undefined;
   }
 }

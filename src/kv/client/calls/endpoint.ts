@@ -130,7 +130,7 @@ export class Endpoint {
   /** Moves new calls from `link` to another server of the same host name, if any. */
   leaveAddress(link: ServerLink): void {
     if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
-    if (link.isPatient === true) return;
+    if (link.hasSlowConnection === true) return;
     this.world.names?.avoidAddress(link.peer);
     this.retire(link);
   }

@@ -7,15 +7,7 @@ const RISE_WEIGHT = 0.25;
 export class PeerPath {
   /** A counter that grows whenever any connection receives something from the server. */
   signsOfLife = 0;
-  /** The number of new connections in a row that were closed because they stayed silent. */
-  silentConnections = 0;
-  /** Whether the server's host name has the addresses of several servers. */
-  readonly hasSeveralServers: () => boolean;
   private estimateMs: number | undefined;
-
-  constructor(hasSeveralServers: () => boolean = () => false) {
-    this.hasSeveralServers = hasSeveralServers;
-  }
 
   /** The estimated round-trip time, or 0 before the first sample. */
   get roundTripMs(): number {

@@ -12,7 +12,7 @@ export const SLOWEST_BYTES_PER_MS = 64;
 export const FIRST_CALL_ROUND_TRIPS = 8;
 /** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
 export const CONNECT_STEP_TIMEOUT_MS = 2_000;
-/** How much longer a new connection is kept if the server may be slow. Calls do not wait for it any longer than usual. */
+/** How much longer a silent new connection stays open, in case the server is just slow. Calls try others meanwhile. */
 export const SLOW_CONNECT_MS = 15_000;
 /** The cap on a round-trip sample. A longer time comes from a pause or a queue, not from distance. */
 export const MAX_ROUND_TRIP_MS = 1_000;

@@ -1,15 +1,10 @@
 import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
-import { hasSeveralServers } from "../../../oncrpc/stream/look-up.ts";
 import { processClock } from "../process-clock.ts";
 import { PeerPath } from "./peer-path.ts";
 import { CONNECT_STEP_TIMEOUT_MS } from "./policy.ts";
-import {
-  type LivenessClock,
-  type RawLinkEvents,
-  WatchedLink,
-  type WatchedLinkEvents,
-} from "./watched-link.ts";
+import type { LivenessClock, RawLinkEvents } from "./racing-link.ts";
+import { WatchedLink, type WatchedLinkEvents } from "./watched-link.ts";
 
 /** Creates watched links over real transports. Links to the same server share what they learn about it. */
 export class RpcLinks {
@@ -26,8 +21,7 @@ export class RpcLinks {
     events: WatchedLinkEvents,
     clock: LivenessClock = processClock,
   ): WatchedLink {
-    const path =
-      this.paths.get(address) ?? new PeerPath(() => hasSeveralServers(address.replace(/:\d+$/, "")));
+    const path = this.paths.get(address) ?? new PeerPath();
     this.paths.set(address, path);
     const open = (rawEvents: RawLinkEvents): RpcClient =>
       new RpcClient(transport, { ...this.options, ...rawEvents });

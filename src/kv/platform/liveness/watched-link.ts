@@ -7,10 +7,9 @@
 
 import type { ConnectionTraffic } from "../../../oncrpc/client/client-connection.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
-import type { CallOptions, Procedure, RpcCaller } from "../../../oncrpc/procedure.ts";
+import type { CallOptions, Procedure } from "../../../oncrpc/procedure.ts";
 import { KV_NULL } from "../../gen/kv.ts";
 import type { Drain, Link, LinkEvents, PeerLink } from "../ports.ts";
-import { ConnectPatience } from "./connect-patience.ts";
 import type { PeerPath } from "./peer-path.ts";
 import {
   BACKLOG_CALLS,
@@ -22,6 +21,8 @@ import {
   PROBE_MS,
   REPORTING_CHECK_MS,
 } from "./policy.ts";
+import type { LivenessClock, RawLink, RawLinkEvents } from "./racing-link.ts";
+import { RacingLink } from "./racing-link.ts";
 import { BULK_BYTES, transferMs } from "./timeouts.ts";
 
 /**
@@ -34,23 +35,6 @@ const DATA_MIN_BYTES_PER_MS = 4;
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 
-/** An RPC client that connects on demand, and does not judge the server's silence. */
-export interface RawLink extends RpcCaller {
-  /** The current connection's byte counters, or undefined while there is no connection. */
-  readonly traffic: ConnectionTraffic | undefined;
-  readonly callsInFlight: number;
-  /** Fails the calls in flight as if the connection were lost, but keeps the connection. */
-  failCalls(cause: Error): void;
-  close(): void;
-}
-
-export interface RawLinkEvents extends LinkEvents {
-  /** One round trip of connecting has finished. Step 0 is the TCP handshake. */
-  onConnectStep(step: number, elapsedMs: number): void;
-  /** Returns whether a handshake continues after its timeout has failed the calls that waited for it. */
-  keepsHandshake?(): boolean;
-}
-
 /** The time from a ping until the server's next sign of life. */
 export interface Silence {
   /** Whether the connection is still open, and nothing has arrived from the server on any connection. */
@@ -62,12 +46,6 @@ export interface Silence {
 export interface WatchedLinkEvents extends LinkEvents {
   /** Called when a silent connection has been pinged. */
   readonly onSilence?: ((silence: Silence) => void) | undefined;
-}
-
-export interface LivenessClock {
-  nowMs(): number;
-  /** Calls `check` periodically, without keeping the process alive. Returns a function that stops it. */
-  every(periodMs: number, check: () => void): () => void;
 }
 
 /** The cause of a lost connection if the server did not respond on any connection. */
@@ -92,8 +70,7 @@ export class WatchedLink implements PeerLink {
   private readonly clock: LivenessClock;
   private readonly onSilence: WatchedLinkEvents["onSilence"];
   private readonly checkMs: number;
-  private readonly raw: RawLink;
-  private readonly patience: ConnectPatience;
+  private readonly racing: RacingLink;
   private latestTraffic: ConnectionTraffic | undefined;
   private earlierReceivedBytes = 0;
   /** The time of the latest check that found a download in progress. */
@@ -120,9 +97,8 @@ export class WatchedLink implements PeerLink {
     this.clock = clock;
     this.onSilence = events.onSilence;
     this.checkMs = events.onSilence === undefined ? LIVENESS_CHECK_MS : REPORTING_CHECK_MS;
-    this.patience = new ConnectPatience(path, clock);
-    this.raw = this.openWith({
-      keepsHandshake: () => this.patience.keepsConnection(),
+    this.racing = new RacingLink(open, clock, {
+      onConnectStep: this.onConnectStep,
       reusesOutput: events.reusesOutput,
       onConnect: () => {
         this.earlierReceivedBytes = this.receivedBytes;
@@ -141,9 +117,9 @@ export class WatchedLink implements PeerLink {
     return this.raw.traffic !== undefined;
   }
 
-  /** Whether the link gives a new connection more time, because the server may be slow. */
-  get isPatient(): boolean {
-    return this.patience.isPatient && (this.raw.traffic?.receivedBytes ?? 0) === 0;
+  /** Whether a silent new connection is still open, because the server may just be slow. */
+  get hasSlowConnection(): boolean {
+    return this.racing.hasSlowConnection;
   }
 
   get peer(): string | undefined {
@@ -195,21 +171,22 @@ export class WatchedLink implements PeerLink {
   close(): void {
     this.stopChecks?.();
     this.endSilence();
-    this.raw.close();
+    this.racing.close();
   }
 
   private get isWaiting(): boolean {
     return this.raw.callsInFlight > 0 || this.raw.traffic?.owesReply === true;
   }
 
-  private openWith(events: Omit<RawLinkEvents, "onConnectStep">): RawLink {
-    const onConnectStep = (step: number, elapsedMs: number): void => {
-      this.path.addRoundTrip(elapsedMs);
-      // The TCP handshake (step 0) is no sign of life, because the kernel completes it even if the server hangs.
-      if (step > 0) this.path.signsOfLife += 1;
-    };
-    return this.open({ ...events, onConnectStep });
+  private get raw(): RawLink {
+    return this.racing.current;
   }
+
+  private readonly onConnectStep = (step: number, elapsedMs: number): void => {
+    this.path.addRoundTrip(elapsedMs);
+    // The TCP handshake (step 0) is no sign of life, because the kernel completes it even if the server hangs.
+    if (step > 0) this.path.signsOfLife += 1;
+  };
 
   /**
    * Times a call. A response shows how long a round trip takes, and that the server has read everything up to the call.
@@ -234,7 +211,6 @@ export class WatchedLink implements PeerLink {
     this.isMeasuring = false;
     if (traffic !== undefined && traffic.receivedBytes !== this.seen.receivedBytes) {
       this.dataSeenMs = this.lastDataMs;
-      if (this.seen.receivedBytes === 0) this.patience.reset();
       this.seen.receivedBytes = traffic.receivedBytes;
       this.path.signsOfLife += 1;
       this.endSilence();
@@ -258,14 +234,14 @@ export class WatchedLink implements PeerLink {
     const hangsAfterMs = probeAfterMs + PROBE_MS + FIRST_CALL_ROUND_TRIPS * roundTripMs;
     const wasHeardElsewhere = serverSilentMs < connectionSilentMs;
     if (this.hasReached(serverSilentMs, hangsAfterMs)) {
-      this.endCalls(traffic, new ServerHangsError());
+      this.abandon(traffic, new ServerHangsError());
     } else if (wasHeardElsewhere && this.hasReached(connectionSilentMs, this.deadAfterMs())) {
-      this.endCalls(traffic, new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
+      this.abandon(traffic, new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
     } else if (!this.hasPinged && this.hasReached(connectionSilentMs, pingAfterMs)) {
       this.hasPinged = true;
       this.call(KV_NULL, undefined).catch(ignore);
       this.onSilence?.(this.silenceOf(traffic));
-    } else if (!this.isProbing && !this.isPatient && this.hasReached(serverSilentMs, probeAfterMs)) {
+    } else if (!this.isProbing && this.hasReached(serverSilentMs, probeAfterMs)) {
       void this.sendProbe();
     }
   }
@@ -287,18 +263,8 @@ export class WatchedLink implements PeerLink {
     };
   }
 
-  /** Fails the calls of a silent connection, and closes it unless its server may just be slow to take it. */
-  private endCalls(traffic: ConnectionTraffic, cause: Error): void {
-    if (traffic.receivedBytes > 0 || !this.patience.keepsConnection()) {
-      this.abandon(traffic, cause);
-      return;
-    }
-    this.raw.failCalls(cause);
-    this.endSilence();
-  }
-
   private abandon(traffic: ConnectionTraffic, cause: Error): void {
-    traffic.abandon(cause);
+    this.racing.leave(traffic, cause);
     this.endSilence();
   }
 
@@ -315,7 +281,7 @@ export class WatchedLink implements PeerLink {
   }
 
   private async sendProbe(): Promise<void> {
-    this.probe ??= this.openWith({ onConnect: ignore, onDisconnect: ignore });
+    this.probe ??= this.open({ onConnectStep: this.onConnectStep, onConnect: ignore, onDisconnect: ignore });
     const { probe } = this;
     this.isProbing = true;
     // Count every outcome except a connect timeout as a response. A server that refuses may just be

@@ -49,7 +49,9 @@ export const SERVER_SCENARIOS: Scenarios = {
     }
   },
 
-  async "2.1: a server that is slow to take each connection is reached, with few connections"(stage) {
+  async "2.1: a server that is slow to take each connection is reached, with one fresh connection at a time"(
+    stage,
+  ) {
     const secure = await stage.secureServer();
     const cases = [2_500, 8_000].flatMap((delayMs) => [
       { delayMs, port: stage.port, options: {} },
@@ -60,7 +62,30 @@ export const SERVER_SCENARIOS: Scenarios = {
       try {
         proxy.acceptDelayMs = delayMs;
         await stage.drive({ ...options, timeoutMs: 30_000 }, addressesOf(proxy.port)).says("get slow → -");
-        assert.ok(proxy.connections <= 4, `${proxy.connections} connections at ${delayMs} ms`);
+        // An attempt lasts at least 1.5 s, and has a connection and a probe.
+        assert.ok(
+          proxy.connections <= 2 * Math.ceil(1 + delayMs / 1_500),
+          `${proxy.connections} connections at ${delayMs} ms`,
+        );
+      } finally {
+        await proxy.close();
+      }
+    };
+    await Promise.all(cases.map(reach));
+  },
+
+  async "2.1: silent connections do not keep a call from a fresh one"(stage) {
+    const secure = await stage.secureServer();
+    const cases = [2, 3].flatMap((silent) => [
+      { silent, port: stage.port, options: {} },
+      { silent, port: secure.port, options: { certs: secure.folder("admin") } },
+    ]);
+    const reach = async ({ silent, port, options }: (typeof cases)[number]) => {
+      const proxy = await TcpProxy.listen(port);
+      try {
+        proxy.silentConnections = silent;
+        // The call would time out if it waited for a connection that is kept.
+        await stage.drive({ ...options, timeoutMs: 14_000 }, addressesOf(proxy.port)).says("get slow → -");
       } finally {
         await proxy.close();
       }
