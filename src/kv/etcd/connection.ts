@@ -1,3 +1,4 @@
+import type { Duplex } from "node:stream";
 import type { Done__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../platform/ports.ts";
@@ -154,7 +155,8 @@ export class EtcdConnection {
     const { url, clock, backoff } = this;
     if (backoff !== undefined && clock.nowMs() < backoff.untilMs) throw backoff.failure;
     this.tls = this.tls.renewed?.() ?? this.tls;
-    const session = new GrpcSession(url, dial(url, this.tls, this.sessionsOpened++), clock, (failure) => {
+    const open = (): Duplex => dial(url, this.tls, this.sessionsOpened++);
+    const session = new GrpcSession(url, open, clock, (failure) => {
       this.session = undefined;
       this.distrust();
       if (session.hasConnected) this.generation += 1;

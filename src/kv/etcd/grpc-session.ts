@@ -1,7 +1,6 @@
 import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
-  connect,
   constants,
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
@@ -10,6 +9,8 @@ import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import type { Clock } from "../platform/ports.ts";
 import { deadlineExceeded, GrpcFailure, MessageSplitter, type Splitter } from "./grpc-messages.ts";
+import type { Http2Connection } from "./http2-connect.ts";
+import { connectHttp2, destroy, WINDOW_BYTES } from "./http2-connect.ts";
 import { PING_INTERVAL_MS, SILENCE_MAX_MS } from "./policy.ts";
 
 /** The method and options of a gRPC call. */
@@ -22,8 +23,6 @@ export interface GrpcCall {
   readonly accepts?: ((bytes: number) => boolean) | undefined;
 }
 
-/** The flow control window: the most data that etcd sends on a stream before the gateway reads it. */
-export const WINDOW_BYTES: number = 4 << 20;
 /** A connection is replaced when it reaches this stream id, long before the ids of HTTP/2 run out. */
 const STREAM_ID_MAX = 2 ** 30;
 
@@ -35,10 +34,9 @@ const STREAM_ID_MAX = 2 ** 30;
  * retired. A retired session takes no new calls, and closes after its last call.
  */
 export class GrpcSession {
-  /** Whether the server has ever responded. */
-  hasConnected = false;
-  private readonly session: ClientHttp2Session;
-  private readonly socket: Duplex;
+  /** Undefined until the server has responded. */
+  private connection: Http2Connection | undefined;
+  private readonly cancelConnecting: () => void;
   private readonly clock: Clock;
   private readonly onRetired: (failure: GrpcFailure) => void;
   /** The calls that wait for the handshake. */
@@ -51,21 +49,19 @@ export class GrpcSession {
   private cancelTimer: () => void;
 
   /** @param onRetired called once, when the session stops taking new calls */
-  constructor(url: string, socket: Duplex, clock: Clock, onRetired: (failure: GrpcFailure) => void) {
-    this.socket = socket;
+  constructor(url: string, dial: () => Duplex, clock: Clock, onRetired: (failure: GrpcFailure) => void) {
     this.clock = clock;
     this.onRetired = onRetired;
-    this.session = connect(url, {
-      createConnection: () => socket,
-      settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
-      // The gateway limits its calls in flight. Node's own limit, in megabytes, would fail them at random.
-      maxSessionMemory: 1 << 20,
+    this.cancelConnecting = connectHttp2(url, dial, clock, {
+      onReady: (connection) => this.becomeReady(connection),
+      onFailure: (error) => this.fail(textOf(error)),
     });
     this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(deadlineExceeded(false)));
-    this.session.once("remoteSettings", () => this.becomeReady());
-    this.session.on("goaway", () => this.retire("the server is closing the connection"));
-    this.session.on("error", (error: Error) => this.fail(textOf(error)));
-    this.session.on("close", () => this.fail("the connection was closed"));
+  }
+
+  /** Whether the server has ever responded. */
+  get hasConnected(): boolean {
+    return this.connection !== undefined;
   }
 
   /** Makes a call with one request and one response. It is cancelled at the server when it times out. */
@@ -178,17 +174,22 @@ export class GrpcSession {
     this.waiting.clear();
   }
 
-  private becomeReady(): void {
-    if (this.refusal !== undefined || this.session.destroyed) return;
-    this.hasConnected = true;
-    this.session.setLocalWindowSize(WINDOW_BYTES);
-    this.pingLater();
+  private becomeReady(connection: Http2Connection): void {
+    const { session } = connection;
+    this.connection = connection;
+    session.on("goaway", () => this.retire("the server is closing the connection"));
+    session.on("error", (error: Error) => this.fail(textOf(error)));
+    session.on("close", () => this.fail(textOf(undefined)));
+    if (session.destroyed) return;
+    session.setLocalWindowSize(WINDOW_BYTES);
+    this.pingLater(session);
     this.releaseWaiting();
   }
 
   private open({ path, metadata }: GrpcCall): CallOutcome | GrpcFailure {
-    const { session } = this;
-    if (session.closed || session.destroyed) this.retire("the connection was closed");
+    const session = this.connection?.session;
+    if (session === undefined || session.closed || session.destroyed)
+      this.retire("the connection was closed");
     if (this.refusal !== undefined) return this.refusal;
     const headers = {
       ":method": "POST",
@@ -197,7 +198,7 @@ export class GrpcSession {
       te: "trailers",
       ...metadata,
     };
-    const stream = session.request(headers);
+    const stream = session!.request(headers);
     this.openStreams += 1;
     stream.on("close", () => {
       if (--this.openStreams === 0 && this.refusal !== undefined) this.destroy();
@@ -207,14 +208,14 @@ export class GrpcSession {
   }
 
   /** Pings the server while there are calls, because a watch on a dead connection would otherwise wait forever. */
-  private pingLater(): void {
-    const { clock, session } = this;
+  private pingLater(session: ClientHttp2Session): void {
+    const { clock } = this;
     this.cancelTimer();
     this.cancelTimer = clock.after(PING_INTERVAL_MS, () => {
-      if (this.openStreams === 0 || session.destroyed) return this.pingLater();
+      if (this.openStreams === 0 || session.destroyed) return this.pingLater(session);
       this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(deadlineExceeded(false)));
       session.ping((error) => {
-        if (error === null) this.pingLater();
+        if (error === null) this.pingLater(session);
       });
     });
   }
@@ -226,8 +227,8 @@ export class GrpcSession {
 
   private destroy(): void {
     this.cancelTimer();
-    this.session.destroy();
-    this.socket.destroy();
+    this.cancelConnecting();
+    if (this.connection !== undefined) destroy(this.connection);
   }
 }
 
@@ -265,11 +266,12 @@ class CallOutcome {
     if (this.isOk) return "the stream has ended";
     if (status !== undefined) return message ? percentDecoded(String(message)) : `gRPC status ${status}`;
     if (Number(httpStatus) !== 200) return `HTTP status ${httpStatus}`;
-    return this.error === undefined ? "the connection was closed" : textOf(this.error);
+    return textOf(this.error);
   }
 }
 
 /** Describes a network error. Connecting to a name fails with one error for each of its addresses. */
-function textOf(error: Error): string {
+function textOf(error: Error | undefined): string {
+  if (error === undefined) return "the connection was closed";
   return error instanceof AggregateError ? error.errors.map(textOf).join("; ") : error.message;
 }

@@ -2,7 +2,7 @@ import { KvStatus } from "../gen/kv.ts";
 import type { ResourceUse } from "../protocol/resources.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
-import { WINDOW_BYTES } from "./grpc-session.ts";
+import { WINDOW_BYTES } from "./http2-connect.ts";
 import { PASS_IDLE_MS, PASSES_MAX, RUNNING_PASSES_MAX } from "./policy.ts";
 import { type EtcdRevision, memoryOf } from "./revision-collector.ts";
 import { revisionsFrom, type WatchParts } from "./revisions.ts";

@@ -1,12 +1,12 @@
 import dns from "node:dns";
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { dial } from "../../../src/kv/etcd/dial.ts";
 import { GrpcFailure } from "../../../src/kv/etcd/grpc-messages.ts";
 import { GrpcSession } from "../../../src/kv/etcd/grpc-session.ts";
-import { PING_INTERVAL_MS, SILENCE_MAX_MS } from "../../../src/kv/etcd/policy.ts";
+import { FRESH_CONNECTION_MS, PING_INTERVAL_MS, SILENCE_MAX_MS } from "../../../src/kv/etcd/policy.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { until } from "../../support/until.ts";
@@ -25,10 +25,11 @@ for (const [step, greets, limitMs] of [
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const socket = dial(url, {}, 0);
+    const sockets: Socket[] = [];
+    const open = () => sockets[sockets.push(dial(url, {}, 0)) - 1]!;
     const time = new SimulatedClock();
     const reasons: string[] = [];
-    const session = new GrpcSession(url, socket, new ProcessClock(time, 0), ({ message }) =>
+    const session = new GrpcSession(url, open, new ProcessClock(time, 0), ({ message }) =>
       reasons.push(message),
     );
     try {
@@ -39,13 +40,44 @@ for (const [step, greets, limitMs] of [
       await time.advance(1);
       assert.equal(reasons, ["deadline exceeded"]);
       await failure;
-      assert.ok(socket.destroyed);
+      assert.ok(sockets.every(({ destroyed }) => destroyed));
     } finally {
-      socket.destroy();
+      for (const socket of sockets) socket.destroy();
       server.close();
     }
   });
 }
+
+for (const [name, responder] of [
+  ["a fresh connection is used if the first stays silent", 2],
+  ["a slow first connection is used if it responds before the fresh ones", 0],
+] as const)
+  test(name, async () => {
+    const accepted: Socket[] = [];
+    const server = createServer((socket) => accepted.push(socket.on("error", () => {}).resume()));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const time = new SimulatedClock();
+    const session = new GrpcSession(
+      url,
+      () => dial(url, {}, 0),
+      new ProcessClock(time, 0),
+      () => {},
+    );
+    const open = () => accepted.flatMap(({ destroyed }, at) => (destroyed ? [] : [at])).join();
+    try {
+      for (const expected of ["0", "0,1"]) {
+        await until(() => open() === expected, `the connections ${expected} are open`);
+        await time.advance(1.25 * FRESH_CONNECTION_MS);
+      }
+      await until(() => open() === "0,2", "the fresh connection is replaced");
+      accepted[responder]!.write(EMPTY_SETTINGS_FRAME);
+      await until(() => session.hasConnected && open() === String(responder), "only the winner is open");
+    } finally {
+      session.retire("the test has ended");
+      server.close();
+    }
+  });
 
 test("a connection fails with the error of its DNS lookup", async () => {
   const { lookup } = dns.promises;
