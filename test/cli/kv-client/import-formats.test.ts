@@ -40,18 +40,27 @@ for (const [format, text] of [
 const SECTIONS = "db:\n  url: db1\napp:\n  name: shop\n";
 const COMMENTED = '{\n  // the port\n  "port": 80\n}\n';
 
-for (const [what, text, option, key, advice] of [
-  ["a prefix that filters the file", SECTIONS, "--prefix=app/", "app/db/url", "--add-prefix"],
-  ["a comment in a name", COMMENTED, "--add-prefix=app/", "app/port", "--format=json"],
+for (const [what, text, option, keys, advice] of [
+  [
+    "a prefix that filters the file",
+    SECTIONS,
+    "--prefix=app/",
+    ["app/app/name", "app/db/url"],
+    "--add-prefix",
+  ],
+  ["a comment in a name", COMMENTED, "--add-prefix=app/", ["app/port"], "--format=json"],
 ] as const)
   test(`--delete-others writes nothing because of ${what}`, () =>
     withLocalServer(async (server) => {
-      await server.kv.put(key, "old");
+      for (const key of keys) await server.kv.put(key, "old");
       const args = ["import", "--format=yaml", fileWith(text), option, "--delete-others"];
       const { exitCode, stderr } = await runKvClient(server, args);
       assert.is(exitCode, 2);
       assert.match(stderr, new RegExp(`nothing written or deleted: .*${advice}`));
-      assert.equal(await contents(server.kv), [`${key}=old`]);
+      assert.equal(
+        await contents(server.kv),
+        keys.map((key) => `${key}=old`),
+      );
     }));
 
 for (const [what, text, options, stale] of [
@@ -73,7 +82,8 @@ for (const [what, text, option, keys, exitCode] of [
   ["a name that the section shared with the file", SECTIONS, "--prefix=app/", ["app/name"], 0],
   ["a file that was imported both ways", SECTIONS, "--prefix=app/", ["app/name", "app/app/name"], 2],
   ["a key beside a map with a name like a comment", REGISTRIES, "--add-prefix=app/", [], 0],
-  ["a key inside that map", REGISTRIES, "--add-prefix=app/", ["app/registries/old"], 2],
+  ["a key inside that map", REGISTRIES, "--add-prefix=app/", ["app/registries/old"], 0],
+  ["a section whose only name has changed", SECTIONS, "--prefix=app/", [], 0],
 ] as const)
   test(`--delete-others exits with ${exitCode} for ${what}`, () =>
     withLocalServer(async (server) => {
@@ -82,6 +92,22 @@ for (const [what, text, option, keys, exitCode] of [
       assert.is((await runKvClient(server, args)).exitCode, exitCode);
       assert.is((await contents(server.kv)).includes("app/db/url=old"), exitCode !== 0);
     }));
+
+test("--delete-others restores a prefix from an export, even if it holds a copy of the other keys", () =>
+  withLocalServer(async (server) => {
+    for (const key of ["db/host", "db/port", "staging/mode"]) await server.kv.put(key, "old");
+    const before = await contents(server.kv);
+    const file = fileWith((await runKvClient(server, ["export"])).stdout);
+    for (const key of ["db/host", "db/port", "staging/mode"]) await server.kv.put(`staging/${key}`, "copy");
+    const { exitCode, stderr } = await runKvClient(server, [
+      "import",
+      file,
+      "--prefix=staging/",
+      "--delete-others",
+    ]);
+    assert.is(exitCode, 0, stderr);
+    assert.equal(await contents(server.kv), before);
+  }));
 
 test("a doubtful configuration file writes and deletes nothing", () =>
   withLocalServer(async (server) => {

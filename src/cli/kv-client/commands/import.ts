@@ -230,6 +230,7 @@ async function importInput(
   options: ImportOptions,
 ): Promise<void> {
   const { deleteOthers, assumeComplete = false, dryRun = false } = options;
+  const isConfigFile = options.format !== undefined;
   // Older servers report their revision only in the response to a read, so fall back to reading a key from the input.
   let startRevision = Promise.resolve(0);
   await Progress.of(context.io.stderr, "keys checked", (progress) =>
@@ -268,7 +269,7 @@ async function importInput(
     revision: () => startRevision,
     async *describe(plan) {
       yield* planPuts(plan, reader, input, options);
-      yield* planDeletions(plan, reader, { input, configWarnings, assumeComplete }, ranges);
+      yield* planDeletions(plan, reader, { input, configWarnings, isConfigFile, assumeComplete }, ranges);
     },
     async review(plan) {
       if (deleteOthers) await selection.exclusions.warnOfUnmatched(context);

@@ -30,8 +30,8 @@ export interface ConfigEntry {
   readonly name: string;
   readonly line: number;
   readonly value: ConfigNode;
-  /** Whether text that was probably meant as a comment has become part of the name. */
-  readonly hasCommentInName?: boolean;
+  /** The names that a comment has made part of this entry's name or value. */
+  readonly hiddenNames?: readonly string[] | undefined;
 }
 
 export function emptyMap(line: number): ConfigMap {

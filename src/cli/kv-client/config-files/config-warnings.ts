@@ -14,21 +14,20 @@ interface Places {
  * `--strict` accepts it. A warning contains no value, because the file often holds passwords.
  */
 export class ConfigWarnings {
-  /** The key prefixes of the maps in which a comment has become part of a name. */
-  private readonly commentedMaps = new Set<string>();
+  /** The keys and maps whose names have become part of a comment's text. */
+  private readonly hiddenPaths = new Set<string>();
   private readonly problems = new Map<string, Places>();
 
-  /** @param prefix  the start of the map's keys, which is empty or ends with a slash */
-  addCommentedMap(prefix: string): void {
-    this.commentedMaps.add(prefix);
+  addHiddenPath(path: string): void {
+    this.hiddenPaths.add(path);
   }
 
-  /** Whether a comment may have changed the name of this key, or of a map that contains it. */
-  mayCommentHide(key: Buffer): boolean {
-    if (this.commentedMaps.size === 0) return false;
+  /** Whether a comment has hidden the name of this key, or of a map that contains it. */
+  isHiddenByComment(key: Buffer): boolean {
+    if (this.hiddenPaths.size === 0) return false;
     let prefix = "";
     for (const name of key.toString().split("/")) {
-      if (this.commentedMaps.has(prefix)) return true;
+      if (this.hiddenPaths.has(prefix + name)) return true;
       prefix += `${name}/`;
     }
     return false;

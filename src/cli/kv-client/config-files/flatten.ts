@@ -32,9 +32,9 @@ class Flattener {
   }
 
   *pairsIn(map: ConfigMap, prefix: string, depth: number): Generator<ConfigPair, void> {
-    for (const { name, line, value, hasCommentInName } of map.entries.values()) {
+    for (const { name, line, value, hiddenNames = [] } of map.entries.values()) {
       this.countValue(depth, line);
-      if (hasCommentInName) this.warnings.addCommentedMap(prefix);
+      for (const hidden of hiddenNames) this.warnings.addHiddenPath(this.counted(prefix + hidden, line));
       const key = prefix + name;
       if (value.kind === "map" && value.entries.size > 0) {
         yield* this.pairsIn(value, `${key}/`, depth + 1);

@@ -23,6 +23,7 @@ import {
   quoteName,
 } from "./config-tree.ts";
 import type { ConfigWarnings } from "./config-warnings.ts";
+import { namesHiddenIn } from "./hidden-names.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
@@ -59,7 +60,7 @@ export function parseYaml(
   const isLikeJson =
     STARTS_LIKE_JSON.test(text) || (isMap(document.contents) && document.contents.flow === true);
   const comment = isLikeJson ? COMMENT_IN_JSON : COMMENT_IN_YAML;
-  const root = new Converter(lines, warnings, comment).convert(document.contents, 1);
+  const root = new Converter(text, lines, warnings, comment).convert(document.contents, 1);
   return root.kind === "null" ? undefined : root;
 }
 
@@ -143,6 +144,7 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void>
 
 /** Converts the library's nodes in the order of the file, in which an anchor precedes its aliases. */
 class Converter {
+  private readonly text: string;
   private readonly lines: LineCounter;
   private readonly warnings: ConfigWarnings;
   /** Matches unquoted text that was probably meant as a comment. */
@@ -150,7 +152,8 @@ class Converter {
   private readonly budget = new SizeBudget();
   private readonly anchors = new Map<string, ConfigNode>();
 
-  constructor(lines: LineCounter, warnings: ConfigWarnings, comment: RegExp) {
+  constructor(text: string, lines: LineCounter, warnings: ConfigWarnings, comment: RegExp) {
+    this.text = text;
     this.lines = lines;
     this.warnings = warnings;
     this.comment = comment;
@@ -195,12 +198,16 @@ class Converter {
   private mapOf({ items }: YAMLMap.Parsed, mapLine: number): ConfigMap {
     const map = emptyMap(mapLine);
     let merge: ConfigEntry | undefined;
+    // A comma or colon in a comment starts another key or value, so all unquoted text of the map may belong to the comment.
+    const mayHaveComment = items.some(({ key }) => this.mayStartComment(key));
     for (const { key, value } of items) {
       const { line } = this.lines.linePos(key.range[0]);
       const name = this.nameOf(key, line);
-      const hasCommentInName = this.hasComment(key);
-      if (hasCommentInName) this.warnings.add(NOT_A_COMMENT, line);
-      const entry = { name, line, value: this.convert(value, line), hasCommentInName };
+      const hiddenNames = mayHaveComment
+        ? [key, value].flatMap((node) => this.namesHiddenIn(node))
+        : undefined;
+      if (this.mayStartComment(key)) this.warnings.add(NOT_A_COMMENT, line);
+      const entry = { name, line, value: this.convert(value, line), hiddenNames };
       addEntry(map, entry);
       if (name === MERGE_KEY && isScalar(key) && key.type === "PLAIN") merge = entry;
     }
@@ -208,9 +215,14 @@ class Converter {
     return map;
   }
 
-  private hasComment(key: ParsedNode): boolean {
+  private mayStartComment(key: ParsedNode): boolean {
     if (!isScalar(key) || key.type !== "PLAIN") return false;
     return key.source.startsWith("//") || this.comment.test(key.source);
+  }
+
+  private namesHiddenIn(node: ParsedNode | null): string[] {
+    if (!isScalar(node) || node.type !== "PLAIN") return [];
+    return namesHiddenIn(this.text, node.range[0], node.range[1]);
   }
 
   private nameOf(key: ParsedNode, line: number): string {

@@ -100,6 +100,11 @@ export class ImportInput {
     return this.coverage.lacksLastLine || this.source.tree?.hasIncompleteEnd === true;
   }
 
+  /** The number of pairs that `--prefix` selects or skips. */
+  get totalWithoutPrefix(): number {
+    return this.total + this.skipped.countOf(OUTSIDE_PREFIX);
+  }
+
   /** The number of warnings that `--strict` rejects. A final newline is normal in a text file, so it does not count. */
   get doubtCount(): number {
     return this.warnings.count - this.warnings.countOf(NUMBER_WITH_NEWLINE);

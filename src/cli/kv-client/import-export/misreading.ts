@@ -32,6 +32,8 @@ const COMMENT_IN_NAME: Misreading = {
 export interface ReadInput {
   readonly input: ImportInput;
   readonly configWarnings: ConfigWarnings;
+  /** Whether `--format` was given. The keys of an export are absolute, so `--prefix` cannot be mistaken for it. */
+  readonly isConfigFile: boolean;
   readonly assumeComplete: boolean;
 }
 
@@ -41,7 +43,7 @@ export type StoreScan = () => AsyncIterable<{ readonly entries: readonly KvEntry
 export class MisreadingCheck {
   private readonly read: ReadInput;
   private readonly scan: StoreScan;
-  private hasOnlySection: boolean | undefined;
+  private wasPrefixAdded: boolean | undefined;
 
   constructor(read: ReadInput, scan: StoreScan) {
     this.read = read;
@@ -50,28 +52,31 @@ export class MisreadingCheck {
 
   /** Returns the reason why a key may only seem to be absent from the input, or undefined if there is none. */
   async reasonFor(key: Buffer): Promise<SkipReason | undefined> {
-    const { input, configWarnings, assumeComplete } = this.read;
-    if (configWarnings.mayCommentHide(input.inputKeyOf(key))) return COMMENT_IN_NAME;
-    if (input.keyBehindPrefix(key) === "skipped") {
-      this.hasOnlySection ??= await this.storeHasOnlySection();
-      if (!this.hasOnlySection) return PREFIX_AS_FILTER;
+    const { input, configWarnings, isConfigFile, assumeComplete } = this.read;
+    if (configWarnings.isHiddenByComment(input.inputKeyOf(key))) return COMMENT_IN_NAME;
+    if (isConfigFile && input.keyBehindPrefix(key) === "skipped") {
+      this.wasPrefixAdded ??= await this.storeHasFileBehindPrefix();
+      if (this.wasPrefixAdded) return PREFIX_AS_FILTER;
     }
     return !assumeComplete && input.isBelowEmptyDirectory(key) ? BELOW_EMPTY_DIRECTORY : undefined;
   }
 
   /**
-   * Whether earlier imports have selected the same section. The store then has keys of the section under their own names,
-   * and none behind a second prefix. A name that also occurs outside the section is then a coincidence.
+   * Whether the store has most of the file behind the prefix, as `--add-prefix` writes it. A section that overrides most of
+   * its file's names looks similar. The store then has keys of the section under their own names, and none behind a second prefix.
    */
-  private async storeHasOnlySection(): Promise<boolean> {
+  private async storeHasFileBehindPrefix(): Promise<boolean> {
     const { input } = this.read;
+    const behindPrefix = { selected: 0, skipped: 0 };
     let hasSection = false;
     for await (const { entries } of this.scan())
       for (const { key } of entries) {
-        if (input.has(key)) hasSection = true;
-        else if (input.keyBehindPrefix(key) === "selected") return false;
+        const kind = input.keyBehindPrefix(key);
+        if (kind !== undefined) behindPrefix[kind] += 1;
+        hasSection ||= input.has(key);
       }
-    return hasSection;
+    if (hasSection && behindPrefix.selected === 0) return false;
+    return 2 * (behindPrefix.selected + behindPrefix.skipped) > input.totalWithoutPrefix;
   }
 }
 
