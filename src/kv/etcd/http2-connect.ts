@@ -1,7 +1,9 @@
 import { type ClientHttp2Session, connect } from "node:http2";
 import type { Duplex } from "node:stream";
+import { realRandom } from "../front/real-ports.ts";
+import { shortenedAtRandom } from "../platform/jitter.ts";
 import type { Clock } from "../platform/ports.ts";
-import { FRESH_CONNECTION_MS } from "./policy.ts";
+import { FRESH_CONNECTION_JITTER, FRESH_CONNECTION_MS } from "./policy.ts";
 
 /** The flow control window: the most data that etcd sends on a stream before the gateway reads it. */
 export const WINDOW_BYTES: number = 4 << 20;
@@ -50,10 +52,13 @@ export function connectHttp2(
     return connection;
   };
   const replaceLater = (fresh?: Http2Connection): void => {
-    cancelTimer = clock.after(FRESH_CONNECTION_MS * (1 + Math.random() / 4), () => {
-      if (fresh !== undefined) drop(fresh);
-      replaceLater(open());
-    });
+    cancelTimer = clock.after(
+      FRESH_CONNECTION_MS * shortenedAtRandom(realRandom, FRESH_CONNECTION_JITTER),
+      () => {
+        if (fresh !== undefined) drop(fresh);
+        replaceLater(open());
+      },
+    );
   };
   const first = open();
   for (const event of ["error", "close"])

@@ -7,7 +7,9 @@ import { KV_LEASE_MIN_MS, KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 /** How long one address of a name may take to accept the connection before the next is tried. */
 export const ADDRESS_TIMEOUT_MS = 1_000;
 /** While a new connection is silent, another is tried at this interval, and up to a quarter more. */
-export const FRESH_CONNECTION_MS = 2_000;
+export const FRESH_CONNECTION_MS = 2_500;
+/** That time is shortened at random by up to this part, so that many gateways do not connect together. */
+export const FRESH_CONNECTION_JITTER: number = 1 / 5;
 /** The pause after a failed attempt to connect. It doubles with each further failure. */
 export const CONNECT_BACKOFF_MS = { least: 100, most: 1_000 };
 /**

@@ -272,7 +272,7 @@ export const CHECKPOINT_STEADY_BYTES: number = 64 << 10;
 /** The time after the last checkpoint from which `CHECKPOINT_STEADY_BYTES` of changes trigger the next. */
 export const CHECKPOINT_STEADY_MS = 1_000;
 /**
- * The times and sizes above are shortened at random by up to this part, anew for each checkpoint. All members apply the
+ * The times above and `CHECKPOINT_DUE_BYTES` are reduced at random by up to this part, anew each time. All members apply the
  * same entries, so they would otherwise write their checkpoints together, and no quorum would be free of one.
  */
 export const CHECKPOINT_JITTER: number = 1 / 4;

@@ -59,3 +59,9 @@ export function mixed(hash: number, number: number): number {
   const high = Math.imul(low ^ (low >>> 15) ^ (number / 0x1_0000_0000), 0x85eb_ca6b);
   return high ^ (high >>> 13);
 }
+
+/** A revision, and the hash of all records up to there. */
+export interface HashedRevision {
+  readonly revision: number;
+  readonly hash: StoreHash;
+}

@@ -1,13 +1,12 @@
 /** The guards of `import --delete-others` accept every valid edit of a file, and stop the mistakes that they are meant for. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import fc from "../../support/fast-check.ts";
 import { type LocalServer, withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { SEED } from "../../support/seeds.ts";
 
 /** Names that look like comments, and ordinary names that occur inside them. */
 const NAMES = [
@@ -81,7 +80,7 @@ function check<Input>(
       await runKvClient(server, ["del", "--prefix", PREFIX]);
       await holds(server, input);
     });
-    await fc.assert(property, { numRuns: 30, seed: SEED });
+    await fc.assert(property, { numRuns: 30 });
   });
 }
 

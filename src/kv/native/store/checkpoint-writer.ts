@@ -4,7 +4,7 @@ import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
 import type { Gaps } from "../../record-format/record-chain.ts";
 import { revisionOf, seal } from "../../record-format/record-codec.ts";
-import type { StoreHash } from "../../record-format/store-hash.ts";
+import type { HashedRevision } from "../../record-format/store-hash.ts";
 import type { ColdReads } from "./cold/cold-reads.ts";
 import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
 import type { CheckpointContent, CheckpointWrites, RecordStore } from "./format/record-store.ts";
@@ -32,12 +32,6 @@ export interface StateItemChange {
   readonly id: Uint8Array;
   /** The new state, or null if the state item was removed. */
   readonly state: Uint8Array | null;
-}
-
-/** A revision, and the hash of all records up to there. */
-export interface HashedRevision {
-  readonly revision: number;
-  readonly hash: StoreHash;
 }
 
 /** The state that a checkpoint captures. */

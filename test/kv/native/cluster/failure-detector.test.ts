@@ -76,7 +76,8 @@ test("servers that have just started wait for the election timeout", async () =>
 test("pauses of 200 ms cause no election, and make the followers tolerate longer pauses", async () => {
   const cluster = await start();
   assert.is(await electionsAfterPauses(cluster, 10, 200), 0);
-  assert.is(await electionsAfterPauses(cluster, 1, 500), 0);
+  // The limit has risen from 350 to 580 ms. The silence can be a heartbeat interval longer than the pause.
+  assert.is(await electionsAfterPauses(cluster, 1, 470), 0);
 });
 
 test("late heartbeats just after the start do not delay later elections", async () => {

@@ -183,7 +183,9 @@ export const LIMIT_SCENARIOS: Scenarios = {
   },
 
   async "Large messages: in 512 MiB, beside the program's own data"(serve, language) {
-    const server = await serve({ heapMib: 150 }, new MemoryCgroup(512 * MIB).wrap([]));
+    // Go does not know the cgroup's limit, and would let this heap and its garbage grow to nearly all of it.
+    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GOMEMLIMIT=384MiB"];
+    const server = await serve({ heapMib: 150 }, wrapper);
     await LOADS["16 uploads of 34 MB"]!(server, 1);
     await LOADS["120 downloads of 8 MB"]!(server, 1);
     console.log(`${language}: at most ${peakMib(server)} MiB resident`);

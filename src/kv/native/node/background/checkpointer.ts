@@ -194,7 +194,7 @@ export class Checkpointer {
     const hasRested = elapsedMs >= dueShare * CHECKPOINT_STEADY_MS;
     // History can be removed only after a checkpoint has recorded its compaction.
     if (store.hasUnsavedCompaction && !reclaiming.hasWork && (hasRested || reclaiming.isUrgent)) return true;
-    const usualBytes = dueShare * (hasRested ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES);
+    const usualBytes = hasRested ? CHECKPOINT_STEADY_BYTES : dueShare * CHECKPOINT_DUE_BYTES;
     const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes();
     const dueBytes = reclaiming.debt.needsFullSpeed ? mostBytes : Math.min(usualBytes, mostBytes);
     return store.uncheckpointedBytes >= dueBytes;

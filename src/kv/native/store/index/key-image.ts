@@ -17,8 +17,7 @@ import {
 } from "../../../gen/store.ts";
 import type { DiskFile } from "../../../platform/ports.ts";
 import { SealError, seal, unseal } from "../../../record-format/record-codec.ts";
-import { StoreHash } from "../../../record-format/store-hash.ts";
-import type { HashedRevision } from "../checkpoint-writer.ts";
+import { type HashedRevision, StoreHash } from "../../../record-format/store-hash.ts";
 import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries } from "./key-entries.ts";

@@ -1,4 +1,4 @@
-import type { HashedRevision } from "../checkpoint-writer.ts";
+import type { HashedRevision } from "../../../record-format/store-hash.ts";
 
 /** A plan scans from the last mark to the end of its range, which is then about a 256th of the history at most. */
 const MARKS_MAX = 512;
