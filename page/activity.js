@@ -1,5 +1,5 @@
 import { ActivityEntry } from "./activity-entry.js";
-import { ask, sentenceOf } from "./api.js";
+import { ask, Refusal, sentenceOf } from "./api.js";
 import { button, byId, element } from "./elements.js";
 
 /** @typedef {{ prefix: string, since: string, user: string }} Filter */
@@ -46,8 +46,10 @@ export class Activity {
   }
 
   /** @param {Record<string, number | undefined>} range @param {AbortSignal} signal */
-  fetchPage(range, signal) {
+  async fetchPage(range, signal) {
     const { prefix, since, user } = this.filter;
+    if (!this.rights.mayReadSome(prefix))
+      throw new Refusal("DENIED", "there are no keys here that you may read");
     return ask(
       "log",
       { prefix, since: since.trim() || undefined, user: user || undefined, ...range },

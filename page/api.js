@@ -89,7 +89,7 @@ export function sentenceOf(error) {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith(".") ? "" : "."}`;
 }
 
-/** What the user may do. It only decides what is offered: the server checks each call. */
+/** What the user may do. The page offers and requests nothing else, because the server would log each denial. */
 export class Rights {
   /** @param {{ names: string[], user?: string, unrestricted: boolean, rights: { denied: boolean, may: string[] }[] }} whoami */
   constructor({ names, user, unrestricted, rights }) {
@@ -98,14 +98,48 @@ export class Rights {
     this.all = rights.map((right) => ({ ...right, start: field(right, "start"), end: field(right, "end") }));
   }
 
+  get isAdministrator() {
+    const rules = this.all.filter(({ may }) => may.includes("admin"));
+    return this.isUnrestricted || (rules.length > 0 && !rules.some(({ denied }) => denied));
+  }
+
   /** @param {string | undefined} key  undefined: any */
   mayWrite(key) {
+    return this.may("write", key);
+  }
+
+  /** @param {string} key */
+  mayRead(key) {
+    return this.may("read", key);
+  }
+
+  /** @param {string} prefix */
+  mayReadAll(prefix) {
+    return this.boundsIn(prefix).every((key) => this.mayRead(key));
+  }
+
+  /** @param {string} prefix */
+  mayReadSome(prefix) {
+    return this.boundsIn(prefix).some((key) => this.mayRead(key));
+  }
+
+  /** Returns the keys of a prefix at which the permissions can change. @param {string} prefix */
+  boundsIn(prefix) {
+    return [
+      prefix,
+      ...this.all.flatMap(({ start, end }) => [start, end]).filter((key) => key.startsWith(prefix)),
+    ];
+  }
+
+  /** @param {"read" | "write"} action @param {string | undefined} key  undefined: any */
+  may(action, key) {
     const covering = this.all.filter(
       ({ start, end }) => key === undefined || (key >= start && (end === "" || key < end)),
     );
-    const isDenied = key !== undefined && covering.some(({ denied, may }) => denied && may.includes("write"));
+    const isDenied = key !== undefined && covering.some(({ denied, may }) => denied && may.includes(action));
     const isGranted = covering.some(
-      ({ denied, may }) => !denied && (may.includes("write") || may.includes("admin")),
+      ({ denied, may }) =>
+        !denied && (may.includes(action) || (may.includes("admin") && this.isAdministrator)),
     );
     return this.isUnrestricted || (isGranted && !isDenied);
   }

@@ -1,9 +1,11 @@
-import { ask, unless } from "./api.js";
+import { ask } from "./api.js";
 import { field, shown } from "./bytes.js";
 import { element, show } from "./elements.js";
 import { count, span } from "./words.js";
 
 /* Leases, and locks with their queues. */
+
+/** @typedef {import("./api.js").Rights} Rights */
 
 const LEASES_SHOWN = 500;
 /** The server looks through 50,000 keys for each. */
@@ -26,9 +28,9 @@ function draw(title, heads, rows, note) {
   });
 }
 
-/** @param {AbortSignal} signal */
-export async function drawLeases(signal) {
-  const page = await ask("leases", {}, { signal }).catch(unless("DENIED"));
+/** @param {Rights} rights @param {AbortSignal} signal */
+export async function drawLeases(rights, signal) {
+  const page = rights.isAdministrator ? await ask("leases", {}, { signal }) : undefined;
   signal.throwIfAborted();
   /** @type {any[]} */
   const leases = page?.leases ?? [];
@@ -46,9 +48,10 @@ export async function drawLeases(signal) {
   draw("Leases", ["Lease", "Time to live", "Expires in", "Keys"], rows, rows.length === 0 ? none : all);
 }
 
-/** @param {AbortSignal} signal */
-export async function drawLocks(signal) {
-  const { locks, isWhole } = (await allLocks(signal)) ?? (await readableLocks(signal));
+/** @param {Rights} rights @param {AbortSignal} signal */
+export async function drawLocks(rights, signal) {
+  const seesAll = rights.mayReadAll("");
+  const { locks, isWhole } = await (seesAll ? allLocks(signal) : readableLocks(rights, signal));
   signal.throwIfAborted();
   const rows = locks.flatMap((lock) =>
     lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => [
@@ -59,11 +62,10 @@ export async function drawLocks(signal) {
       span(place.leftMs),
     ]),
   );
-  const note = isWhole
-    ? rows.length === 0
-      ? "No lock is held."
-      : ""
-    : "There may be more locks, because not all keys were searched.";
+  let note = rows.length === 0 ? "No lock is held." : "";
+  if (!seesAll)
+    note = `Only the locks that you may read are listed.${rows.length === 0 ? " None of them is held." : ""}`;
+  if (!isWhole) note = "There may be more locks, because not all keys were searched.";
   draw("Locks", ["Lock", "Position", "Value", "Fencing token", "Expires in"], rows, note);
 }
 
@@ -76,8 +78,8 @@ function positionIn({ queue, limit, more }, at) {
   return `waiter ${at - holders + 1}${isCutOff ? " (more are waiting)" : ""}`;
 }
 
-/** Finds the locks in the ranges that the user may read. @param {AbortSignal} signal */
-async function readableLocks(signal) {
+/** Finds the locks in the ranges that the user may read. @param {Rights} rights @param {AbortSignal} signal */
+async function readableLocks(rights, signal) {
   /** @type {Set<string>} */
   const names = new Set();
   /** @type {string | undefined} */
@@ -87,28 +89,26 @@ async function readableLocks(signal) {
     for (const entry of page.entries) {
       // This only finds candidates. The server reports which of them are locks.
       const name = /^(.*)\/00[0-9a-f]{14}$/s.exec(field(entry, "key"))?.[1];
-      if (name) names.add(name);
+      if (name && rights.mayReadAll(`${name}/00`)) names.add(name);
     }
     cursor = page.cursor;
     if (cursor === undefined) break;
   }
   const fetchLock = async (/** @type {string} */ name) => {
-    const page = await ask("locks", { prefix: `${name}/00` }, { signal }).catch(unless("DENIED"));
-    return page?.locks.filter((/** @type {any} */ lock) => field(lock, "name") === name);
+    const page = await ask("locks", { prefix: `${name}/00` }, { signal });
+    return page.locks.filter((/** @type {any} */ lock) => field(lock, "name") === name);
   };
   const locks = await Promise.all([...names].slice(0, READABLE_LOCKS_MAX).map(fetchLock));
-  const readable = locks.filter((lock) => lock !== undefined);
-  return { locks: readable.flat(), isWhole: cursor === undefined && readable.length === names.size };
+  return { locks: locks.flat(), isWhole: cursor === undefined && locks.length === names.size };
 }
 
-/** Returns undefined if the user may not read all keys. @param {AbortSignal} signal */
+/** @param {AbortSignal} signal */
 async function allLocks(signal) {
   /** @type {any[]} */
   const locks = [];
   for (let searches = 1, cursor; ; searches++) {
     /** @type {any} */
-    const page = await ask("locks", { cursor }, { signal }).catch(unless("DENIED"));
-    if (page === undefined) return undefined;
+    const page = await ask("locks", { cursor }, { signal });
     locks.push(...page.locks);
     ({ cursor } = page);
     if (cursor === undefined || searches === SEARCHES_MAX) return { locks, isWhole: cursor === undefined };

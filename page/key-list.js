@@ -1,5 +1,5 @@
 import { linkTo } from "./address.js";
-import { ask, atCurrentRevision, unless } from "./api.js";
+import { ask, atCurrentRevision } from "./api.js";
 import { field, shown } from "./bytes.js";
 import { button, element, show } from "./elements.js";
 import { size } from "./words.js";
@@ -20,8 +20,6 @@ function visibleFields({ createRevision, modRevision, keyVersion, lease, ...visi
 export class KeyList {
   /** Where each page after the first begins, up to the one that is shown. @type {string[]} */
   cursors = [];
-  /** The permissions with which a complete listing was denied, as JSON. @type {string | undefined} */
-  deniedWith = undefined;
 
   /** @param {string} prefix @param {import("./api.js").Rights} rights @param {() => void} redraw */
   constructor(prefix, rights, redraw) {
@@ -65,12 +63,7 @@ export class KeyList {
   /** Falls back to a search, which skips the ranges that the user may not read. @param {AbortSignal} signal */
   async fetchPage(signal) {
     const query = { prefix: this.prefix, separator: "/", limit: PAGE_KEYS, cursor: this.cursors.at(-1) };
-    const permissions = JSON.stringify(this.rights);
-    if (permissions !== this.deniedWith) {
-      const page = await ask("keys", query, { signal }).catch(unless("DENIED"));
-      if (page !== undefined) return page;
-      this.deniedWith = permissions;
-    }
+    if (this.rights.mayReadAll(this.prefix)) return ask("keys", query, { signal });
     const entries = [];
     let { cursor } = query;
     do {

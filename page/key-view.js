@@ -45,6 +45,11 @@ export class KeyView {
       return show("key", null, () => [
         element("p", { class: "faint" }, "Choose a key to see its value and its history."),
       ]);
+    if (!this.rights.mayRead(key))
+      return show("key", "denied", () => [
+        element("h2", { class: "data" }, shown(key)),
+        element("p", { class: "faint" }, "You may not read this key."),
+      ]);
     const { entry, state } = await this.fetchKey(key, signal);
     this.history ??= new KeyHistory(key, this.redraw);
     const { history } = this;

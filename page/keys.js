@@ -96,7 +96,7 @@ async function draw(signal) {
     new Promise((resolve) => setTimeout(resolve, byId("holders").hidden ? REFRESH_MS : 1_000));
   updateActivity(rights);
   if (activity !== undefined) return activity.refresh(signal).then(() => later);
-  if (tab !== "keys") return (tab === "leases" ? drawLeases(signal) : drawLocks(signal)).then(() => later);
+  if (tab !== "keys") return (tab === "leases" ? drawLeases : drawLocks)(rights, signal).then(() => later);
   byId("prefix-activity").setAttribute("href", activityLink(prefix));
   // Next to search results, the button would seem to delete only the matches.
   byId("delete-prefix").hidden = prefix === "" || search !== "" || !rights.mayWrite(undefined);
@@ -110,7 +110,7 @@ async function draw(signal) {
   await view.draw(signal);
   if (revision === undefined) return later;
   const asked = { prefix, from: revision + 1, values: false, waitMs: REFRESH_MS };
-  return () => ask("watch", asked, { signal }).catch(unless("COMPACTED", "TOO_LARGE"));
+  return () => ask("watch", asked, { signal }).catch(unless("COMPACTED", "TOO_LARGE", "DENIED"));
 }
 
 async function follow() {

@@ -6,7 +6,9 @@ import { capital, count, nameOf, size } from "./words.js";
 
 /** Draws the use of each resource on each server. Behind a proxy, an older server may have sent none. @param {PageData} data */
 export function drawResources({ servers, resources = [], warnings = [], notes = [] }) {
-  show("level", notes, () => [element("span", {}, notes.join(" "))]);
+  show("level", notes, () =>
+    notes.length === 0 ? [] : [element("b", {}, "For downgrades: "), notes.join(" ")],
+  );
   show("warnings", warnings, () => warnings.map((warning) => element("li", {}, `Warning: ${warning}.`)));
   const titles = ["Resource", ...servers.map(({ server }) => capital(nameOf(server)))];
   show("resources", [titles, resources], () => [table(titles, resources.map(cellsOf))]);

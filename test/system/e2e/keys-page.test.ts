@@ -178,4 +178,39 @@ testThatNeeds(
   },
 );
 
+testThatNeeds(
+  BROWSER_LACK,
+  "no open view causes a denial, also after the permissions have changed",
+  async () => {
+    const { cluster, port, root, ofAnn, administer } = await startSecureHttp();
+    const origin = `https://localhost:${port}`;
+    const options = { ignoreHTTPSErrors: true, clientCertificates: [{ origin, ...ofAnn }] };
+    try {
+      for (const key of ["app/a", "other/a"]) await root.ask(`PUT keys/${key}`);
+      await root.ask("POST locks/other/job", { body: { ttlMs: 600_000 } });
+      await withPage(`${origin}/keys#leases`, options, async (page) => {
+        const denied: string[] = [];
+        page.on("response", (response) => response.status() === 403 && denied.push(response.url()));
+        const visit = async (view: string, text: string) => {
+          await page.goto(`${origin}/keys#${view}`);
+          await page.getByText(text).first().waitFor();
+        };
+        await visit("keys", "Only the keys that you may read are listed.");
+        await visit("keys?prefix=other/&key=other/a", "You may not read this key.");
+        await visit("activity?prefix=other/", "There are no keys here that you may read.");
+        await visit("leases", "Only administrators may list leases.");
+        await visit("locks", "Only the locks that you may read are listed. None of them is held.");
+        await administer("access", "grant", "user:ann", "read", "other/");
+        await page.getByRole("row", { name: "other/job holder" }).waitFor();
+        await visit("leases", "Only administrators may list leases.");
+        await administer("access", "revoke", "user:ann", "read", "app/");
+        await visit("keys?prefix=app/&key=app/a", "You may not read this key.");
+        assert.equal(denied, []);
+      });
+    } finally {
+      await cluster.stop();
+    }
+  },
+);
+
 test.run();
