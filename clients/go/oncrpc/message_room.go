@@ -144,11 +144,11 @@ func (r *messageRoom) releaseReply(bytes int64) {
 	r.startWaiting()
 }
 
-// isWanted reports whether any message waits for room.
+// isWanted reports whether any message waits for room, or incomplete calls have exceeded the limit.
 func (r *messageRoom) isWanted() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.waiting) > 0
+	return len(r.waiting) > 0 || r.uploadBytes > r.limitBytes
 }
 
 // shareOf limits what one reply counts, so that one slow reader does not stop all large replies.

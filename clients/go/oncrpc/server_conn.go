@@ -236,7 +236,7 @@ func (c *serverConn) checkStall(stalled time.Duration) error {
 	return nil
 }
 
-// isInTheWay reports whether other connections wait for room that this one holds.
+// isInTheWay reports whether this connection holds room that is wanted.
 func (c *serverConn) isInTheWay() bool {
 	return (c.replyBytes > 0 || c.upload.heldBytes > 0) && c.server.room.isWanted()
 }

@@ -127,12 +127,13 @@ export class MessageRoom {
     return hasReceived;
   }
 
-  /** Whether other connections wait for memory that messages of this kind hold. */
+  /** Whether other connections wait for memory that messages of this kind hold, or incomplete calls exceed their limit. */
   isWanted(kind: MessageKind): boolean {
     const isWaiting = (one: MessageKind): boolean =>
       !(one === "calls" ? this.waitingUploads : this.memory.unread.waiting).isEmpty;
     const other = kind === "calls" ? "replies" : "calls";
-    return isWaiting(kind) || (isWaiting(other) && !this.isAtLimit(other));
+    const isExceeded = kind === "calls" && this.uploadBytes > this.memory.unfinished.limitBytes;
+    return isExceeded || isWaiting(kind) || (isWaiting(other) && !this.isAtLimit(other));
   }
 
   /** Reports a wait that has lasted too long, with the option that ends it. */

@@ -56,6 +56,10 @@ class MessageRoom:
         self.waiting: dict[Uploader, None] = {}
 
     @property
+    def is_exceeded(self) -> bool:
+        return self._call_bytes > self._limit
+
+    @property
     def cause_of_waits(self) -> str:
         if self._call_bytes + self.reply_bytes >= self._limit:
             return "large messages hold all the memory that they may use; raise ServerLimits.buffered_bytes"

@@ -156,10 +156,10 @@ class _Connection:
 
     @property
     def is_in_the_way(self) -> bool:
-        """Whether other connections wait for room that this one holds."""
+        """Whether this connection holds room while others wait for it, or while calls exceed the limit."""
         listener = self._listener
         holds_room = self.counted_bytes > 0 or listener.room.holds_reply_of(self)
-        return holds_room and bool(listener.room.waiting or listener.queued)
+        return holds_room and bool(listener.room.waiting or listener.queued or listener.room.is_exceeded)
 
     def resume(self) -> None:
         self.active_at = time.monotonic()
