@@ -4,6 +4,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
+import { CHECKPOINT_JITTER } from "../../../../src/kv/native/policy.ts";
 import { CheckpointError } from "../../../../src/kv/native/store/format/errors.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClient } from "../../../support/simulated/client.ts";
@@ -62,7 +63,7 @@ for (const role of ["leader", "follower"]) {
     const cluster = await SimulatedCluster.start();
     const leader = await cluster.elect();
     const slow = role === "leader" ? leader : cluster.followers()[0]!;
-    await cluster.advance(CHECKPOINT_EVERY_MS - cluster.clock.nowMs - 500);
+    await cluster.advance((1 - CHECKPOINT_JITTER) * CHECKPOINT_EVERY_MS - cluster.clock.nowMs - 500);
     slow.diskDelayMs = 50;
     const history = new SimulatedHistory();
     const client = Object.assign(cluster.client(), { history });
@@ -72,7 +73,7 @@ for (const role of ["leader", "follower"]) {
         await new Promise<void>((resolve) => cluster.clock.after(20, resolve));
       }
     })();
-    await cluster.complete(writing, "there is a checkpoint", 3_000);
+    await cluster.complete(writing, "there is a checkpoint", 3_000 + CHECKPOINT_JITTER * CHECKPOINT_EVERY_MS);
     assert.ok(slow.machine.appliedIndex > slow.log.durableIndex, "its log is still behind");
     assert.is(cluster.leader?.id, leader.id);
     slow.crash("power");
@@ -197,7 +198,7 @@ test("a store that is full: writes go on in the log, and the checkpoint is made 
   const full = new CheckpointError("ENOSPC", "no space left on device");
   await cluster.complete(client.put("k", "0"), "put");
   server.records.failNextCommit(full);
-  await cluster.advance(CHECKPOINT_EVERY_MS);
+  while ((await cluster.complete(client.status(1), "status")).status.alarms === 0) await cluster.advance(100);
   for (let i = 1; i < 4; i++) {
     server.records.failNextCommit(full);
     await cluster.complete(client.put("k", String(i)), "put");
