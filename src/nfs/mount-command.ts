@@ -41,9 +41,3 @@ export function mountCommand(
   ];
   return ["mount", "-t", "nfs", "-o", flags.join(), isIpv6 ? `[${host}]:/` : `${host}:/`, directory];
 }
-
-export function shellLine(words: readonly string[]): string {
-  return words
-    .map((word) => (/^[\w/.,:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
-    .join(" ");
-}

@@ -2,12 +2,13 @@ import { execFile, spawnSync } from "node:child_process";
 import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
+import { shellCommand } from "../base/shell-command.ts";
 import { closeOnSignals } from "../base/stop-signals.ts";
 import { withInherited } from "../base/with-inherited.ts";
 import { localRootOf } from "./adapter/local-exports.ts";
 import { type FileSystem, fileError } from "./file-system.ts";
 import { escapeMountPoint, mountsStartingWith } from "./kernel-state.ts";
-import { LOOPBACK, mountCommand, serveOnUsualPort, shellLine } from "./mount-command.ts";
+import { LOOPBACK, mountCommand, serveOnUsualPort } from "./mount-command.ts";
 import { serveForMount } from "./process/serve-for-mount.ts";
 import { type NfsServerOptions, requireBooleans } from "./server.ts";
 import { ignoring } from "./status.ts";
@@ -86,13 +87,13 @@ export async function mountNfs(
   // The unmount is lazy, so that a shell in the directory cannot prevent it. It does not access the mount, which may
   // not respond.
   const unmount = ["umount", "-lci", directory];
-  let command = shellLine(mount);
+  let command = shellCommand(mount);
   const takeOver = async (): Promise<string | undefined> => {
     const mismatch = await findMismatch(directory, files, cacheLookups);
     if (mismatch === undefined) return undefined;
     const failure = await failureOf(unmount);
     if (failure === undefined) return failureOf(mount);
-    command = `${shellLine(unmount)} && ${command}`;
+    command = `${shellCommand(unmount)} && ${command}`;
     return `the existing mount ${mismatch}, and cannot be replaced: ${failure}`;
   };
   const mounted = oldPort === undefined ? failureOf(mount) : takeOver();
@@ -106,7 +107,7 @@ export async function mountNfs(
     exitUnmounts.delete(unmountAtExit);
     if (exitUnmounts.size === 0) process.off("exit", onExit);
     stopListening();
-    return isLeft ? shellLine(unmount) : undefined;
+    return isLeft ? shellCommand(unmount) : undefined;
   };
   let ended: Promise<string | undefined> | undefined;
   const close = (): Promise<string | undefined> => {

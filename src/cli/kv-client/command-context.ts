@@ -13,6 +13,7 @@ import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { durationText, UNIX_ADDRESS } from "./arguments/option-values.ts";
 import { type CommandIo, commandIo, type ProcessIo } from "./command-io.ts";
 import { DEFAULT_DEADLINE } from "./default-deadline.ts";
+import { withClusterFlags } from "./output/advice.ts";
 import type { OutputFormat } from "./output/output-format.ts";
 import { SilenceNote } from "./output/silence-note.ts";
 
@@ -35,6 +36,8 @@ export interface GlobalOptions {
   readonly context?: string;
   /** The output format of the current context, if that context is in use. */
   readonly contextOutput?: OutputFormat;
+  /** The options that advice must repeat, so that its command reaches the same cluster. */
+  readonly clusterFlags: readonly string[];
   /** Why the cluster is unknown. Only commands that call a server fail with this error. */
   readonly clusterError?: Error;
 }
@@ -144,12 +147,12 @@ export async function runCommand(
     return world;
   };
   const link = (address: string): CommandLink => {
-    const endpoint = new Endpoint(parseAddress(address), sharedWorld());
+    const endpoint = new Endpoint(parseAddress(addressOf(address)), sharedWorld());
     clients.push(endpoint);
     return linkThrough(endpoint);
   };
   const connect = (places: readonly string[] = options.server): KvClient => {
-    const servers = places.map((place) => (UNIX_ADDRESS.test(place) ? "relay:1" : place));
+    const servers = places.map(addressOf);
     const name = JSON.stringify([
       servers,
       options.server,
@@ -180,6 +183,11 @@ export async function runCommand(
   }
 }
 
+/** Replaces a relay's socket with the placeholder that `relayTransport` knows. */
+function addressOf(place: string): string {
+  return UNIX_ADDRESS.test(place) ? "relay:1" : place;
+}
+
 /** Returns a link that sends each call over the endpoint's current connection. */
 function linkThrough(endpoint: Endpoint): CommandLink {
   return {
@@ -202,5 +210,6 @@ async function relayTransport(place: string): Promise<TransportFactory> {
 
 /** Formats a note for standard error. */
 export function noteLine(text: string, options: Partial<GlobalOptions>): string {
-  return options.output === "json" ? `${JSON.stringify({ note: text })}\n` : `kv_client: ${text}\n`;
+  if (options.output === "json") return `${JSON.stringify({ note: text })}\n`;
+  return `kv_client: ${withClusterFlags(text, options.clusterFlags ?? [])}\n`;
 }

@@ -9,7 +9,12 @@ import { KvDeniedError } from "../../kv/client/errors.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
 import { rejectJoinedVersionFlag, rejectLostOptions } from "./arguments/dashes.ts";
-import { addGlobalOptions, completeOptions, globalOptionsOf } from "./arguments/global-options.ts";
+import {
+  addGlobalOptions,
+  clusterFlagsOf,
+  completeOptions,
+  globalOptionsOf,
+} from "./arguments/global-options.ts";
 import { skippedCommandWarning, warnOfRepeatedOptions } from "./arguments/ignored-words.ts";
 import type { Command as TypedCommand } from "./arguments/typed-commander.ts";
 import { UsageError } from "./arguments/usage-error.ts";
@@ -59,6 +64,7 @@ import { addTtl } from "./definitions/ttl.ts";
 import { addTxn } from "./definitions/txn.ts";
 import { addWatch } from "./definitions/watch.ts";
 import { addWhoami } from "./definitions/whoami.ts";
+import { withClusterFlags } from "./output/advice.ts";
 import { paint } from "./output/paint.ts";
 
 /** The commands under their headings, in the order of the help. */
@@ -182,7 +188,7 @@ export async function runClient(
     const isJson = program.opts<Partial<GlobalOptions>>().output === "json";
     const text = isJson
       ? JSON.stringify({ status, message })
-      : `${paint(stderr, "red", "kv_client:")} ${message}`;
+      : `${paint(stderr, "red", "kv_client:")} ${withClusterFlags(message, clusterFlagsOf(program))}`;
     await stderr.write(`${help.stderr}${text}\n`);
     return exitCode;
   }

@@ -5,10 +5,11 @@ import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
+import { shellCommand } from "../../base/shell-command.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { type DirectoryServerOptions, type NfsServer, serveDirectory } from "../../nfs/index.ts";
-import { LOOPBACK, mountCommand, serveOnUsualPort, shellLine, usualPortOf } from "../../nfs/mount-command.ts";
+import { LOOPBACK, mountCommand, serveOnUsualPort, usualPortOf } from "../../nfs/mount-command.ts";
 import { ID_MAX } from "../../nfs/users.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import { integerParser, parseCommandLine } from "../command-line.ts";
@@ -165,7 +166,7 @@ async function serve(directory: string, flags: Flags): Promise<void> {
     host: ["0.0.0.0", "::"].includes(server.host) ? hostname() : server.host,
     port: server.port,
   };
-  console.log(shellLine(mountCommand(address, mountPoint, { cacheLookups: true, readOnly })));
+  console.log(shellCommand(mountCommand(address, mountPoint, { cacheLookups: true, readOnly })));
 }
 
 function admits(networks: BlockList, isInsecure: boolean, { host, port }: HostPort): boolean {

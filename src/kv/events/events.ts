@@ -140,6 +140,8 @@ const WARNINGS = {
       : `the certificate of the user ${JSON.stringify(event.user)} expires on ${event.day}, in ${event.daysLeft} days; renew it with kv_client cert client`,
   callerNotTrusted: (event: { address: string; message: string }): string =>
     `rejected a connection from ${event.address}: ${event.message}`,
+  revokedCertificate: (event: { user: string | undefined; serial: string }): string =>
+    `${event.user === undefined ? "a client" : `the user ${JSON.stringify(event.user)}`} has presented a revoked certificate (${event.serial})`,
   accessEnded: (event: { address: string; message: string }): string =>
     `closed a connection with ${event.address}: ${event.message}`,
   peerNotTrusted: (event: { address: string; message: string }): string =>

@@ -27,7 +27,7 @@ import {
 } from "../platform/certs/directory.ts";
 import { CertificateError } from "../platform/certs/errors.ts";
 import { adviceOfServer } from "../platform/certs/handshake-advice.ts";
-import { BY_COMMON_NAME, type Naming } from "../platform/certs/identity.ts";
+import { BY_COMMON_NAME, identityOf, type Naming } from "../platform/certs/identity.ts";
 import { type PeerChain, PeerChains } from "../platform/certs/peer-chains.ts";
 import { directoryTransport } from "../platform/certs/transport.ts";
 import { refusalInTrial } from "../platform/certs/trial.ts";
@@ -155,7 +155,13 @@ export class ServerCertificates implements CertificateChecks {
   /** Records that a caller is using a certificate. Other servers are skipped, because they raise their own alarm. */
   see(shown: X509Certificate): void {
     if (isOfServer(shown) && [...this.serverHosts].some((host) => isForHost(shown, host))) return;
-    if (!this.isRevoked(shown)) this.clients.see(shown, this.chains.of(shown), this.naming);
+    if (!this.isRevoked(shown)) {
+      this.clients.see(shown, this.chains.of(shown), this.naming);
+      return;
+    }
+    const serial = this.serialsOf(shown)[0] ?? shown.serialNumber;
+    if (this.logLimiter.allows(this.clock.nowMs(), serial))
+      this.onEvent({ kind: "revokedCertificate", user: identityOf(shown, this.naming).user, serial });
   }
 
   /**

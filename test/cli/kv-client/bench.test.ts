@@ -59,7 +59,10 @@ test("bench --output json tells all figures", async () => {
 test("bench get says how many keys did not exist", async () => {
   const { exitCode, stderr } = await runKvClient(new FakeCluster(), ["bench", "get", ...SMALL]);
   assert.is(exitCode, 0);
-  assert.is(stderr, 'kv_client: 300 of 300 keys did not exist; "kv_client bench put" writes them\n');
+  assert.match(
+    stderr,
+    /^kv_client: 300 of 300 keys did not exist; kv_client --server=\S+ bench put writes them\n$/,
+  );
 });
 
 test("bench stops when nothing succeeds any more, reports what it has, and exits 3", async () => {

@@ -89,7 +89,10 @@ test("servers of release 0.1.0 are named as too old; range --keys-only reads val
   for (const command of NEW) {
     const { exitCode, stderr } = await runKvClient(cluster, command.split(" "));
     assert.is(exitCode, 3, command);
-    assert.match(stderr, /s1:1: the server is too old for this call: upgrade it\); kv_client status shows/);
+    assert.match(
+      stderr,
+      /s1:1: the server is too old for this call: upgrade it\); kv_client --server=\S+ status shows/,
+    );
   }
   const { stdout } = await runKvClient(cluster, ["range", "--keys-only", "--prefix=user/"]);
   assert.is(stdout, "user/1\nuser/1/name\nuser/2\n");

@@ -156,7 +156,7 @@ test("a change of which nobody knows what became: exit code 3, and what to do", 
   cluster.servers[0]!.standingFault = answering(KvStatus.KV_UNCERTAIN);
   const { exitCode, stderr } = await runKvClient(cluster, ["--timeout=200ms", "member", "remove", "1"]);
   assert.is(exitCode, 3);
-  assert.match(stderr, "it may or may not have been done; kv_client member list shows that");
+  assert.match(stderr, /it may or may not have been done; kv_client --server=\S+ member list shows that/);
 });
 
 test("move-leader says who leads then", async () => {

@@ -54,6 +54,18 @@ test("du counts only the keys that the user may read, and reports that it left s
   for (const prefix of ["ann/secrets/", "bob/"]) assert.is((await as("ann", `du ${prefix}`, 4)).stdout, "");
 });
 
+test("a denial names the keys that were typed, and those that the user may use", async () => {
+  for (const [line, typed, verb] of [
+    ["range b/", '"b/" to the end', "read"],
+    ["ls bob/", '"bob/"...', "read"],
+    ["put bob/x 1", '"bob/x"', "write"],
+  ] as const) {
+    const { stderr } = await as("ann", line, 4);
+    assert.match(stderr, `requires permission to ${verb} ${typed};`);
+    assert.match(stderr, `; you may ${verb} "ann/"...\n`);
+  }
+});
+
 test("a denial names the denied range", async () => {
   const commands = [
     "ls ann/",
@@ -64,7 +76,7 @@ test("a denial names the denied range", async () => {
   for (const line of commands)
     assert.match((await as("ann", line, 4)).stderr, 'a denial forbids user:ann to read "ann/secrets/"...');
   assert.match((await as("ann", "put ann/secrets/x 1", 4)).stderr, 'to write "ann/secrets/"...');
-  assert.match((await as("ann", "range ann/z bob", 4)).stderr, 'read all of "ann0" to "bob"');
+  assert.match((await as("ann", "range ann/z bob", 4)).stderr, 'to read "ann/z" to "bob";');
   const { stderr } = await as("ann", "-o json export --prefix ann/ --exclude db/secrets", 4);
   assert.is(JSON.parse(stderr).status, "DENIED");
   assert.not.match(stderr, 'ann/db/secrets/\\"...');

@@ -30,7 +30,21 @@ export interface TaskDifference {
   readonly today: string;
 }
 
-export const TEST_EDITS: readonly TestEdit[] = [];
+export const TEST_EDITS: readonly TestEdit[] = [
+  {
+    cites: "wording of a message",
+    file: "test/system/behaviour/denied-ranges.test.ts",
+    released: `stderr, 'read all of "ann0" to "bob"')`,
+    today: `stderr, 'to read "ann/z" to "bob";')`,
+  },
+  {
+    cites: "wording of a message",
+    file: "test/system/e2e/settings.test.ts",
+    released: "put.stderr, /quota is used up: .* nothing was written, .* kv_client settings quota=\\S+iB$/m",
+    today:
+      "put.stderr, /quota is used up: .* nothing was written, .* kv_client \\S+ settings quota=\\S+iB$/m",
+  },
+];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
 

@@ -167,6 +167,10 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
     assert.is((await kvClient(leader.address, cy, "get", "key")).code, 0);
     assert.is((await revoke(guests.certFile)).code, 0);
     assert.match((await kvClient(leader.address, cy, "get", "key")).stderr, /was revoked/);
+    await eventually(
+      "the log names the user",
+      () => leader.stderr.includes('"cy" has presented a revoked') || undefined,
+    );
   }),
 );
 

@@ -23,6 +23,9 @@ test("the hold refuses a newer feature, each tool shows the level, and the log r
     assert.match(refused.stderr, "--compatible-with=1.0.0: this feature would prevent a downgrade");
     const [held] = JSON.parse((await cluster.kvClient("status", "-o", "json")).stdout);
     assert.equal([held.featureLevel, held.oldestRelease, held.compatibleWith], [12, "0.5.0", "1.0.0"]);
+    const added = await cluster.kvClient("member", "add", "--learner", "localhost:1");
+    assert.match(added.stdout, /^ {2}kv_server --id=2 .*--compatible-with=1\.0\.0/m);
+    await cluster.kvClient("member", "remove", "2");
 
     await restart([]);
     assert.is((await takeLock()).code, 0);

@@ -74,7 +74,10 @@ test("a quota that is used up refuses what adds to it, but no cleaner; when ther
     const { stdout } = await cluster.kvClient("status");
     assert.is(stdout.split("quota used up: only deletes are accepted").length, 4, stdout);
     const put = await cluster.kvClient("put", "one", "more");
-    assert.match(put.stderr, /quota is used up: .* nothing was written, .* kv_client settings quota=\S+iB$/m);
+    assert.match(
+      put.stderr,
+      /quota is used up: .* nothing was written, .* kv_client --server=\S+ settings quota=\S+iB$/m,
+    );
 
     assert.is((await client.get("key 1"))?.value.length, VALUE.length);
     assert.is(await client.get(`key ${keys - 1}`), undefined);

@@ -105,10 +105,24 @@ function isTyped(program: Command, option: string): boolean {
   return program.getOptionValueSource(option) === "cli";
 }
 
+/** Returns the options on the command line that select the cluster. Variables and the current context also apply to the next command. */
+export function clusterFlagsOf(command: Command): string[] {
+  const options = command.optsWithGlobals<Partial<GlobalOptions>>();
+  return (["context", "server", "certs"] as const)
+    .filter((name) => command.getOptionValueSourceWithGlobals(name) === "cli")
+    .map((name) => `--${name}=${options[name]}`);
+}
+
 export function globalOptionsOf(command: Command): GlobalOptions {
   const { server, clusterError, ...options } = command.optsWithGlobals<Partial<GlobalOptions>>();
   const limit =
     command.getOptionValueSourceWithGlobals("timeout") === "cli" ? { timeoutMs: options.timeout } : {};
   const cluster = server === undefined ? { server: DEFAULT_SERVERS, clusterError } : { server };
-  return { hex: false, ...options, ...cluster, limit } as GlobalOptions;
+  return {
+    hex: false,
+    ...options,
+    ...cluster,
+    limit,
+    clusterFlags: clusterFlagsOf(command),
+  } as GlobalOptions;
 }

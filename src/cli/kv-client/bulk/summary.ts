@@ -1,4 +1,6 @@
+import { shellCommand } from "../../../base/shell-command.ts";
 import type { CommandContext } from "../command-context.ts";
+import type { ExcludeOptions } from "../import-export/exclusions.ts";
 import { render, type Views } from "../output/output-format.ts";
 import type { SkippedKeys } from "./skipped-keys.ts";
 import type { WriteCounts } from "./step-writer.ts";
@@ -48,18 +50,36 @@ export function reversalFields({ transactions, revision, startRevision, isAtomic
   return { revision: transactions > 0 ? revision : null, startRevision, atomic: isAtomic };
 }
 
+/** The keys that a command may have changed, as the user has named them. */
+export interface ChangedKeys extends ExcludeOptions {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly wholeStore?: boolean | undefined;
+  readonly hex: boolean;
+}
+
 /**
  * Returns the advice for reversing a change that has written keys.
  * @param replacedExpiring  whether the change may have replaced values that had a lease
  */
 export function reversalAdvice(
   { isAtomic, revision, startRevision }: BulkResult,
+  { key, prefix, wholeStore, exclude = [], excludeOptional = [], hex }: ChangedKeys,
   replacedExpiring: boolean,
 ): string {
+  const purpose = `to reverse the writes of this run${replacedExpiring ? ", except for values that had a lease" : ""}`;
+  // A rollback of the whole store would also discard the changes of other clients.
+  if (!isAtomic && key === undefined && !prefix && !wholeStore)
+    return `${purpose}, roll back each of its prefixes with --to ${startRevision}`;
+  const words = ["kv_client", "rollback"];
+  if (hex) words.push("--hex");
+  if (prefix) words.push(`--prefix=${prefix}`);
+  else if (wholeStore) words.push("--whole-store");
+  words.push(...[...exclude, ...excludeOptional].map((pattern) => `--exclude-optional=${pattern}`));
   // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
-  const option = isAtomic ? `--undo ${revision} --batches` : `--to ${startRevision}`;
-  const limit = replacedExpiring ? ", which does not restore values that had a lease" : "";
-  return `to reverse the writes of this run, use kv_client rollback: roll the same keys back with ${option}${limit}`;
+  words.push(...(isAtomic ? ["--undo", `${revision}`, "--batches"] : ["--to", `${startRevision}`]));
+  if (key !== undefined) words.push("--", key);
+  return `${purpose}, run: ${shellCommand(words)}`;
 }
 
 /** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */

@@ -97,7 +97,7 @@ function progressLine(load: Load, plan: LoadPlan, stderr: Output): string {
 }
 
 function missesText(load: Load): string {
-  return `${load.misses} of ${load.finished} keys did not exist; "kv_client bench put" writes them`;
+  return `${load.misses} of ${load.finished} keys did not exist; kv_client bench put writes them`;
 }
 
 /** Returns the servers' addresses with the leader's first, even if the user did not name the leader. */

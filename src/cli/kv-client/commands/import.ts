@@ -287,7 +287,15 @@ async function report(
   options: ImportOptions,
 ): Promise<void> {
   const hasIncompleteEnd = input.hasIncompleteEnd && !options.assumeComplete;
-  if (result.transactions > 0) await context.note(reversalAdvice(result, result.warnings.has(LOSES_LEASE)));
+  const { prefix = "", addPrefix = "" } = options;
+  // An imported key starts with both prefixes.
+  const keys = {
+    ...options,
+    prefix: prefix.length > addPrefix.length ? prefix : addPrefix,
+    hex: context.options.hex,
+  };
+  if (result.transactions > 0)
+    await context.note(reversalAdvice(result, keys, result.warnings.has(LOSES_LEASE)));
   const fields = {
     leftOut: result.skipped.count + input.warnings.countOf(CONSUL_FLAGS),
     ...reversalFields(result),

@@ -2,12 +2,15 @@ import { isLoopbackHost } from "../../../base/loopback-host.ts";
 import type { KvCluster } from "../../../kv/client/admin/kv-cluster.ts";
 import { KvRefusedError, KvUncertainError } from "../../../kv/client/errors.ts";
 import {
+  KV_METRICS,
   type KvChangeMembersOk,
   type KvMembersOk,
   type KvSeat,
   KvStanding,
   KvStatus,
 } from "../../../kv/gen/kv.ts";
+import { distantTimeout } from "../../../kv/platform/liveness/timeouts.ts";
+import { compatibilityIn } from "../../../kv/protocol/releases.ts";
 import { parseAddress } from "../../../oncrpc/address.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -22,6 +25,9 @@ export interface MemberListOptions {
 export interface MemberAddOptions {
   readonly learner?: boolean;
 }
+
+/** How long a lost server may delay the start command. */
+const HOLD_TIMEOUT_MS = 1_000;
 
 export async function memberList(context: CommandContext, options: MemberListOptions): Promise<void> {
   const members = await context.connect().cluster.members(options);
@@ -44,7 +50,7 @@ export async function memberAdd(
 ): Promise<void> {
   const ok = await change(context, (cluster) => cluster.addMember(address, options));
   const { standing } = seatIn(ok);
-  const command = startCommand(ok, context.options.certs !== undefined);
+  const command = await startCommand(context, ok);
   const prospect =
     standing === KvStanding.KV_JOINING
       ? "It votes as soon as it has caught up, which kv_client member list shows."
@@ -53,6 +59,18 @@ export async function memberAdd(
     command,
   });
   await context.note(joiningNote(ok));
+}
+
+/** Returns the value of `--compatible-with` on the first server that responds. */
+async function holdOf(context: CommandContext): Promise<string | undefined> {
+  for (const server of context.options.server) {
+    const link = context.link(server);
+    const response = await link
+      .call(KV_METRICS, undefined, distantTimeout(link, HOLD_TIMEOUT_MS))
+      .catch(() => undefined);
+    if (response !== undefined) return compatibilityIn(response.metrics)?.compatibleWith;
+  }
+  return undefined;
 }
 
 /** Returns what the operator needs to know before starting the new server. */
@@ -78,7 +96,7 @@ export async function memberRemove(context: CommandContext, server: number): Pro
 
 export async function memberUpdate(context: CommandContext, server: number, address: string): Promise<void> {
   const ok = await change(context, (cluster) => cluster.updateMember(server, address));
-  const command = startCommand(ok, context.options.certs !== undefined);
+  const command = await startCommand(context, ok);
   const text = `server ${server} is expected at ${address}. Stop it where it is, and start it there on the data that it has, with the --data-dir that it had:\n\n  ${command}`;
   await report(context, ok, text, { command });
   const voters = ok.now.members.filter((member) => votes(ok, member.server));
@@ -177,9 +195,11 @@ function noteOn(
 /**
  * The command that starts a server at its address. It has `--join` even if the server has data: without it, a
  * server on the wrong directory would be a cluster of its own, and take writes.
- * @param isSecure  the cluster uses TLS, so the new server needs certificates from `kv_client cert server`
  */
-function startCommand(ok: KvChangeMembersOk, isSecure: boolean): string {
+async function startCommand(context: CommandContext, ok: KvChangeMembersOk): Promise<string> {
+  // With TLS, the new server needs certificates from `kv_client cert server`.
+  const isSecure = context.options.certs !== undefined;
+  const hold = await holdOf(context);
   const { server, address } = seatIn(ok);
   const join = ok.now.members.filter((member) => member.server !== server && votes(ok, member.server));
   const { host, port } = parseAddress(address);
@@ -187,7 +207,8 @@ function startCommand(ok: KvChangeMembersOk, isSecure: boolean): string {
   const listen = host === "localhost" ? "" : ` --host=${host}${insecure}`;
   const certs = isSecure ? ` --certs=certs/${host}` : "";
   const members = join.map((member) => member.address).join();
-  return `kv_server --id=${server}${listen} --port=${port}${certs}${members && ` --join=${members}`}`;
+  const held = hold === undefined ? "" : ` --compatible-with=${hold}`;
+  return `kv_server --id=${server}${listen} --port=${port}${certs}${held}${members && ` --join=${members}`}`;
 }
 
 /** Returns the host of a member's address. `parseAddress` would reject what an earlier release may have stored. */

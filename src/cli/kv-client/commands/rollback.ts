@@ -38,6 +38,7 @@ import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText, LOCK_KEY, type SkipReason } from "../bulk/skipped-keys.ts";
 import { type EntryPage, hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
+import type { ChangedKeys } from "../bulk/summary.ts";
 import {
   type BulkResult,
   countViews,
@@ -149,7 +150,7 @@ export async function rollback(
   });
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
     await warnOfPartialUndo(context, reader, span, undo);
-  await report(context, result, named, options);
+  await report(context, result, named, { ...options, key: keyText, hex: context.options.hex });
 }
 
 function policyOf(options: RollbackOptions): UndoPolicy {
@@ -216,7 +217,7 @@ async function report(
   context: CommandContext,
   result: BulkResult,
   named: number,
-  options: RollbackOptions,
+  options: RollbackOptions & ChangedKeys,
 ): Promise<void> {
   const { transactions, unchanged, skipped } = result;
   if (result.written + result.deleted + unchanged === 0)
@@ -227,7 +228,7 @@ async function report(
           `nothing to roll back: no such key exists now or existed at revision ${named}`,
           "NOT_FOUND",
         );
-  if (transactions > 0) await context.note(adviceToReverse(result, options));
+  if (transactions > 0) for (const line of adviceToReverse(result, options)) await context.note(line);
   await printSummary(context, result, countViews(result, statusOf(result), reversalFields(result)));
   checkForDrift(result, options);
 }
@@ -246,14 +247,16 @@ async function* pagesAt(
   yield { entries: [], more: false, revision };
 }
 
-function adviceToReverse(result: BulkResult, options: RollbackOptions): string {
+/** Returns one note for each way back, so that a command is the end of its line. */
+function adviceToReverse(result: BulkResult, options: RollbackOptions & ChangedKeys): string[] {
   const { undo, batches, prefix, wholeStore, replaceExpiring } = options;
-  let advice = reversalAdvice(result, replaceExpiring === true);
+  const advice = reversalAdvice(result, options, replaceExpiring === true);
   const mayBeResumed = undo === undefined ? prefix !== undefined || wholeStore : batches;
-  if (mayBeResumed)
-    advice +=
-      "; if an earlier run was interrupted, roll back to the starting revision that it printed instead";
-  return advice;
+  if (!mayBeResumed) return [advice];
+  return [
+    advice,
+    "if an earlier run was interrupted, roll back to the starting revision that it printed instead",
+  ];
 }
 
 function spanOf(keyText: string | undefined, options: RollbackOptions, isHex: boolean): KvSpanOptions {

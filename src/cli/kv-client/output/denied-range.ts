@@ -1,6 +1,7 @@
 import type { Command } from "commander";
+import { spansText } from "../../../kv/client/calls/missing-right.ts";
 import type { KvDeniedError } from "../../../kv/client/errors.ts";
-import { KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
+import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { Allowance, isBefore } from "../../../kv/protocol/model/allowance.ts";
 import { spanText } from "../../../kv/protocol/span-text.ts";
@@ -11,8 +12,8 @@ import { formatData } from "../data-text.ts";
 const DENIALS_SHOWN = 3;
 
 /**
- * Adds to a permission error which part of the requested keys is forbidden. The server's response does not say, so this
- * is derived from the user's permissions. Returns the error unchanged if there is nothing to add.
+ * Adds to a permission error which denials apply, or else which keys the user may use. The server's response does not say,
+ * so this is derived from the user's permissions. Returns the error unchanged if there is nothing to add.
  */
 export async function withDeniedRange(
   context: CommandContext,
@@ -32,8 +33,8 @@ export async function withDeniedRange(
   ];
   if (causes.length === 0) return error;
   const canExclude = command.options.some(({ long }) => long === "--exclude");
-  const advice =
-    canExclude && user.rights.some(({ denied }) => denied) ? "; --exclude can leave out denied keys" : "";
+  const isDenied = user.rights.some((right) => right.denied && overlaps(right, [...reads, ...writes]));
+  const advice = canExclude && isDenied ? "; --exclude can leave out denied keys" : "";
   return new CommandFailure(ExitCode.REFUSED, `${error.message}; ${causes.join("; ")}${advice}`, error.code);
 }
 
@@ -43,11 +44,7 @@ function causesOf(
   may: number,
   verb: string,
 ): string[] {
-  const overlaps = (right: KvRight): boolean =>
-    (right.may & may) !== 0 &&
-    spans.some((span) => isBefore(right.start, span) && isBefore(span.start, right));
-  const relevant = rights.filter(overlaps);
-  const denials = relevant.filter(({ denied }) => denied);
+  const denials = rights.filter((right) => right.denied && (right.may & may) !== 0 && overlaps(right, spans));
   if (denials.length > 0)
     return denials
       .slice(0, DENIALS_SHOWN)
@@ -55,9 +52,12 @@ function causesOf(
         (denial) =>
           `a denial forbids ${formatData(Buffer.from(denial.who), false)} to ${verb} ${spanText(denial)}`,
       );
-  // Without any relevant grant, the error already names the whole forbidden range.
-  if (relevant.length === 0) return [];
   const allowance = new Allowance(rights);
-  const gap = spans.map((span) => allowance.gapIn(span, may)).find((found) => found !== undefined);
-  return gap === undefined ? [] : [`your grants do not let you ${verb} all of ${spanText(gap)}`];
+  if (spans.every((span) => allowance.gapIn(span, may) === undefined)) return [];
+  const grants = rights.filter((right) => !right.denied && (right.may & (may | KV_MAY_ADMINISTER)) !== 0);
+  return [grants.length === 0 ? `you may not ${verb} any key` : `you may ${verb} ${spansText(grants)}`];
+}
+
+function overlaps(right: KvRight, spans: readonly KeySpan[]): boolean {
+  return spans.some((span) => isBefore(right.start, span) && isBefore(span.start, right));
 }

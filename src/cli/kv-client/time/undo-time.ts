@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { shellCommand } from "../../../base/shell-command.ts";
 import type { KvLogEntry } from "../../../kv/client/keys/revision-log.ts";
 import { findRevision, MISMATCHES } from "../../../kv/client/keys/revision-search.ts";
 import type { KeySelection } from "../../../kv/client/keys/selected-log.ts";
@@ -87,11 +88,7 @@ function wordsToList(
 }
 
 function commandLine({ session }: CommandContext, words: readonly string[]): string {
-  const line = words.map(shellWord).join(" ");
+  const line = shellCommand(words);
   // A line of `kv_client shell` does not name the cluster, so it must be entered there again.
   return session === undefined ? `kv_client ${line}` : line;
-}
-
-function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -35,7 +35,7 @@ function textOf({ reads = [], writes = [], forWriters, cluster }: Touched, attac
   return `this requires permission to ${rights.join(" and to ")}${lack}; kv_client whoami shows your permissions, and kv_client access grants them${usesLease ? FOREIGN_LEASE : ""}`;
 }
 
-function spansText(spans: NonNullable<Touched["reads"]>): string {
+export function spansText(spans: NonNullable<Touched["reads"]>): string {
   const texts = [...new Set(spans.map(spanText))];
   const others = texts.length - SPANS_SHOWN;
   return [...texts.slice(0, SPANS_SHOWN), ...(others > 0 ? [`${others} more`] : [])].join(", ");
