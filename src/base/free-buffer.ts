@@ -1,9 +1,7 @@
-import type { MessagePort } from "node:worker_threads";
-
 /** A smaller buffer is not worth the call, and may be a part of Node's pool. */
 const FREED_BYTES_MIN = 8 * 1024;
 
-let closedPort: MessagePort | undefined;
+let closedPort: InstanceType<typeof MessageChannel>["port1"] | undefined;
 
 /**
  * Frees a buffer now, instead of at a garbage collection. All its views become empty. The caller must be its only

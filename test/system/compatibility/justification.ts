@@ -18,6 +18,9 @@ const WITHOUT_NEW_NAME = /^\.filter\(\(name\) => name !== "\w+"\)$/;
 /** Further statements that only wait for a state of the server. */
 const WAITS = /^(?:\n +await (?:outliveLease|queueLength)\([^()]*\);)+$/;
 const LAST_NUMBER = /[\d.]+$/;
+/** An assertion about how often a client has tried to connect, or about how far waiting calls have come. */
+const ABOUT_PROGRESS = /proxy\.connections|isSent\(\)|\(served, /;
+const LAST_NUMBERS = /\d+(?:, \d+)*(?=\D*$)/;
 /** The start of a regular expression that finds the import of a program in the text of a file in `bin/`. */
 const LAUNCHER_IMPORT = /^\/(?:from |import\\\()"\\\.\\\.\\\/dist\\\/cli\\\/$/;
 
@@ -40,6 +43,8 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   "size of a data file": ({ released, today }) =>
     released.startsWith("storeBytes(") &&
     released.replace(LAST_NUMBER, "") === today.replace(LAST_NUMBER, ""),
+  timing: ({ released, today }) =>
+    ABOUT_PROGRESS.test(released) && released.replace(LAST_NUMBERS, "") === today.replace(LAST_NUMBERS, ""),
   "source of a launcher": ({ released, today }) =>
     LAUNCHER_IMPORT.test(released) && LAUNCHER_IMPORT.test(today),
 };
