@@ -63,6 +63,12 @@ export const TEST_EDITS: readonly TestEdit[] = [
     released: "assert.equal(served, [4])",
     today: "assert.equal(served, [4, 2, 3])",
   },
+  {
+    cites: "timing",
+    file: "test/system/clients/server-specification/limit-scenarios.ts",
+    released: "await leaveReplyUnread(server);\n      const waiting",
+    today: "await leaveReplyUnread(server);\n      await leaveReplyUnread(server);\n      const waiting",
+  },
 ];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];

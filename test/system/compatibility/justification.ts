@@ -21,6 +21,8 @@ const LAST_NUMBER = /[\d.]+$/;
 /** An assertion about how often a client has tried to connect, or about how far waiting calls have come. */
 const ABOUT_PROGRESS = /proxy\.connections|isSent\(\)|\(served, /;
 const LAST_NUMBERS = /\d+(?:, \d+)*(?=\D*$)/;
+/** A statement that fills a server's memory, and its repetition. */
+const REPEATED_LOAD = /(await leaveReplyUnread\(server\);\s+)\1/;
 /** The start of a regular expression that finds the import of a program in the text of a file in `bin/`. */
 const LAUNCHER_IMPORT = /^\/(?:from |import\\\()"\\\.\\\.\\\/dist\\\/cli\\\/$/;
 
@@ -44,7 +46,9 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
     released.startsWith("storeBytes(") &&
     released.replace(LAST_NUMBER, "") === today.replace(LAST_NUMBER, ""),
   timing: ({ released, today }) =>
-    ABOUT_PROGRESS.test(released) && released.replace(LAST_NUMBERS, "") === today.replace(LAST_NUMBERS, ""),
+    ABOUT_PROGRESS.test(released)
+      ? released.replace(LAST_NUMBERS, "") === today.replace(LAST_NUMBERS, "")
+      : released === today.replace(REPEATED_LOAD, "$1"),
   "source of a launcher": ({ released, today }) =>
     LAUNCHER_IMPORT.test(released) && LAUNCHER_IMPORT.test(today),
 };
