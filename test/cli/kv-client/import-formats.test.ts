@@ -165,7 +165,7 @@ test("--document chooses a YAML document, and --strict accepts its warnings", ()
       [["--format=yaml", "--document=3"], 1, /the input is empty/],
       [["--format=yaml", "--document=4"], 2, /at most 3/],
       [["--format=json", "--document=1"], 2, /needs --format=yaml/],
-      [["--format=yaml", "--document=2"], 0, /warning: .*input:3: .*"b" \(line 3\).*kv_client rollback/s],
+      [["--format=yaml", "--document=2"], 0, /warning: .*input:3: .*"b" \(line 3\).*kv_client \S+ rollback/s],
     ] as const) {
       const result = await importing(...args);
       assert.match(result.stderr, message);

@@ -271,7 +271,7 @@ test("no majority: exit code 3", async () => {
   cluster.servers[0]!.standingFault = answering(KvStatus.KV_UNAVAILABLE, "no majority of the servers");
   const { exitCode, stderr } = await runKvClient(cluster, ["--timeout=60ms", "get", "k"]);
   assert.is(exitCode, 3);
-  const advice = "kv_client status shows which servers are up\n";
+  const advice = "kv_client --server=s1:1 status shows which servers are up\n";
   assert.match(
     stderr,
     `no majority of the servers); add --serializable to read possibly stale data from one server; ${advice}`,

@@ -1,3 +1,4 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the edits quote source code
 /** Where today's build differs from the release. `justification.ts` decides whether a difference may pass. */
 
 /** The kinds of difference that the promise does not cover. Each restricts what an edit may look like. */
@@ -32,6 +33,52 @@ export interface TaskDifference {
 }
 
 export const TEST_EDITS: readonly TestEdit[] = [
+  {
+    cites: "wording of a message",
+    file: "test/cli/kv-client/usage.test.ts",
+    released: '"kv_client status shows which servers are up\\n";\n  assert.match(\n    stderr,',
+    today: '"kv_client --server=s1:1 status shows which servers are up\\n";\n  assert.match(\n    stderr,',
+  },
+  {
+    cites: "wording of a message",
+    file: "test/cli/kv-client/bench.test.ts",
+    released: "stderr, 'kv_client: 300 of 300 keys did not exist; \"kv_client bench put\" writes them\\n'",
+    today:
+      'stderr, "kv_client: 300 of 300 keys did not exist; kv_client --server=s1:1,s2:1,s3:1 bench put writes them\\n"',
+  },
+  {
+    cites: "wording of a message",
+    file: "test/cli/kv-client/import-formats.test.ts",
+    released: ', /warning: .*input:3: .*"b" \\(line 3\\).*kv_client rollback/s',
+    today: ', /warning: .*input:3: .*"b" \\(line 3\\).*kv_client \\S+ rollback/s',
+  },
+  {
+    cites: "wording of a message",
+    file: "test/cli/kv-client/ls.test.ts",
+    released: "stderr, /s1:1: the server is too old for this call: upgrade it\\); kv_client status shows/",
+    today: "stderr, /s1:1: the server is too old for this call: upgrade it\\); kv_client \\S+ status shows/",
+  },
+  {
+    cites: "wording of a message",
+    file: "test/cli/kv-client/member.test.ts",
+    released: 'stderr, "it may or may not have been done; kv_client member list shows that"',
+    today: "stderr, /it may or may not have been done; kv_client \\S+ member list shows that/",
+  },
+  {
+    cites: "call that failed and now works",
+    file: "test/cli/kv-client/import-formats.test.ts",
+    released:
+      '  ["a prefix that filters the file", SECTIONS, "--prefix=app/", "app/db/url", "--add-prefix"],\n  ["a comment in a name", COMMENTED, "--add-prefix=app/", "app/port", "--format=json"],\n] as const)\n  test(`--delete-others writes nothing because of ${what}`, () =>\n    withLocalServer(async (server) => {\n      await server.kv.put(key, "old");\n      const args = ["import", "--format=yaml", fileWith(text), option, "--delete-others"];\n      const { exitCode, stderr } = await runKvClient(server, args);\n      assert.is(exitCode, 2);',
+    today:
+      '  ["a comment in a name", COMMENTED, "--add-prefix=app/", "app/port", "--format=json"],\n] as const)\n  test(`--delete-others writes nothing because of ${what}`, () =>\n    withLocalServer(async (server) => {\n      await server.kv.put(key, "old");\n      const args = ["import", "--format=yaml", fileWith(text), option, "--delete-others"];\n      const { exitCode, stderr } = await runKvClient(server, args);\n      assert.is(exitCode, 2);',
+  },
+  {
+    cites: "call that failed and now works",
+    file: "test/cli/kv-client/import-formats.test.ts",
+    released:
+      '  ["a key inside that map", REGISTRIES, "--add-prefix=app/", ["app/registries/old"], 2],\n] as const)\n  test(`--delete-others exits with',
+    today: "] as const)\n  test(`--delete-others exits with",
+  },
   {
     cites: "wording of a message",
     file: "test/system/behaviour/denied-ranges.test.ts",

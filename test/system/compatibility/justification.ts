@@ -8,9 +8,10 @@ type Edit = Pick<TestEdit, "released" | "today">;
 const PROSE = /"[^"\n]* [^"\n]*"|(?<=[(, ])'[^'\n]* [^'\n]*'|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
 const ABOUT_A_MESSAGE = /stderr|message|warning|logged|Error[:(]|RaisesRegex/i;
 /** An assertion that expects an error, or the exit code of a rejected request. */
-const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\)\.error, "|\[exit 4\]|\/\^400 /;
-/** A line with one string of a list, such as a list of invalid inputs. */
-const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
+const EXPECTS_FAILURE =
+  /throws|rejects|failureOf|assertRaises|errors\.Is|\)\.error, "|\[exit 4\]|exitCode, 2\)|exits with|\/\^400 /;
+/** A line with one string or one row of a list, such as a list of invalid inputs. */
+const FIRST_LISTED_INPUT = /^ *(?:"[^"\n]*"|\[".*\]),\n/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
 /** Leaves a new name out of a list that today's build has returned. */
