@@ -119,6 +119,9 @@ export const ALLOCATOR_MMAP_BYTES: number = 1280 << 10;
 export const ALLOCATOR_TRIM_BYTES: number = 2 << 20;
 /** The memory that Node.js and LMDB use outside V8's heap and buffers, apart from connections. */
 export const NATIVE_BYTES: number = 16 << 20;
+/** A server is idle if its event loop works for less than this share of the time. It then collects this much garbage. */
+export const IDLE_SHARE: number = 1 / 25;
+export const IDLE_GARBAGE_BYTES: number = 16 << 20;
 /** The least time between two attempts to return free memory to the system. */
 export const RETURN_PAUSE_MS = 1_000;
 /** The share of the time that trimming the allocator may take while memory is ample. */

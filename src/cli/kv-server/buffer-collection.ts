@@ -8,7 +8,13 @@
 import { constants, type NodeGCPerformanceDetail } from "node:perf_hooks";
 import type { Clock } from "../../kv/platform/ports.ts";
 import { backgroundClock } from "../../kv/platform/process-clock.ts";
-import { BUFFER_CHECK_MS, BUFFER_CHECKS_UNTIL_QUIET, YOUNG_BUFFER_BYTES } from "../policy.ts";
+import {
+  BUFFER_CHECK_MS,
+  BUFFER_CHECKS_UNTIL_QUIET,
+  IDLE_SHARE,
+  RETURN_PAUSE_MS,
+  YOUNG_BUFFER_BYTES,
+} from "../policy.ts";
 import { collectGarbage } from "./garbage-collector.ts";
 import type { OldHeap } from "./garbage-limit.ts";
 
@@ -63,6 +69,7 @@ export class BufferCollector {
 /** Returns the heap of this process. */
 export async function processHeap(): Promise<ProcessHeap> {
   const { getHeapSpaceStatistics, getHeapStatistics } = await import("node:v8");
+  let sampled = performance.eventLoopUtilization();
   return {
     bufferBytes: () => getHeapStatistics().external_memory,
     collectYoung() {
@@ -77,6 +84,12 @@ export async function processHeap(): Promise<ProcessHeap> {
       collectGarbage();
       // V8 frees the buffers in the background, and finishes that before its next collection.
       collectGarbage({ type: "minor" });
+    },
+    hasBeenIdle() {
+      const { idle, active, utilization } = performance.eventLoopUtilization(sampled);
+      if (idle + active < RETURN_PAUSE_MS) return false;
+      sampled = performance.eventLoopUtilization();
+      return utilization < IDLE_SHARE;
     },
     pageBytes: () => getHeapStatistics().total_physical_size,
     releasePages() {

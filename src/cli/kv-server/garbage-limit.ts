@@ -11,6 +11,8 @@ export interface OldHeap {
   oldBytes(): number;
   /** Collects all garbage. Its buffers have been freed when this returns. */
   collectAll(): void;
+  /** Returns true at most once a second, if the process has hardly worked during that second. */
+  hasBeenIdle(): boolean;
   /** Returns the memory of the heap's pages that are in use, which is more than the objects in them need. */
   pageBytes(): number;
   /** Collects all garbage, compacts the heap, and returns its free pages to the system. It takes several collections. */
@@ -23,7 +25,7 @@ export interface OldHeap {
  */
 export function releaseFreePages(
   account: Pick<MemoryAccount, "plan" | "headroomBytes" | "onCheck">,
-  heap: OldHeap,
+  heap: Pick<OldHeap, "pageBytes" | "releasePages">,
   clock: Pick<Clock, "nowMs">,
 ): void {
   let mostBytes = 0;

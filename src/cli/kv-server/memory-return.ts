@@ -7,6 +7,7 @@ import type { MemoryAccount } from "../../kv/platform/memory-account.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
 import {
   GARBAGE_SHARE_MAX,
+  IDLE_GARBAGE_BYTES,
   LAST_GARBAGE_SHARE,
   RETURN_PAUSE_MS,
   ROUTINE_TRIM_SHARE,
@@ -18,7 +19,7 @@ import type { OldHeap } from "./garbage-limit.ts";
 /** Makes the account return what the process does not use, before each check's figures take effect. */
 export function returnFreeMemory(
   account: MemoryAccount,
-  heap: Pick<OldHeap, "oldBytes" | "collectAll">,
+  heap: Pick<OldHeap, "oldBytes" | "collectAll" | "hasBeenIdle">,
   allocator: Allocator | undefined,
   clock: Pick<Clock, "nowMs">,
 ): void {
@@ -35,7 +36,12 @@ export function returnFreeMemory(
   account.returnMemory = () => {
     const bytes = heap.oldBytes();
     lowestBytes = Math.min(lowestBytes, bytes);
-    if (bytes - lowestBytes >= garbageLimitBytes(account)) {
+    // V8 collects when a program allocates, so the garbage of a load's last moments would stay until the next load.
+    const limitBytes = Math.min(
+      garbageLimitBytes(account),
+      heap.hasBeenIdle() ? IDLE_GARBAGE_BYTES : Number.POSITIVE_INFINITY,
+    );
+    if (bytes - lowestBytes >= limitBytes) {
       returnAll();
       return true;
     }

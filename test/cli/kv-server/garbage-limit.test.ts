@@ -6,13 +6,11 @@ import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
 
 const MIB = 1 << 20;
 
-const IDLE_HEAP = { oldBytes: () => 0, collectAll() {}, pageBytes: () => 0, releasePages() {} };
-
 test("free pages are released only near the limit, after the heap has been larger, and not too often", () => {
   const plan = memoryPlan(512 * MIB, "native");
   let [measuredMib, heapMib, nowMs, releases] = [100, 20, 0, 0];
   const account = new MemoryAccount(plan, () => measuredMib * MIB);
-  const heap = { ...IDLE_HEAP, pageBytes: () => heapMib * MIB, releasePages: () => void releases++ };
+  const heap = { pageBytes: () => heapMib * MIB, releasePages: () => void releases++ };
   releaseFreePages(account, heap, { nowMs: () => nowMs });
   const steps = [
     [440, 20, 0],

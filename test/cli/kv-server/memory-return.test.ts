@@ -7,7 +7,7 @@ import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
 const MIB = 1 << 20;
 
 /** A process in 512 MiB, whose allocator keeps freed memory until it is trimmed. */
-function newProcess(mayTrimRoutinely = true) {
+function newProcess(mayTrimRoutinely = true, hasBeenIdle = () => false) {
   const state = { liveMib: 100, garbageMib: 0, keptMib: 0, nowMs: 0, trimMs: 0, trims: 0, collections: 0 };
   const measure = () => (state.liveMib + state.garbageMib + state.keptMib) * MIB;
   const account = new MemoryAccount(memoryPlan(512 * MIB, "native"), measure);
@@ -24,7 +24,7 @@ function newProcess(mayTrimRoutinely = true) {
   const oldBytes = () => (state.liveMib + state.garbageMib) * MIB;
   returnFreeMemory(
     account,
-    { oldBytes, collectAll },
+    { oldBytes, collectAll, hasBeenIdle },
     { trim, mayTrimRoutinely },
     { nowMs: () => state.nowMs },
   );
@@ -69,6 +69,17 @@ test("memory that a burst has left is returned within a second, although the hea
   Object.assign(state, { liveMib: 400, garbageMib: 60 });
   checkFor(1_000);
   assert.not.ok(account.isShort);
+});
+
+test("an idle server collects the garbage of its last load, once", () => {
+  let isIdle = false;
+  const { state, checkFor } = newProcess(true, () => isIdle);
+  state.garbageMib = 40;
+  checkFor(2_000);
+  assert.is(state.collections, 0);
+  isIdle = true;
+  checkFor(5_000);
+  assert.equal([state.collections, state.garbageMib, state.keptMib], [1, 0, 0]);
 });
 
 test("while memory is ample, the allocator is trimmed each second, and no collection is forced", () => {

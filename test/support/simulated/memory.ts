@@ -52,6 +52,8 @@ export class SimulatedMemory {
       collectAll: () => {
         this.garbageBytes = 0;
       },
+      // A simulated server does its work in no time. One that is never idle keeps the most garbage.
+      hasBeenIdle: () => false,
     };
     const trim = () => {
       this.residentBytes = heap.oldBytes();
