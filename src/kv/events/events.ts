@@ -209,7 +209,12 @@ const ERRORS = {
 };
 
 /** These events name a client, so they stay out of the recent events that every user can query. */
-const PRIVATE_KINDS: readonly LoggedEvent["kind"][] = ["heavyClient", "largestHolder", "levelRose"];
+const PRIVATE_KINDS: readonly LoggedEvent["kind"][] = [
+  "heavyClient",
+  "largestHolder",
+  "levelRose",
+  "revokedCertificate",
+];
 
 type Texts = typeof NOTICES & typeof WARNINGS & typeof FINDINGS & typeof ERRORS;
 const TEXTS: Texts = { ...NOTICES, ...WARNINGS, ...FINDINGS, ...ERRORS };
