@@ -29,7 +29,7 @@
  *     Clients            KV_CLIENTS (who uses a server)
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
- *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
+ *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_IDENTITY, KV_CREATE_SECRET (only for servers)
  */
 
 const KV_KEY_MAX = 4096;            /* bytes in a key; a key has at least 1 */

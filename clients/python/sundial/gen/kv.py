@@ -29,7 +29,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Clients            KV_CLIENTS (who uses a server)
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
-    Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
+    Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_IDENTITY, KV_CREATE_SECRET (only for servers)
 """
 
 from __future__ import annotations
