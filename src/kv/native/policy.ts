@@ -361,8 +361,8 @@ export const REMOVAL_STEP_RECORDS = 200;
 export const REMOVAL_STEP_BYTES: number = 800 << 10;
 /** An urgent step does the work of this many short ones, because each commit costs two syncs. */
 export const REMOVAL_URGENT_SCALE = 5;
-/** The share of the time that the removal takes beside clients, while it has no debt. */
-export const REMOVAL_TIME_SHARE_MIN: number = 1 / 32;
+/** The share of the time that the removal takes beside clients, while it has no debt. Most of it is a wait for syncs. */
+export const REMOVAL_TIME_SHARE_MIN: number = 1 / 6;
 /** The same for steps that only plan, and after a compaction of most of the history, for which someone usually waits. */
 export const REMOVAL_BRISK_TIME_SHARE: number = 1 / 2;
 /** The limit of the removal's debt, as a share of the history's limit. It is clamped between the next two values. */

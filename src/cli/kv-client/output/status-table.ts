@@ -118,7 +118,7 @@ function notesOf(report: UpReport): string[] {
       .map(({ name }) => `at the limit on ${resourceNamed(name).title}`),
     ...resources
       .filter(({ name, used }) => name === "compacted_history" && used > 0)
-      .map(({ used }) => `removing about ${sizeText(used)} of compacted history`),
+      .map(({ used }) => `about ${sizeText(used)} of compacted history awaits removal`),
     ...unreachableNotes(status.members, header.server),
     ...(isUnformed(report) ? ["not an active cluster member yet"] : []),
     ...(!isUnformed(report) && status.leader === 0 ? ["knows no leader"] : []),

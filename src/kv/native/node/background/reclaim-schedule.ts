@@ -14,8 +14,10 @@ const debug = logFor("kv:checkpointer");
 
 /** How long to wait before removing history again, after that failed on a full disk. */
 const CLEAN_RETRY_MS = 1_000;
-/** The longest rest between two steps of the removal. A server that has been unused for this long needs none. */
-const REST_MS_MAX = 1_000;
+/** The longest rest between two steps of the removal. */
+const REST_MS_MAX = 200;
+/** A server that has been unused for this long needs no rest. */
+const UNUSED_MS = 1_000;
 /** The pause between two slices of a copy that makes the store's file smaller: others need the disk, too. */
 const SHRINK_PAUSE_MS = 5;
 /** How long shrinking waits after an earlier attempt, and after the removal of history was overdue. */
@@ -196,7 +198,7 @@ export class ReclaimSchedule {
     const useCount = machine.revision + readCount();
     if (useCount !== this.useCount) this.usedMs = nowMs;
     this.useCount = useCount;
-    return nowMs >= this.usedMs + REST_MS_MAX;
+    return nowMs >= this.usedMs + UNUSED_MS;
   }
 
   /** Cleans or purges. They take turns by passes, so that a continuous cleaning cannot keep deleted keys in memory. */

@@ -29,7 +29,7 @@ test("the removal speeds up with its debt, and reaches full speed before a write
     assert.is(remove(0), Number.POSITIVE_INFINITY);
     return debt.timeShare;
   });
-  assert.equal(shares, [1 / 32, 33 / 64, 1, 1]);
+  assert.equal(shares, [1 / 6, 7 / 12, 1, 1]);
 });
 
 test("growth counts as debt below the limit and without a limit, but only while there is history to remove", () => {

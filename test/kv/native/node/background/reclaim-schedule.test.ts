@@ -97,7 +97,7 @@ test("shrinking does not start in the gap between two compactions whose removal 
 let reads = 0;
 const USED = { readCount: () => ++reads };
 for (const [name, parts, step, expectedShare, expectedScale] of [
-  ["beside readers", USED, {}, 1 / 32, 1],
+  ["beside readers", USED, {}, 1 / 6, 1],
   ["while it plans", USED, { removedBytes: 0 }, 1 / 2, 1],
   ["after most of the history was compacted", USED, { compactedBytes: 60 }, 1 / 2, 1],
   ["on an unused server", {}, {}, 1, 5],
@@ -126,12 +126,12 @@ for (const [name, parts, step, expectedShare, expectedScale] of [
       never,
       never,
     );
-    for (let ms = 0; ms < 3_200; ms += 10) {
+    for (let ms = 0; ms < 3_600; ms += 10) {
       schedule.updateDebt();
       if (!schedule.isCleaning) schedule.poll();
       await time.advance(10);
     }
-    assert.is(busyMs / 3_200, expectedShare);
+    assert.is(busyMs / 3_600, expectedShare);
   });
 
 test.run();
