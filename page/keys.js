@@ -1,6 +1,6 @@
 import { Activity } from "./activity.js";
 import { activityLink, currentAddress, linkTo } from "./address.js";
-import { ask, Rights, sentenceOf, unless } from "./api.js";
+import { ask, Refusal, Rights, sentenceOf, unless } from "./api.js";
 import { shown, typed } from "./bytes.js";
 import { DeletionDialog } from "./deletion-dialog.js";
 import { byId, show } from "./elements.js";
@@ -75,6 +75,11 @@ function redraw(written) {
   else void follow();
 }
 
+/** Every user may call `whoami`, so a denial concerns the certificate, and a retry would only be logged. @param {unknown} error */
+function asRejection(error) {
+  throw error instanceof Refusal && error.code === "DENIED" ? new Refusal("REJECTED", error.message) : error;
+}
+
 /** @param {AbortSignal} signal @returns {Promise<() => Promise<unknown>>} what waits for the next change */
 async function draw(signal) {
   const { tab, prefix, key, search } = currentAddress();
@@ -84,7 +89,7 @@ async function draw(signal) {
   fill(searchInput, search);
   updateSearch();
   if (view !== undefined && view.key !== key && !view.isEditing) view = new KeyView(key, view.rights, redraw);
-  const own = new Rights(await ask("whoami", {}, { signal }));
+  const own = new Rights(await ask("whoami", {}, { signal }).catch(asRejection));
   signal.throwIfAborted();
   rights = Object.assign(rights ?? own, own);
   byId("asked").textContent = rights.user === undefined ? "" : `User: ${rights.user}`;
@@ -130,6 +135,7 @@ async function follow() {
       pauseMs = drawnMs + restMs - performance.now();
     } catch (error) {
       if (!signal.aborted) byId("trouble").replaceChildren(sentenceOf(error));
+      if (error instanceof Refusal && error.code === "REJECTED") return;
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }

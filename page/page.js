@@ -1,4 +1,4 @@
-import { absoluteUrl, resultOf } from "./api.js";
+import { absoluteUrl, Refusal, resultOf, sentenceOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { refreshClients } from "./clients.js";
 import { bar, byId, element, show } from "./elements.js";
@@ -216,6 +216,9 @@ async function look() {
     byId("health").className = "bad";
     document.body.classList.add("lost");
     document.title = "✕ Sundial";
+    // The server has rejected the certificate, and would log each retry.
+    if (error instanceof Refusal && error.code === "DENIED")
+      return show("verdict", why, () => [`${sentenceOf(error)} Reload the page to try again.`]);
     const text = `Cannot reach the server of this page: ${why.trim()}. The last known state is shown below. Any other server that runs with --http also shows the cluster.`;
     show("verdict", text, () => [text]);
   }
