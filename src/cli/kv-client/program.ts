@@ -188,7 +188,7 @@ export async function runClient(
     const isJson = program.opts<Partial<GlobalOptions>>().output === "json";
     const text = isJson
       ? JSON.stringify({ status, message })
-      : `${paint(stderr, "red", "kv_client:")} ${withClusterFlags(message, clusterFlagsOf(program))}`;
+      : `${paint(stderr, "red", "kv_client:")} ${withClusterFlags(message, clusterFlagsOf(begun ?? program))}`;
     await stderr.write(`${help.stderr}${text}\n`);
     return exitCode;
   }

@@ -48,6 +48,7 @@ for (const [what, text, option, keys, advice] of [
     ["app/app/name", "app/db/url"],
     "--add-prefix",
   ],
+  ["a comment without spaces", "/*note*/port: 80\n", "--add-prefix=app/", ["app/port"], "--format=json"],
   ["a comment in a name", COMMENTED, "--add-prefix=app/", ["app/port"], "--format=json"],
 ] as const)
   test(`--delete-others writes nothing because of ${what}`, () =>

@@ -9,7 +9,8 @@ import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 /** The commands that work on local files, and so need no flags. */
-const LOCAL = /^(?:cert(?! revoke)|context|snapshot status|itself|is|an|txn|mount|export|lock)\b/;
+const LOCAL =
+  /^(?:cert(?! revoke)|context|snapshot status|access grants|itself|is|an|txn|mount|export|lock)\b/;
 
 function paste(line: string) {
   return run(["sh", "-c", line], {
@@ -58,7 +59,7 @@ test("the advice for reversing an import or a rollback restores the keys", () =>
     const prefix = "ann's $HOME/";
     const values = async () => (await kv.range({ prefix: "" })).pairs.map(({ value }) => String(value));
     const reverse = async ({ stderr }: { stderr: string }) => {
-      const result = await paste(/of this run, run: (.*)/.exec(stderr)![1]!);
+      const result = await paste(/of this run, .*?: (.*)/.exec(stderr)![1]!);
       assert.is(result.code, 0, result.stderr);
       return result;
     };
@@ -71,13 +72,21 @@ test("the advice for reversing an import or a rollback restores the keys", () =>
     await reverse(undone);
     assert.equal(await values(), ["new"]);
 
-    // These files need several transactions. Another client's later write is outside the prefix, and must stay.
+    const file = join(tree, "..", "export.jsonl");
+    await cluster.kvClient("export", file, `--prefix=${prefix}`);
+    await kv.put(`${prefix}a`, "newer");
+    const restored = await cluster.kvClient("import", file);
+    assert.match(restored.stderr, "--prefix=ann");
+    await reverse(restored);
+    assert.equal(await values(), ["newer"]);
+
+    // These files need several transactions, whose reversal could discard another client's write. Its advice only shows that.
     for (let file = 0; file < 4; file++) writeFileSync(join(tree, `large${file}`), "x".repeat(900_000));
     const imported = await cluster.kvClient("import", tree, `--prefix=${prefix}`);
     assert.match(imported.stderr, " --to ");
-    await kv.put("other", "kept");
-    await reverse(imported);
-    assert.equal(await values(), ["new", "kept"]);
+    await kv.put(`${prefix}theirs`, "kept");
+    assert.match((await reverse(imported)).stdout, "5 would be deleted");
+    assert.is(String((await kv.get(`${prefix}theirs`))?.value), "kept");
   }));
 
 test.run();

@@ -105,11 +105,17 @@ function isTyped(program: Command, option: string): boolean {
   return program.getOptionValueSource(option) === "cli";
 }
 
-/** Returns the options on the command line that select the cluster. Variables and the current context also apply to the next command. */
+/** Returns the options that select the same cluster again. They include variables, which may have been set for one command only. */
 export function clusterFlagsOf(command: Command): string[] {
   const options = command.optsWithGlobals<Partial<GlobalOptions>>();
-  return (["context", "server", "certs"] as const)
-    .filter((name) => command.getOptionValueSourceWithGlobals(name) === "cli")
+  const sourceOf = (name: string): string | undefined =>
+    name === "context" && options.context !== undefined && options.context === process.env["SUNDIAL_CONTEXT"]
+      ? "env"
+      : command.getOptionValueSourceWithGlobals(name);
+  // For the commands that issue certificates, --certs is the directory of the CA.
+  const isIssuing = command.parent?.name() === "cert" && command.name() !== "revoke";
+  return (isIssuing ? (["context", "server"] as const) : (["context", "server", "certs"] as const))
+    .filter((name) => options[name] !== undefined && (sourceOf(name) === "cli" || sourceOf(name) === "env"))
     .map((name) => `--${name}=${options[name]}`);
 }
 

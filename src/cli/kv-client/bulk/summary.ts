@@ -68,18 +68,20 @@ export function reversalAdvice(
   replacedExpiring: boolean,
 ): string {
   const purpose = `to reverse the writes of this run${replacedExpiring ? ", except for values that had a lease" : ""}`;
-  // A rollback of the whole store would also discard the changes of other clients.
-  if (!isAtomic && key === undefined && !prefix && !wholeStore)
-    return `${purpose}, roll back each of its prefixes with --to ${startRevision}`;
+  const goingBack = `roll the same keys back with --to ${startRevision}, which also discards their later changes`;
+  if (!isAtomic && key === undefined && !prefix && !wholeStore) return `${purpose}, ${goingBack}`;
   const words = ["kv_client", "rollback"];
   if (hex) words.push("--hex");
   if (prefix) words.push(`--prefix=${prefix}`);
   else if (wholeStore) words.push("--whole-store");
   words.push(...[...exclude, ...excludeOptional].map((pattern) => `--exclude-optional=${pattern}`));
   // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
-  words.push(...(isAtomic ? ["--undo", `${revision}`, "--batches"] : ["--to", `${startRevision}`]));
+  words.push(
+    ...(isAtomic ? ["--undo", `${revision}`, "--batches"] : ["--to", `${startRevision}`, "--dry-run"]),
+  );
   if (key !== undefined) words.push("--", key);
-  return `${purpose}, run: ${shellCommand(words)}`;
+  // An undo never overwrites a later write. The range of --to can also hold keys that other clients have changed since.
+  return `${purpose}, ${isAtomic ? "run" : `${goingBack}; check its changes first`}: ${shellCommand(words)}`;
 }
 
 /** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */

@@ -287,13 +287,8 @@ async function report(
   options: ImportOptions,
 ): Promise<void> {
   const hasIncompleteEnd = input.hasIncompleteEnd && !options.assumeComplete;
-  const { prefix = "", addPrefix = "" } = options;
-  // An imported key starts with both prefixes.
-  const keys = {
-    ...options,
-    prefix: prefix.length > addPrefix.length ? prefix : addPrefix,
-    hex: context.options.hex,
-  };
+  const { hex } = context.options;
+  const keys = { ...options, prefix: input.scope.toString(hex ? "hex" : "utf8"), hex };
   if (result.transactions > 0)
     await context.note(reversalAdvice(result, keys, result.warnings.has(LOSES_LEASE)));
   const fields = {

@@ -26,9 +26,6 @@ export interface MemberAddOptions {
   readonly learner?: boolean;
 }
 
-/** How long a lost server may delay the start command. */
-const HOLD_TIMEOUT_MS = 1_000;
-
 export async function memberList(context: CommandContext, options: MemberListOptions): Promise<void> {
   const members = await context.connect().cluster.members(options);
   const progress = await snapshotProgress(context, members);
@@ -66,10 +63,13 @@ async function holdOf(context: CommandContext): Promise<string | undefined> {
   for (const server of context.options.server) {
     const link = context.link(server);
     const response = await link
-      .call(KV_METRICS, undefined, distantTimeout(link, HOLD_TIMEOUT_MS))
+      .call(KV_METRICS, undefined, distantTimeout(link, context.options.timeout))
       .catch(() => undefined);
     if (response !== undefined) return compatibilityIn(response.metrics)?.compatibleWith;
   }
+  await context.note(
+    "warning: no server has reported its flags; if they include --compatible-with, add it to the command",
+  );
   return undefined;
 }
 

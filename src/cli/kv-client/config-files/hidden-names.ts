@@ -1,8 +1,8 @@
 /** YAML has no `//` or `/*` comments, so it reads such a comment and the name after it as one piece of unquoted text. */
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
 
-/** The places where a name can follow a comment. The third one precedes an entry that was commented out. */
-const END_OF_COMMENT = /\n|\*\/(?=[\s"'{])|^\/\/(?=[\s"'])/g;
+/** The places where a name can follow a comment. The last one precedes an entry that was commented out. */
+const END_OF_COMMENT = /\n|^\/\*[^*/].*?\*\/|\*\/(?=[\s"'{])|^\/\/(?=[\s"'])/g;
 const NAME = /^[ \t{]*(?:("(?:[^"\\\n]|\\.)*")[ \t]*:|'([^'\n]*)'[ \t]*:|([^\s"'][^\n]*?):(?:\s|$))/;
 const LONGEST_NAME = 2 * KV_KEY_MAX;
 

@@ -86,6 +86,8 @@ export class ImportInput {
   total = 0;
   /** False if there is any input, even an empty list. */
   isBlank = true;
+  /** Whether a key to import is outside the range that its export has recorded. */
+  private leavesExport = false;
   private readonly source: ImportSource;
   private readonly selection: Selection;
   /** All keys of the input, before they are renamed. */
@@ -98,6 +100,14 @@ export class ImportInput {
 
   get hasIncompleteEnd(): boolean {
     return this.coverage.lacksLastLine || this.source.tree?.hasIncompleteEnd === true;
+  }
+
+  /** The prefix of all keys that the import can write or delete, from the options or the export's range. It can be empty. */
+  get scope(): Buffer {
+    const { rename, prefix } = this.selection;
+    const [covered, ...others] = this.coverage.prefixes(rename, prefix);
+    if (covered !== undefined && others.length === 0 && !this.leavesExport && isUtf8(covered)) return covered;
+    return prefix.length > rename.to.length ? prefix : rename.to;
   }
 
   /** The number of pairs that `--prefix` selects or skips. */
@@ -132,6 +142,7 @@ export class ImportInput {
         }
         if (this.total === 0) onFirstKey(key);
         this.total += 1;
+        this.leavesExport ||= !this.coverage.includes(pair.key);
         if (warning !== undefined && !(trimsNewline && warning === NUMBER_WITH_NEWLINE))
           this.warnings.add(warning, key);
         if (trimsNewline && pair.value.at(-1) === LINE_FEED && !isUtf8(pair.value))

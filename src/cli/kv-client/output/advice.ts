@@ -4,7 +4,7 @@ import { shellCommand } from "../../../base/shell-command.ts";
 
 /** The commands that advice can name, and that call a server. */
 const CLUSTER_COMMANDS =
-  "access|bench|cert revoke|clients|compact|du|keys|log|member|range|rollback|settings|snapshot save|status|whoami";
+  "access (?:deny|list|uri-users)|bench|cert revoke|clients|compact|du|keys|log|member|range|rollback|settings|snapshot save|status|whoami";
 /** Messages have the user's own text in quotes, so this also matches quoted text, which then stays as it is. */
 const QUOTED_OR_PROGRAM = new RegExp(
   String.raw`"(?:[^"\\]|\\.)*"|(?<=\s)'[^']*'|\bkv_client(?= (?:${CLUSTER_COMMANDS})\b(?!(?: \w+)? --help))`,

@@ -12,7 +12,7 @@ import { formatData } from "../data-text.ts";
 const DENIALS_SHOWN = 3;
 
 /**
- * Adds to a permission error which denials apply, or else which keys the user may use. The server's response does not say,
+ * Adds to a permission error which denials apply, and which keys the user may use. The server's response does not say,
  * so this is derived from the user's permissions. Returns the error unchanged if there is nothing to add.
  */
 export async function withDeniedRange(
@@ -44,18 +44,21 @@ function causesOf(
   may: number,
   verb: string,
 ): string[] {
-  const denials = rights.filter((right) => right.denied && (right.may & may) !== 0 && overlaps(right, spans));
-  if (denials.length > 0)
-    return denials
-      .slice(0, DENIALS_SHOWN)
-      .map(
-        (denial) =>
-          `a denial forbids ${formatData(Buffer.from(denial.who), false)} to ${verb} ${spanText(denial)}`,
-      );
   const allowance = new Allowance(rights);
   if (spans.every((span) => allowance.gapIn(span, may) === undefined)) return [];
+  const denials = rights
+    .filter((right) => right.denied && (right.may & may) !== 0 && overlaps(right, spans))
+    .slice(0, DENIALS_SHOWN)
+    .map(
+      (denial) =>
+        `a denial forbids ${formatData(Buffer.from(denial.who), false)} to ${verb} ${spanText(denial)}`,
+    );
   const grants = rights.filter((right) => !right.denied && (right.may & (may | KV_MAY_ADMINISTER)) !== 0);
-  return [grants.length === 0 ? `you may not ${verb} any key` : `you may ${verb} ${spansText(grants)}`];
+  if (grants.length === 0) return [`you may not ${verb} any key`];
+  return [
+    ...denials,
+    `${denials.length > 0 ? "apart from denials, " : ""}you may ${verb} ${spansText(grants)}`,
+  ];
 }
 
 function overlaps(right: KvRight, spans: readonly KeySpan[]): boolean {
