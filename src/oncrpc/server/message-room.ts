@@ -99,8 +99,8 @@ export class MessageRoom {
     const { limitBytes, usedBytes } = this.memory.unfinished;
     const heldBytes = usedBytes + this.uploadBytes + this.queuedBytes + expectedBytes - this.finishingBytes;
     const spareBytes = this.spareBytes - expectedBytes;
-    // Each upload is copied once more, into a buffer that only V8 can free. It lets about two reserves of those pile up.
-    if (heldBytes < limitBytes && spareBytes > 4 * this.reserveBytes + this.uploadBytes) return true;
+    // Each upload is copied into a buffer that only V8 can free, and may be echoed. V8 lets garbage of several reserves pile up.
+    if (heldBytes < limitBytes && spareBytes > 4 * this.reserveBytes + 2 * this.uploadBytes) return true;
     const reserveLeftBytes = (1 + RESERVE_SHARE) * limitBytes - heldBytes;
     return upload.receivedBytes < modestBytes(reserveLeftBytes, spareBytes) || this.mayFinish(upload);
   }
@@ -167,13 +167,17 @@ export class MessageRoom {
     const beyond = ([one, fromBytes]: [HeldUpload, number]): number => one.receivedBytes - fromBytes;
     const furthest = [...finishing].reduce((most, next) => (beyond(next) > beyond(most) ? next : most));
     const { spareBytes } = this;
+    // The C library often cannot reuse freed memory for a call's copy and its reply, so keep room for the call that must proceed.
+    const ampleBytes = spareBytes - 2 * (this.reserveBytes + furthest[0].receivedBytes);
     if (furthest[0] === upload) {
-      const othersBytes = memory.inFlight.usedBytes + memory.unread.usedBytes;
-      return spareBytes > upload.receivedBytes || othersBytes < this.process.marginBytes;
+      const { marginBytes } = this.process;
+      // Replies end without this call, but running handlers may wait for it.
+      if (memory.unread.usedBytes >= marginBytes) return ampleBytes > upload.receivedBytes;
+      return spareBytes > upload.receivedBytes || memory.inFlight.usedBytes < marginBytes;
     }
     const copyBytes = [...finishing.keys()].reduce((sum, { receivedBytes }) => sum + receivedBytes, 0);
     const sharedBytes = Math.min(RESERVE_SHARE * memory.unfinished.limitBytes, this.reserveBytes);
-    return this.finishingBytes - beyond(furthest) < sharedBytes && spareBytes > copyBytes;
+    return this.finishingBytes - beyond(furthest) < sharedBytes && ampleBytes > copyBytes;
   }
 
   /** What the finishing uploads have received beyond the limit. */

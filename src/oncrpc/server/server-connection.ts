@@ -282,6 +282,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   onClose(error: Error | undefined): void {
+    this.output.freeTaken();
     if (this.state === "closed") return;
     log("%s: closed by the peer%s", this.peer, error === undefined ? "" : `: ${error.message}`);
     // If the stream closed only because it cannot stay half open, still run the calls received, without sending

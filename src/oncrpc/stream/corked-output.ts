@@ -113,10 +113,14 @@ export class CorkedOutput {
     this.closed = true;
     this.keptBytes = 0;
     this.rest = NO_BYTES;
-    // The stream may still be writing these bytes, so leave them to the garbage collector.
-    this.taken = undefined;
     this.writer.truncate(0);
     for (const { listener } of this.waiters.splice(0)) listener(false);
+  }
+
+  /** Frees the last large write. Call it only when the stream has sent that, or has reported its own close. */
+  freeTaken(): void {
+    if (this.taken !== undefined) freeBuffer(this.taken);
+    this.taken = undefined;
   }
 
   /** Empties `writer`, and returns its bytes. The stream has sent them before this method is called again. */
@@ -150,7 +154,6 @@ export class CorkedOutput {
     if (this.rest.length === 0) this.rest = NO_BYTES;
     if (this.keptBytes > 0) return;
     this.splitBytes = 0;
-    if (this.taken !== undefined) freeBuffer(this.taken);
-    this.taken = undefined;
+    this.freeTaken();
   }
 }

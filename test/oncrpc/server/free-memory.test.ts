@@ -57,6 +57,12 @@ test("one call proceeds while there is free memory, even if running handlers hol
   assert.equal([receivedWith(100), receivedWith(32)], [50, 0]);
 });
 
+test("beside unread replies, a call leaves room for its copy and its own reply", () => {
+  const { unread, receive } = newRoom(512, 160);
+  unread.changed(200 * MIB);
+  assert.ok(receive(30) < 30);
+});
+
 test("garbage alone stops nothing, because only further calls make the collector run", () => {
   const { room, receive } = newRoom(512, 0);
   assert.is(receive(100), 100);
