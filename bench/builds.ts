@@ -145,7 +145,7 @@ async function compare(names: readonly string[], options: Options): Promise<void
   if (count) requireCountable(workloads);
   const workspace = new Workspace();
   process.on("exit", () => workspace.close());
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => process.exit(1));
   const others: OtherBuild[] = [];
   for (const name of names) others.push({ name, root: await otherBuild(workspace, name) });
   if (build) await prepareSundial(workspace);

@@ -32,7 +32,10 @@ export function lackForLoads(): string | undefined {
   return lackOfTools ?? lackOfMemoryCgroup() ?? lackOfDiskCgroup();
 }
 
-/** Returns whether this checkout was clearly worse in any situation. */
+/**
+ * Returns whether this checkout was clearly worse in any situation.
+ * @throws Error if the other build never got to its load
+ */
 export async function compareLoads(
   release: OtherBuild,
   { seed, minutes, area }: SeedOptions,
@@ -59,7 +62,13 @@ export async function compareLoads(
   console.log(`Worse: ${seedsWhere(({ worse }) => worse.length > 0)}`);
   console.log(`Improved: ${seedsWhere(({ better }) => better.length > 0)}`);
   console.log(`Both builds failed: ${seedsWhere(({ rounds }) => rounds.every(haveBothFailed))}`);
+  console.log(`Not compared, because ${release.name} failed before the load: ${seedsWhere(isUncompared)}`);
+  if ([...verdicts.values()].every(isUncompared)) throw new Error("no situation could be compared");
   return [...verdicts.values()].some(({ worse }) => worse.length > 0);
+}
+
+function isUncompared({ rounds }: Verdict): boolean {
+  return rounds.every(({ release }) => release.failures.has("the preparation failed"));
 }
 
 function haveBothFailed({ ours, release }: Round): boolean {

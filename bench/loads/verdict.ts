@@ -31,7 +31,7 @@ export interface Verdict {
   readonly rounds: readonly Round[];
 }
 
-/** A difference counts only if it appears in so many rounds in a row. */
+/** A difference counts only if so many rounds in a row have one. Its symptom may vary. */
 const ROUNDS = 3;
 /** Shorter times vary too much to be compared. */
 const NOTICEABLE_MS = 1_000;
@@ -40,7 +40,7 @@ const NOTICEABLE_MS = 1_000;
 export async function judgeRounds(runRound: (number: number) => Promise<Round>): Promise<Verdict> {
   const rounds: Round[] = [];
   const inAllRounds = (find: (round: Round) => string[]): string[] =>
-    find(rounds[0]!).filter((found) => rounds.every((round) => find(round).includes(found)));
+    rounds.every((round) => find(round).length > 0) ? [...new Set(rounds.flatMap(find))] : [];
   for (;;) {
     rounds.push(await runRound(rounds.length));
     const worse = inAllRounds(({ ours, release }) => [...onlyIn(ours, release), ...slowdowns(ours, release)]);

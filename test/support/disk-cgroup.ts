@@ -16,6 +16,16 @@ export function lackOfDiskCgroup(): string | undefined {
 /** A new cgroup, whose processes can be limited to the speed of a standard volume. */
 export class DiskCgroup {
   private readonly path = mkdtempSync(join(ROOT, `sundial-test-${process.pid}-`));
+  private readonly removeAtExit = (): void => {
+    // After an interruption, a process may not have ended yet. The group then stays.
+    try {
+      rmdirSync(this.path);
+    } catch {}
+  };
+
+  constructor() {
+    process.on("exit", this.removeAtExit);
+  }
 
   /** Limits the reads or the writes on the disk that holds `directory`. */
   limit(direction: "read" | "write", directory: string, bytesPerSecond: number = BYTES_PER_SECOND): void {
@@ -37,6 +47,7 @@ export class DiskCgroup {
 
   /** The group's processes must have ended. */
   remove(): void {
+    process.off("exit", this.removeAtExit);
     rmdirSync(this.path);
   }
 }

@@ -63,10 +63,10 @@ test("a release that fails sets no standard for what it did not finish", async (
   assert.equal((await verdictOf({ ours, release: outcome({}, "the preparation failed") })).worse, []);
 });
 
-test("only a difference that all three rounds show is reported", async () => {
+test("a build is worse only if it is worse in all three rounds, in whichever way", async () => {
   const lost = { ours: outcome({}, "a lock was lost"), release };
   const slow = { ours: outcome({ loadMs: 9_000 }), release };
-  assert.equal(await verdictOf(lost, slow), { ...NO_DIFFERENCE, rounds: 2 });
+  assert.equal((await verdictOf(lost, slow)).worse, ["a lock was lost", "the load takes twice as long"]);
   assert.equal(await verdictOf(lost, lost, { ours: release, release }), { ...NO_DIFFERENCE, rounds: 3 });
 });
 
