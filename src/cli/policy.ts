@@ -117,8 +117,8 @@ export const PAGE_RELEASE_PAUSE_MS = 10_000;
 export const ALLOCATOR_MMAP_BYTES: number = 1280 << 10;
 /** The free memory that glibc may keep at the end of each thread's heap, which a trim does not reach. */
 export const ALLOCATOR_TRIM_BYTES: number = 2 << 20;
-/** The memory that Node.js and LMDB use outside V8's heap and buffers, apart from connections. */
-export const NATIVE_BYTES: number = 16 << 20;
+/** The memory that Node.js and LMDB use outside V8's heap and buffers, apart from connections. A higher guess refuses puts that fit. */
+export const NATIVE_BYTES: number = 8 << 20;
 /** A server is idle if its event loop works for less than this share of the time. It then collects this much garbage. */
 export const IDLE_SHARE: number = 1 / 25;
 export const IDLE_GARBAGE_BYTES: number = 16 << 20;

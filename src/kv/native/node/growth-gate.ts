@@ -90,7 +90,8 @@ export class GrowthGate {
 
   private get advice(): string {
     const { hasHistoryToFree, keepsAllHistory } = this.parts.memory;
-    if (!hasHistoryToFree) return "delete keys, close unused clients, or give it more memory";
+    if (!hasHistoryToFree)
+      return "delete keys, close unused clients, or give it more memory; if deletes have not helped, restart it";
     if (keepsAllHistory)
       return "history-size is none, so discard history with kv_client compact, or give it more memory";
     return "if this lasts, the cluster compacts its history, which takes about a minute; give it more memory if this recurs";
