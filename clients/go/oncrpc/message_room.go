@@ -162,7 +162,7 @@ func (r *messageRoom) mayReply(bytes int64) bool {
 
 func (r *messageRoom) mayGrow(u *upload, promisedBytes int64) bool {
 	// The decoder copies each call to the heap, where it lets as much garbage pile up.
-	if r.heldBytes()+promisedBytes < r.limitBytes && r.hasSpare(2*u.receivedBytes+promisedBytes) {
+	if r.heldBytes()+promisedBytes < r.limitBytes && r.hasSpare(r.uploadBytes+2*u.receivedBytes+promisedBytes) {
 		return true
 	}
 	return u.receivedBytes < r.modestBytes(promisedBytes) || r.mayFinish(u)
@@ -192,7 +192,7 @@ func (r *messageRoom) mayFinish(u *upload) bool {
 		return r.spareBytes() > u.receivedBytes || r.queuedBytes+r.runningBytes+r.replyBytes < r.process.marginBytes
 	}
 	sharedBytes := min(r.limitBytes/4, r.reserveBytes())
-	return r.finishingBytes()-furthest.beyondLimit() < sharedBytes && r.spareBytes() > copyBytes
+	return r.finishingBytes()-furthest.beyondLimit() < sharedBytes && r.hasSpare(copyBytes)
 }
 
 // modestBytes returns the size up to which a message may use what is left of the reserve.

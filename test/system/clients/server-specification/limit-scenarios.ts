@@ -184,7 +184,7 @@ export const LIMIT_SCENARIOS: Scenarios = {
 
   async "Large messages: in 512 MiB, beside the program's own data"(serve, language) {
     // Go does not know the cgroup's limit, and would let this heap and its garbage grow to nearly all of it.
-    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GOMEMLIMIT=384MiB"];
+    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GOMEMLIMIT=340MiB"];
     const server = await serve({ heapMib: 150 }, wrapper);
     await LOADS["16 uploads of 34 MB"]!(server, 1);
     await LOADS["120 downloads of 8 MB"]!(server, 1);
