@@ -67,7 +67,7 @@ export function reversalAdvice(
   { key, prefix, wholeStore, exclude = [], excludeOptional = [], hex }: ChangedKeys,
   replacedExpiring: boolean,
 ): string {
-  const purpose = `to reverse the writes of this run${replacedExpiring ? ", except for values that had a lease" : ""}`;
+  const purpose = `to reverse the writes of this run${replacedExpiring ? " (which does not restore values that had a lease)" : ""}`;
   const goingBack = `roll the same keys back with --to ${startRevision}, which also discards their later changes`;
   if (!isAtomic && key === undefined && !prefix && !wholeStore) return `${purpose}, ${goingBack}`;
   const words = ["kv_client", "rollback"];

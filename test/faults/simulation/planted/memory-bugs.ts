@@ -12,7 +12,7 @@ export const MEMORY_BUGS: readonly PlantedBug[] = [
   {
     name: "memory: garbage waits for V8 near the limit, so the server exceeds it",
     file: "src/cli/kv-server/memory-return.ts",
-    find: "if (bytes - lowestBytes >= garbageLimitBytes(account)) {",
+    find: "if (bytes - lowestBytes >= limitBytes) {",
     replace: "if (false) {",
     isSqueezed: true,
   },
