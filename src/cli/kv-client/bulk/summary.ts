@@ -68,20 +68,22 @@ export function reversalAdvice(
   replacedExpiring: boolean,
 ): string {
   const purpose = `to reverse the writes of this run${replacedExpiring ? " (which does not restore values that had a lease)" : ""}`;
-  const goingBack = `roll the same keys back with --to ${startRevision}, which also discards their later changes`;
-  if (!isAtomic && key === undefined && !prefix && !wholeStore) return `${purpose}, ${goingBack}`;
+  // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
+  const target = isAtomic ? ["--undo", `${revision}`, "--batches"] : ["--to", `${startRevision}`];
+  // Scripts read the options from here, up to the semicolon.
+  const advice = `${purpose}, roll the same keys back with ${target.join(" ")}`;
+  // An undo never overwrites a later write. The range of --to can also hold keys that other clients have changed since.
+  const caution = "that also discards their later changes";
+  if (!isAtomic && key === undefined && !prefix && !wholeStore) return `${advice}; ${caution}`;
   const words = ["kv_client", "rollback"];
   if (hex) words.push("--hex");
   if (prefix) words.push(`--prefix=${prefix}`);
   else if (wholeStore) words.push("--whole-store");
   words.push(...[...exclude, ...excludeOptional].map((pattern) => `--exclude-optional=${pattern}`));
-  // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
-  words.push(
-    ...(isAtomic ? ["--undo", `${revision}`, "--batches"] : ["--to", `${startRevision}`, "--dry-run"]),
-  );
+  words.push(...target);
+  if (!isAtomic) words.push("--dry-run");
   if (key !== undefined) words.push("--", key);
-  // An undo never overwrites a later write. The range of --to can also hold keys that other clients have changed since.
-  return `${purpose}, ${isAtomic ? "run" : `${goingBack}; check its changes first`}: ${shellCommand(words)}`;
+  return `${advice}; ${isAtomic ? "run" : `${caution}, so check it first`}: ${shellCommand(words)}`;
 }
 
 /** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */
