@@ -10,6 +10,15 @@ import type { Disk, DiskFile, DiskSpace } from "../../platform/ports.ts";
  */
 const HELD_MS = 1;
 
+/** The smallest page of a kernel's page cache. */
+const PAGE_BYTES = 4096;
+
+/**
+ * How long a page counts as cached after a write. The kernel evicts the pages that were used last only after all others.
+ * Between writes that are further apart, the time for the thread pool does not matter.
+ */
+const CACHED_MS = 4;
+
 /** Throws if this process has lost the directory lock. It may rely on a check made in the last `withinMs`. */
 export type RequireHeld = (withinMs?: number) => void;
 
@@ -103,6 +112,9 @@ export class RealDisk implements Disk {
 class RealFile implements DiskFile {
   private readonly fd: number;
   private readonly requireHeld: RequireHeld;
+  /** The page in which the last write ended, and when. */
+  private lastPage = -1;
+  private lastWriteMs = 0;
 
   constructor(fd: number, requireHeld: RequireHeld) {
     this.fd = fd;
@@ -133,9 +145,22 @@ class RealFile implements DiskFile {
       this.requireHeld(HELD_MS);
       const from = written;
       const left = bytes.length - written;
-      // Even a small write can wait for the disk: to read the rest of a page, or for the file system's journal.
-      written += await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
+      written += this.isCached(position + from, left)
+        ? fs.writeSync(this.fd, bytes, from, left, position + from)
+        : await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
+      this.lastPage = pageOf(position + written - 1);
+      this.lastWriteMs = performance.now();
     }
+  }
+
+  /**
+   * Returns whether a write only changes the page that has just been written. Any other write may have to read the rest of
+   * a page from the disk, so it goes to the thread pool. Doing that for all writes would slow single puts by a tenth.
+   */
+  private isCached(position: number, lengthBytes: number): boolean {
+    const isInLastPage =
+      pageOf(position) === this.lastPage && pageOf(position + lengthBytes - 1) === this.lastPage;
+    return isInLastPage && performance.now() - this.lastWriteMs < CACHED_MS;
   }
 
   truncate(sizeBytes: number): Promise<void> {
@@ -150,6 +175,10 @@ class RealFile implements DiskFile {
   close(): Promise<void> {
     return settle<void>((done) => fs.close(this.fd, done));
   }
+}
+
+function pageOf(position: number): number {
+  return Math.floor(position / PAGE_BYTES);
 }
 
 /** The outcome of a callback API as a promise. */

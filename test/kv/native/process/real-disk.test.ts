@@ -1,4 +1,6 @@
+import fs from "node:fs";
 import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -122,6 +124,41 @@ test("who has lost the directory changes nothing in it any more, and calls nothi
     assert.is(await readFile(join(path, "file"), "utf8"), "before");
     await file.close();
     await disk.close();
+  }));
+
+test("the event loop writes only into the page that has just been written", () =>
+  withDirectory(async (path) => {
+    const disk = await RealDisk.open(path);
+    const file = await disk.create("log");
+    const [{ writeSync }, { now }] = [fs, performance];
+    const onEventLoop = [];
+    let nowMs = 0;
+    performance.now = () => nowMs;
+    fs.writeSync = (...args) => {
+      onEventLoop.push(args[4]);
+      return writeSync(...args);
+    };
+    syncBuiltinESMExports();
+    try {
+      const write = (position, length) => file.write(position, Buffer.alloc(length, "x"));
+      await write(0, 100);
+      await write(100, 100);
+      // This page may have been evicted during the pause.
+      nowMs += 100;
+      await write(200, 100);
+      await write(300, 3796);
+      // These reach a page for the first time.
+      await write(4096, 100);
+      await write(4196, 4000);
+      await write(8196, 100);
+    } finally {
+      Object.assign(fs, { writeSync });
+      performance.now = now;
+      syncBuiltinESMExports();
+      await Promise.all([file.close(), disk.close()]);
+    }
+    assert.equal(onEventLoop, [100, 300, 8196]);
+    assert.is(await readFile(join(path, "log"), "utf8"), "x".repeat(8296));
   }));
 
 test.run();
