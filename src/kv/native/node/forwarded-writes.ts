@@ -2,6 +2,7 @@ import type { ServerId } from "../../../raft/index.ts";
 import { statusOfReply } from "../../protocol/refusal.ts";
 import { FORMER_LEADER_GRACE_MS } from "../policy.ts";
 import { commandArgs } from "../state/command.ts";
+import { IndexQueue } from "./index-queue.ts";
 import type { Peers } from "./peers/peers.ts";
 import { answer, giveUp, giveUpUncertain, isDefiniteOutcome, type PendingWrite } from "./pending-write.ts";
 
@@ -25,7 +26,7 @@ export interface ForwardedWritesParts {
 /** The writes that this follower has forwarded to a leader, until they are answered or queued again. */
 export class ForwardedWrites {
   private readonly parts: ForwardedWritesParts;
-  private readonly forwards = new Map<number, Forward>();
+  private readonly forwards = new IndexQueue<Forward>();
   private nextNumber = 1;
   private commandBytes = 0;
   /** The last known leader, which is kept to detect a leader change. */
@@ -101,7 +102,7 @@ export class ForwardedWrites {
 
   /** Stops tracking a write. Returns false if it has already timed out or been retried. */
   private end(forward: Forward): boolean {
-    if (!this.forwards.delete(forward.number)) return false;
+    if (this.forwards.delete(forward.number) === undefined) return false;
     this.commandBytes -= forward.write.command.length;
     return true;
   }

@@ -2,6 +2,7 @@ import type { LogIndex } from "../../../raft/index.ts";
 import { usesSession } from "../../protocol/procedures.ts";
 import type { WaitCause } from "../../protocol/write-waits.ts";
 import { commandArgs } from "../state/command.ts";
+import { IndexQueue } from "./index-queue.ts";
 import { giveUpUncertain, type PendingWrite } from "./pending-write.ts";
 
 /** The size of the session id and the sequence number, with which the arguments of a write begin. */
@@ -14,7 +15,7 @@ const CALL_ID_BYTES = 16;
  * of its own, each retry would wait as long again, and the client would never get a result.
  */
 export class ProposedWrites {
-  private readonly byIndex = new Map<number, PendingWrite>();
+  private readonly byIndex = new IndexQueue<PendingWrite>();
   /** The indexes of the writes that are past their deadline, by session and sequence number. */
   private readonly lateIndexes = new Map<string, LogIndex>();
 
@@ -37,9 +38,7 @@ export class ProposedWrites {
   }
 
   take(index: LogIndex): PendingWrite | undefined {
-    const write = this.byIndex.get(index);
-    this.byIndex.delete(index);
-    return write;
+    return this.byIndex.delete(index);
   }
 
   takeAll(): [LogIndex, PendingWrite][] {
@@ -76,7 +75,7 @@ export class ProposedWrites {
     const earlier = this.byIndex.get(index);
     if (earlier === undefined || !isSameCall(earlier, write)) return false;
     write.term = earlier.term;
-    this.byIndex.set(index, write);
+    this.byIndex.replace(index, write);
     giveUpUncertain(earlier);
     return true;
   }
