@@ -115,8 +115,13 @@ export const PAGE_RELEASE_PAUSE_MS = 10_000;
  * values and ordinary responses: with 128 KiB, range reads were a quarter slower.
  */
 export const ALLOCATOR_MMAP_BYTES: number = 1280 << 10;
-/** The free memory that glibc may keep at the end of each thread's heap, which a trim does not reach. */
-export const ALLOCATOR_TRIM_BYTES: number = 2 << 20;
+/**
+ * The free memory that glibc may keep at the end of each thread's heap, as a share of the memory between two bounds. A
+ * trim does not reach it. With less than the upper bound, puts of large values fault their buffers in again and again.
+ */
+export const ALLOCATOR_KEPT_SHARE: number = 1 / 256;
+export const ALLOCATOR_KEPT_BYTES_MIN: number = 2 << 20;
+export const ALLOCATOR_KEPT_BYTES_MAX: number = 8 << 20;
 /** The memory that Node.js and LMDB use outside V8's heap and buffers, apart from connections. A higher guess refuses puts that fit. */
 export const NATIVE_BYTES: number = 8 << 20;
 /** A server is idle if its event loop works for less than this share of the time. It then collects this much garbage. */
@@ -124,6 +129,8 @@ export const IDLE_SHARE: number = 1 / 25;
 export const IDLE_GARBAGE_BYTES: number = 16 << 20;
 /** The least time between two attempts to return free memory to the system. */
 export const RETURN_PAUSE_MS = 1_000;
+/** The same while memory is ample. A busy server needs most of the trimmed pages again at once. */
+export const ROUTINE_TRIM_PAUSE_MS = 5_000;
 /** The share of the time that trimming the allocator may take while memory is ample. */
 export const ROUTINE_TRIM_SHARE: number = 1 / 200;
 /** The share of the time that collecting and trimming may take while memory is short. */

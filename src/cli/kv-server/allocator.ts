@@ -5,17 +5,26 @@
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { ALLOCATOR_MMAP_BYTES, ALLOCATOR_TRIM_BYTES } from "../policy.ts";
+import {
+  ALLOCATOR_KEPT_BYTES_MAX,
+  ALLOCATOR_KEPT_BYTES_MIN,
+  ALLOCATOR_KEPT_SHARE,
+  ALLOCATOR_MMAP_BYTES,
+} from "../policy.ts";
 
 /** The server's own copy of koffi. It has another name so that Kerberos keeps using the program's version. */
 const KOFFI = "sundial-koffi";
 const GLIBC_FILE = /\/libc(\.so\.6|-2\.\d+\.so)\b/;
 
-/** The parameters of mallopt(3), by the name that their environment variable and their tunable share. */
-const SETTINGS = [
-  { name: "trim_threshold", parameter: -1, value: ALLOCATOR_TRIM_BYTES },
-  { name: "mmap_threshold", parameter: -3, value: ALLOCATOR_MMAP_BYTES },
-] as const;
+/** Returns the parameters of mallopt(3), by the name that their environment variable and their tunable share. */
+function settingsFor(memoryBytes: number): { name: string; parameter: number; value: number }[] {
+  const shareBytes = Math.floor(ALLOCATOR_KEPT_SHARE * memoryBytes);
+  const keptBytes = Math.min(Math.max(shareBytes, ALLOCATOR_KEPT_BYTES_MIN), ALLOCATOR_KEPT_BYTES_MAX);
+  return [
+    { name: "trim_threshold", parameter: -1, value: keptBytes },
+    { name: "mmap_threshold", parameter: -3, value: ALLOCATOR_MMAP_BYTES },
+  ];
+}
 
 export interface Glibc {
   mallopt(parameter: number, value: number): number;
@@ -33,12 +42,13 @@ export interface Allocator {
  * Applies each setting that the operator has not chosen. A preloaded allocator is not affected, because the calls go to
  * glibc's own functions.
  */
-export function tuneAllocator(glibc: Glibc, environment: NodeJS.ProcessEnv): Allocator {
+export function tuneAllocator(glibc: Glibc, memoryBytes: number, environment: NodeJS.ProcessEnv): Allocator {
   const isChosen = (name: string): boolean =>
     `MALLOC_${name.toUpperCase()}` in environment ||
     `MALLOC_${name.toUpperCase()}_` in environment ||
     (environment["GLIBC_TUNABLES"] ?? "").includes(`glibc.malloc.${name}=`);
-  for (const { name, parameter, value } of SETTINGS) if (!isChosen(name)) glibc.mallopt(parameter, value);
+  for (const { name, parameter, value } of settingsFor(memoryBytes))
+    if (!isChosen(name)) glibc.mallopt(parameter, value);
   return { trim: () => void glibc.mallocTrim(0), mayTrimRoutinely: !isChosen("trim_threshold") };
 }
 

@@ -10,6 +10,7 @@ import {
   IDLE_GARBAGE_BYTES,
   LAST_GARBAGE_SHARE,
   RETURN_PAUSE_MS,
+  ROUTINE_TRIM_PAUSE_MS,
   ROUTINE_TRIM_SHARE,
   SHORTAGE_RETURN_SHARE,
 } from "../policy.ts";
@@ -31,8 +32,8 @@ export function returnFreeMemory(
     if (account.isShort) allocator?.trim();
   };
   // What a burst has left behind does not grow, and causes no collection by itself.
-  const returnInShortage = rationed(returnAll, SHORTAGE_RETURN_SHARE, clock);
-  const trimRoutinely = rationed(() => allocator?.trim(), ROUTINE_TRIM_SHARE, clock);
+  const returnInShortage = rationed(returnAll, RETURN_PAUSE_MS, SHORTAGE_RETURN_SHARE, clock);
+  const trimRoutinely = rationed(() => allocator?.trim(), ROUTINE_TRIM_PAUSE_MS, ROUTINE_TRIM_SHARE, clock);
   account.returnMemory = () => {
     const bytes = heap.oldBytes();
     lowestBytes = Math.min(lowestBytes, bytes);
@@ -57,13 +58,18 @@ function garbageLimitBytes({ plan, usedBytes, freeBytes }: MemoryAccount): numbe
 }
 
 /** Returns a function that does the work unless that would exceed its share of the time, and returns whether it did. */
-function rationed(work: () => void, timeShare: number, clock: Pick<Clock, "nowMs">): () => boolean {
+function rationed(
+  work: () => void,
+  pauseMs: number,
+  timeShare: number,
+  clock: Pick<Clock, "nowMs">,
+): () => boolean {
   let nextMs = Number.NEGATIVE_INFINITY;
   return () => {
     const beganMs = clock.nowMs();
     if (beganMs < nextMs) return false;
     work();
-    nextMs = beganMs + Math.max(RETURN_PAUSE_MS, (clock.nowMs() - beganMs) / timeShare);
+    nextMs = beganMs + Math.max(pauseMs, (clock.nowMs() - beganMs) / timeShare);
     return true;
   };
 }

@@ -135,7 +135,7 @@ async function tuneMemory(memory: MemoryAccount, onEvent: OnEvent): ReturnType<t
 function openAllocator(memory: MemoryAccount, heap: ProcessHeap, onEvent: OnEvent): Allocator | undefined {
   try {
     const glibc = loadGlibc();
-    return glibc && tuneAllocator(glibc, process.env);
+    return glibc && tuneAllocator(glibc, memory.plan.totalBytes, process.env);
   } catch (error) {
     onEvent({ kind: "allocatorKeepsMemory", problem: (error as Error).message.split("\n")[0]! });
     memory.measureRuntime = () => NATIVE_BYTES + heap.pageBytes() + heap.bufferBytes();

@@ -12,7 +12,7 @@ const NAMES = { [-1]: "trim", [-3]: "mmap" };
 function tunedWith(environment: NodeJS.ProcessEnv) {
   const changed: string[] = [];
   const mallopt = (parameter: number) => changed.push(NAMES[parameter as keyof typeof NAMES]);
-  const { mayTrimRoutinely } = tuneAllocator({ mallopt, mallocTrim: () => 1 }, environment);
+  const { mayTrimRoutinely } = tuneAllocator({ mallopt, mallocTrim: () => 1 }, 512 * MIB, environment);
   return { changed, mayTrimRoutinely };
 }
 
@@ -29,13 +29,22 @@ test("an operator's own settings of the allocator stay, and the others are appli
   );
 });
 
+test("a thread may keep more free memory on a large machine than in a small container", () => {
+  const keptMib = [160, 512, 1024, 65_536].map((memoryMib) => {
+    const values = new Map();
+    tuneAllocator({ mallopt: (...pair) => values.set(...pair), mallocTrim: () => 1 }, memoryMib * MIB, {});
+    return values.get(-1) / MIB;
+  });
+  assert.equal(keptMib, [2, 2, 4, 8]);
+});
+
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
 
 testThatNeeds(
   header.glibcVersionRuntime === undefined ? "the machine does not use glibc" : undefined,
   "a trim returns the memory of freed buffers, also between buffers that are still in use",
   async () => {
-    const allocator = tuneAllocator(loadGlibc()!, {});
+    const allocator = tuneAllocator(loadGlibc()!, 512 * MIB, {});
     const heap = await processHeap();
     let buffers = Array.from({ length: 2_048 }, () => Buffer.alloc(64 << 10, 1));
     buffers = buffers.filter((_, at) => at % 16 === 15);

@@ -82,10 +82,10 @@ test("an idle server collects the garbage of its last load, once", () => {
   assert.equal([state.collections, state.garbageMib, state.keptMib], [1, 0, 0]);
 });
 
-test("while memory is ample, the allocator is trimmed each second, and no collection is forced", () => {
+test("while memory is ample, the allocator is trimmed every five seconds, and no collection is forced", () => {
   const { state, checkFor } = newProcess();
   checkFor(10_000);
-  assert.equal([state.trims, state.collections], [10, 0]);
+  assert.equal([state.trims, state.collections], [2, 0]);
 });
 
 test("slow trims become rare", () => {
