@@ -32,7 +32,11 @@ test("an operator's own settings of the allocator stay, and the others are appli
 test("a thread may keep more free memory on a large machine than in a small container", () => {
   const keptMib = [160, 512, 1024, 65_536].map((memoryMib) => {
     const values = new Map();
-    tuneAllocator({ mallopt: (...pair) => values.set(...pair), mallocTrim: () => 1 }, memoryMib * MIB, {});
+    const mallopt = (parameter: number, value: number) => {
+      values.set(parameter, value);
+      return 1;
+    };
+    tuneAllocator({ mallopt, mallocTrim: () => 1 }, memoryMib * MIB, {});
     return values.get(-1) / MIB;
   });
   assert.equal(keptMib, [2, 2, 4, 8]);

@@ -131,16 +131,16 @@ test("the event loop writes only into the page that has just been written", () =
     const disk = await RealDisk.open(path);
     const file = await disk.create("log");
     const [{ writeSync }, { now }] = [fs, performance];
-    const onEventLoop = [];
+    const onEventLoop: unknown[] = [];
     let nowMs = 0;
     performance.now = () => nowMs;
-    fs.writeSync = (...args) => {
+    fs.writeSync = (...args: unknown[]) => {
       onEventLoop.push(args[4]);
-      return writeSync(...args);
+      return Reflect.apply(writeSync, fs, args);
     };
     syncBuiltinESMExports();
     try {
-      const write = (position, length) => file.write(position, Buffer.alloc(length, "x"));
+      const write = (position: number, length: number) => file.write(position, Buffer.alloc(length, "x"));
       await write(0, 100);
       await write(100, 100);
       // This page may have been evicted during the pause.
