@@ -360,12 +360,23 @@ export class Node {
 
   /** Applies what is committed, a slice now and the rest in later turns. */
   private apply(): void {
-    const { raft, log, machine } = this.parts;
+    const { log, machine } = this.parts;
     const mustWait = this.isApplyingPaused || this.pause.isActive || this.reading !== null;
-    if (mustWait || machine.appliedIndex >= raft.commitIndex || this.awaitsCheckpoint()) return;
-    const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
+    const lastIndex = this.lastApplicableIndex();
+    if (mustWait || machine.appliedIndex >= lastIndex || this.awaitsCheckpoint()) return;
+    const entries = log.entriesFrom(machine.appliedIndex + 1, lastIndex, APPLY_SLICE_BYTES);
     if (entries instanceof Promise) void this.applyWhenRead(entries);
     else this.applyEntries(entries);
+  }
+
+  /**
+   * On a nearly full disk, a follower applies only the entries that its own log has stored. A checkpoint waits for the
+   * log, and a full log gets space only from a checkpoint, so they would otherwise wait for each other.
+   */
+  private lastApplicableIndex(): LogIndex {
+    const { raft, log, room } = this.parts;
+    const mayRunAhead = raft.role === "leader" || !room.mayBeTight;
+    return mayRunAhead ? raft.commitIndex : Math.min(raft.commitIndex, log.durableIndex);
   }
 
   /**

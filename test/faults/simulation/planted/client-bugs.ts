@@ -65,8 +65,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   {
     name: "a write is answered when it is in the log, not when it is committed",
     file: "src/kv/native/node/node.ts",
-    find: "const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);",
-    replace: "const entries = log.entriesFrom(machine.appliedIndex + 1, raft.lastIndex, APPLY_SLICE_BYTES);",
+    find: "const entries = log.entriesFrom(machine.appliedIndex + 1, lastIndex, APPLY_SLICE_BYTES);",
+    replace: "const entries = log.entriesFrom(machine.appliedIndex + 1, log.lastIndex, APPLY_SLICE_BYTES);",
   },
   {
     name: "checklist 27: KvClient forgets that an earlier try of a write may have been applied",

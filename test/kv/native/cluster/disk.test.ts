@@ -4,7 +4,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
-import { CHECKPOINT_JITTER } from "../../../../src/kv/native/policy.ts";
+import { CHECKPOINT_JITTER, ROOM_MEASURE_MS } from "../../../../src/kv/native/policy.ts";
 import { CheckpointError } from "../../../../src/kv/native/store/format/errors.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClient } from "../../../support/simulated/client.ts";
@@ -143,6 +143,24 @@ test("a follower with a full disk holds nobody up, and catches up when there is 
   requireAgreement(cluster, client.history);
   const after = await cluster.complete(client.status(follower.id), "status");
   assert.is(after.status.alarms, 0);
+});
+
+test("a follower on a nearly full disk catches up with more committed entries than its log can hold", async () => {
+  const segmentBytes = 1 << 15;
+  const cluster = await SimulatedCluster.start({ log: { segmentBytes }, reserveBytes: 4 * segmentBytes });
+  await cluster.elect();
+  const follower = cluster.followers()[0]!;
+  follower.fillDisk(2 * segmentBytes);
+  await cluster.advance(2 * ROOM_MEASURE_MS);
+  // The others commit the entries long before this disk has them.
+  follower.diskDelayMs = 50;
+  const client = cluster.client();
+  for (let i = 0; i < 60; i++) await cluster.complete(client.put("k", "x".repeat(5_000)), "put");
+  const { lastIndex } = cluster.leader!.log;
+  const hasCaughtUp = () => follower.log.durableIndex >= lastIndex;
+  await cluster.until(hasCaughtUp, "the follower has stored every entry", 6 * CHECKPOINT_EVERY_MS);
+  await cluster.converge();
+  requireAgreement(cluster);
 });
 
 test("a leader with a full disk refuses writes, serves reads, and takes writes again when there is room", async () => {
