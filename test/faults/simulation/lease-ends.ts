@@ -11,7 +11,10 @@ import type { Scenario } from "./scenario.ts";
 const TTL_MS = 20_000;
 const PAUSE_MS_MAX = 100;
 
-/** In one run of three, a program grants and revokes leases, and checks that none of them comes back. */
+/**
+ * In one run of three, a program grants and revokes leases, and checks that none of them comes back. A second copy of a
+ * grant is rarely late enough for that, so the program also checks that the log has no second copy at all.
+ */
 export async function endLeases(
   cluster: SimulatedCluster,
   { seed }: Scenario,
@@ -35,4 +38,8 @@ export async function endLeases(
     }
   }
   kv.close();
+  for (const id of ended) {
+    const grants = cluster.witness.grants.get(id) ?? 0;
+    if (grants > 1) violated("a lease is granted once", { grants });
+  }
 }

@@ -4,6 +4,7 @@ import { type Item, itemCodec } from "../../../src/kv/native/state/section.ts";
 import type { ArchivedWrite } from "../../../src/kv/native/state/session-archive.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
 import { type WriteResult, writeOf } from "../../../src/kv/native/state/writes.ts";
+import type { ArgsOf } from "../../../src/kv/protocol/procedures.ts";
 import { type Entry, EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import { WholeHistory } from "../whole-history.ts";
@@ -33,6 +34,8 @@ export class SimulatedWitness {
   private readonly sessions = new Map<string, { readonly index: number; readonly session: string }[]>();
   /** What all of it comes to, as if nobody had ever compacted. */
   readonly whole: WholeHistory = new WholeHistory();
+  /** How many committed entries grant each lease, by its id. */
+  readonly grants: Map<string, number> = new Map();
   /** Snapshots that were gone on from. */
   snapshots = 0;
 
@@ -96,6 +99,7 @@ export class SimulatedWitness {
       // What is in the archive was not changed by a write that came again.
       if (machine.sessions["archive"].find(id) === undefined) this.noteSession(entry.index, id, sessionAfter);
       if (session !== null && outcome !== null) this.noteWrite(entry, command!, outcome);
+      if (command?.name === "leaseGrant") this.noteGrant(command);
     } else if (known !== state) {
       this.violations.push(`entry ${entry.index} on server ${server}: ${state}, elsewhere ${known}`);
     }
@@ -106,6 +110,11 @@ export class SimulatedWitness {
     this.operationResults.set(index, known);
     if (known !== results)
       this.violations.push(`transaction ${index} on server ${server}: ${results}, elsewhere ${known}`);
+  }
+
+  private noteGrant({ args }: Command): void {
+    const id = Buffer.from((args as ArgsOf<"leaseGrant">).lease).toString("hex");
+    this.grants.set(id, (this.grants.get(id) ?? 0) + 1);
   }
 
   private noteSession(index: number, id: string, session: string): void {

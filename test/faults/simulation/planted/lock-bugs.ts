@@ -7,14 +7,12 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     file: "src/kv/client/calls/delivery.ts",
     find: "if (failure.mayBeApplied) this.onUncertainRetry?.();",
     replace: "",
-    rule: "an ended lease stays ended",
   },
   {
     name: "lease: a server repeats a grant",
     file: "src/kv/native/node/write-queue.ts",
     find: " || write.procedure.recreates === true",
     replace: "",
-    rule: "an ended lease stays ended",
   },
   {
     name: "lock: whoever waits has it",
