@@ -370,13 +370,13 @@ export class Node {
   }
 
   /**
-   * On a nearly full disk, a follower applies only the entries that its own log has stored. A checkpoint waits for the
-   * log, and a full log gets space only from a checkpoint, so they would otherwise wait for each other.
+   * On a nearly full disk, a follower applies entries only once its own log has stored them and the term. A checkpoint
+   * waits for both, and a full log gets space only from a checkpoint, so they would otherwise wait for each other.
    */
   private lastApplicableIndex(): LogIndex {
-    const { raft, log, room } = this.parts;
-    const mayRunAhead = raft.role === "leader" || !room.mayBeTight;
-    return mayRunAhead ? raft.commitIndex : Math.min(raft.commitIndex, log.durableIndex);
+    const { raft, log, room, machine } = this.parts;
+    if (raft.role === "leader" || !room.mayBeTight) return raft.commitIndex;
+    return log.isTermDurable ? Math.min(raft.commitIndex, log.durableIndex) : machine.appliedIndex;
   }
 
   /**

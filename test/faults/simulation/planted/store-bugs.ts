@@ -28,7 +28,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a checkpoint holds what is not on disk in the log",
     file: "src/kv/native/node/background/log-wait.ts",
-    find: "return this.log.durableIndex >= index && this.log.isTermDurable;",
+    find: "return index <= this.loggedIndex || (this.log.durableIndex >= index && this.log.isTermDurable);",
     replace: "return true;",
   },
   {

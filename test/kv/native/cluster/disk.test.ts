@@ -163,6 +163,29 @@ test("a follower on a nearly full disk catches up with more committed entries th
   requireAgreement(cluster);
 });
 
+test("a follower whose full log cannot store a new term still makes the checkpoint that trims it", async () => {
+  const segmentBytes = 1 << 15;
+  const cluster = await SimulatedCluster.start({ log: { segmentBytes }, reserveBytes: 4 * segmentBytes });
+  await cluster.elect();
+  const [follower, successor] = cluster.followers() as [SimulatedServer, SimulatedServer];
+  follower.fillDisk(segmentBytes);
+  await cluster.advance(2 * ROOM_MEASURE_MS);
+  const { commit } = follower.records;
+  follower.records.commit = () => Promise.reject(new CheckpointError("ENOSPC", "no space left on device"));
+  follower.diskDelayMs = 50;
+  const client = cluster.client();
+  for (let i = 0; i < 60; i++) await cluster.complete(client.put("k", "x".repeat(5_000)), "put");
+  await cluster.until(() => follower.log.full, "the log is full");
+  await cluster.advance(CHECKPOINT_EVERY_MS);
+  await cluster.complete(client.moveLeader(successor.id), "the leadership moves");
+  await cluster.until(() => !follower.log.isTermDurable, "the follower has heard of the new term");
+  follower.records.commit = commit;
+  await cluster.until(() => follower.log.isTermDurable, "the log has space again", CHECKPOINT_EVERY_MS);
+  follower.logDisk.capacityBytes = Number.POSITIVE_INFINITY;
+  await cluster.converge();
+  requireAgreement(cluster);
+});
+
 test("a leader with a full disk refuses writes, serves reads, and takes writes again when there is room", async () => {
   const cluster = await SimulatedCluster.start({ servers: 1, log: { segmentBytes: 1 << 15 } });
   const leader = await cluster.elect();

@@ -117,6 +117,7 @@ export class Checkpointer {
     this.parts.closeIdleSnapshots();
     this.parts.images.poll();
     this.reclaiming.updateDebt();
+    this.logWait.noteApplied(this.parts.machine.appliedIndex);
     this.logWait.poll();
     if (this.running !== null || this.reclaiming.isCleaning) return;
     if (this.isDue()) this.begin();

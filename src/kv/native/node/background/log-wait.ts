@@ -14,13 +14,19 @@ export class WaitEndedError extends Error {}
 export class LogWait {
   private readonly log: Pick<Log, "durableIndex" | "isTermDurable" | "full">;
   private waiting: { readonly index: LogIndex; resolve(): void; reject(error: Error): void } | undefined;
+  /** The last applied entry that was seen to be durable. A later term, which a full log cannot store, does not affect it. */
+  private loggedIndex: LogIndex = 0;
 
   constructor(log: Pick<Log, "durableIndex" | "isTermDurable" | "full">) {
     this.log = log;
   }
 
   isDurable(index: LogIndex): boolean {
-    return this.log.durableIndex >= index && this.log.isTermDurable;
+    return index <= this.loggedIndex || (this.log.durableIndex >= index && this.log.isTermDurable);
+  }
+
+  noteApplied(index: LogIndex): void {
+    if (this.isDurable(index)) this.loggedIndex = index;
   }
 
   /**
