@@ -13,7 +13,7 @@ const BUGS: readonly PlantedBug[] = [
     name: "a follower applies one entry more than is committed",
     rule: "only committed entries are applied",
     file: "src/kv/native/node/node.ts",
-    find: "machine.appliedIndex + 1, raft.commitIndex, APPLY",
+    find: "machine.appliedIndex + 1, lastIndex, APPLY",
     replace:
       'machine.appliedIndex + 1, Math.min(log.lastIndex, raft.commitIndex + Number(raft.role === "follower")), APPLY',
   },
