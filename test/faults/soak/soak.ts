@@ -103,8 +103,6 @@ function seatAt(port: number, isLimited: boolean): Seat {
   const disk = new DiskCgroup();
   disk.limit("read", dataDir);
   disk.limit("write", dataDir);
-  // The memory's group has ended the processes by then.
-  process.once("exit", () => disk.remove());
   return { port, dataDir, flags: [], wrapper: new MemoryCgroup(MEMORY_BYTES).wrap(disk.wrap([])) };
 }
 
