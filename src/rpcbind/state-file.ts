@@ -12,9 +12,6 @@ import type { Entry } from "./registry.ts";
  * RPCBPROC_DUMP, like the standard rpcbind's `rpcbind.xdr`.
  */
 
-/** The path of the state file of Debian's rpcbind. */
-export const STATE_FILE = "/run/rpcbind/rpcbind.xdr";
-
 /** The suffix of a second file that repeats the entries with unverified owners. The main format cannot mark them. */
 const UNVERIFIED = ".unverified";
 

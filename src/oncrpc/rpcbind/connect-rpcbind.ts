@@ -1,3 +1,4 @@
+import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { RpcClient, type RpcClientOptions } from "../client/client.ts";
 import { RpcTransportError } from "../errors.ts";
@@ -79,7 +80,7 @@ export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport 
 export function rpcbindEndpoints(address: RpcbindAddress): ServiceAddress[] {
   const { host = "localhost", port = RPCB_PORT, socketPath = RPCBIND_SOCKET } = address;
   const overTcp = { host, port };
-  if (!isThisMachine(host)) return [overTcp];
+  if (!isLoopbackHost(host)) return [overTcp];
   const overUnix = { path: socketPath };
   const hasOwnPort = port !== RPCB_PORT;
   const hasOwnSocket = socketPath !== RPCBIND_SOCKET;
@@ -111,9 +112,4 @@ async function connectEither(
       );
     });
   }
-}
-
-/** Whether `host` is `localhost` or a loopback address. No name lookup is made. */
-function isThisMachine(host: string): boolean {
-  return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
