@@ -3,7 +3,7 @@
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics } from "node:v8";
 
 const INTERVAL_MS = 10_000;
 
@@ -17,10 +17,9 @@ async function report() {
   // Leave out compiled code, which grows for as long as V8 finds functions to optimise.
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !/code|trusted/.test(space_name));
   const heapBytes = spaces.reduce((sum, space) => sum + space.space_used_size, 0);
-  const heapPagesBytes = getHeapStatistics().total_physical_size;
-  const status = readFileSync("/proc/self/status", "utf8");
+  const smaps = readFileSync("/proc/self/smaps", "utf8");
   // The rename keeps the test from reading a partial file.
-  writeFileSync(`${file}.new`, JSON.stringify({ heapBytes, heapPagesBytes, status }));
+  writeFileSync(`${file}.new`, JSON.stringify({ heapBytes, smaps }));
   renameSync(`${file}.new`, file);
 }
 

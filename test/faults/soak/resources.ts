@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { judgeLevelling, levelOf, SAMPLES_MIN } from "./levelling.ts";
+import { nativeBytes } from "./native-memory.ts";
 
 const MIB = 1 << 20;
 /** In an hour, this finds a leak of about 100 bytes per write. */
@@ -36,10 +37,8 @@ interface Gauge {
 interface MemoryReport {
   /** The live objects. */
   readonly heapBytes: number;
-  /** The resident memory of the heap, including its free space. */
-  readonly heapPagesBytes: number;
-  /** The contents of `/proc/PID/status` at the same moment. */
-  readonly status: string;
+  /** The contents of `/proc/PID/smaps` at the same moment. */
+  readonly smaps: string;
 }
 
 export class Resources {
@@ -62,7 +61,7 @@ export class Resources {
       JSON.parse(readFileSync(join(this.memoryReports, `${pid}.json`), "utf8"));
     this.serverMemory.push(
       this.add(`${name}: live heap, MiB`, HEAP_GROWTH_MIB, () => report().heapBytes / MIB),
-      this.add(`${name}: native memory, MiB`, MEMORY_GROWTH_MIB, () => nativeBytes(report()) / MIB),
+      this.add(`${name}: native memory, MiB`, MEMORY_GROWTH_MIB, () => nativeBytes(report().smaps) / MIB),
     );
     this.addDescriptors(name, pid);
   }
@@ -156,11 +155,6 @@ function privateBytes(status: string): number {
   const fields = [...status.matchAll(/^(?:RssAnon|VmSwap):\s+(\d+) kB$/gm)];
   if (fields.length === 0) throw new Error(`process ${/^Pid:\s+(\d+)/m.exec(status)?.[1]} has ended`);
   return fields.reduce((sum, [, kib]) => sum + Number(kib) * 1024, 0);
-}
-
-/** The memory outside the JavaScript heap: buffers, TLS, LMDB and the allocator's own free space. */
-function nativeBytes({ status, heapPagesBytes }: MemoryReport): number {
-  return privateBytes(status) - heapPagesBytes;
 }
 
 function diskBytes(directory: string): number {
