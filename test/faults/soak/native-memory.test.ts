@@ -6,7 +6,7 @@ import { nativeBytes } from "./native-memory.ts";
 const MIB = 2 ** 20;
 
 /** Returns by how many MiB the native memory of a new process grows while it runs `code`. */
-function growthMib(code) {
+function growthMib(code: string): number {
   const program = `
     const smaps = () => require("node:fs").readFileSync("/proc/self/smaps", "utf8");
     const before = smaps();
