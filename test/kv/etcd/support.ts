@@ -57,7 +57,7 @@ export async function startProxy(
   ...flags: string[]
 ): Promise<{ url: string; proxy: RunningProgram }> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const proxy = start([
+  const command = [
     ETCD,
     "grpc-proxy",
     "start",
@@ -66,7 +66,10 @@ export async function startProxy(
     `--advertise-client-url=${address}`,
     `--data-dir=${scratchDirectory()}`,
     ...flags,
-  ]);
+  ];
+  // The proxy starts a renewal in one thread, and then counts the request in another. If etcd responds in between, the
+  // client's response only comes with the next renewal, after a third of the TTL. With one thread, that cannot happen.
+  const proxy = start(command, { env: { GOMAXPROCS: "1" } });
   return { url: `http://${address}`, proxy };
 }
 
