@@ -3,6 +3,7 @@ import { run } from "../../../support/child-programs.ts";
 import { BUNDLE_FLAGS } from "../../../support/loader-flags.ts";
 import type { Mutation } from "../../../support/mutation.ts";
 import { SCALED_DOWN } from "../extremes/scaled-down.ts";
+import { aimedFaultsOf } from "./aimed-faults.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 const SIMULATOR = "test/faults/simulation/main.ts";
@@ -25,14 +26,14 @@ interface Failure {
  * Runs a simulator with the bug in it, until a seed fails.
  *
  * @param seeds  so many at most, from seed 1 on
- * @param faults  names of the only faults; undefined: each run draws its own
+ * @param faults  names of the only faults; by default, the bug's aimed faults, or else those that each run draws
  * @param disabled  further changes of the source, which turn checks off
  * @throws Error when the bug cannot be planted, the simulator ends without a result, or the seed fails without the bug, too
  */
 export async function hunt(
   bug: PlantedBug,
   seeds: number,
-  faults?: string,
+  faults: string | undefined = aimedFaultsOf(bug),
   disabled: readonly Mutation[] = [],
 ): Promise<Find> {
   const options = [

@@ -10,6 +10,7 @@ import { PLANTED_BUGS as CORE_PLANTED_BUGS } from "../../../raft/support/planted
 import { mutated } from "../../../support/mutation.ts";
 import { filesUnder } from "../../../support/source-files.ts";
 import { variants } from "../../../support/variants.ts";
+import { AIMED_FAULTS } from "./aimed-faults.ts";
 import { ASSERTION_BUGS } from "./assertion-bugs.ts";
 import { hunt, withoutAssertion } from "./hunt.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
@@ -30,18 +31,17 @@ const QUICK: readonly string[] = [
   "a write is answered when it is in the log, not when it is committed",
 ];
 
-/** Bugs that need a particular combination of faults, which is rare among all faults. */
-const FAULTS: Readonly<Record<string, string>> = {
-  "checklist 8: the name of the identity file is not synced": "blackout,addedServer",
-  "the failure detector keeps counting a silence that a message has ended": "doubledMessages",
-};
-
 test("each bug can be planted: its text is there exactly once, and changes something", () => {
   assert.is(new Set(PLANTED_BUGS.map(({ name }) => name)).size, PLANTED_BUGS.length);
   for (const bug of PLANTED_BUGS) {
     mutated(bug);
     assert.is.not(bug.find, bug.replace, bug.name);
   }
+});
+
+test("each entry of the aimed faults names one bug", () => {
+  for (const beginning of Object.keys(AIMED_FAULTS))
+    assert.is(PLANTED_BUGS.filter(({ name }) => name.startsWith(beginning)).length, 1, beginning);
 });
 
 test("what the tests of the core find is not looked for here again", () => {
@@ -54,26 +54,26 @@ for (const name of variants(QUICK)) {
   test(`found: ${name}`, async () => {
     const bug = PLANTED_BUGS.find((one) => one.name === name);
     assert.ok(bug !== undefined, "there is no such bug");
-    const { seed } = await hunt(bug, SEEDS, FAULTS[name]);
+    const { seed } = await hunt(bug, SEEDS);
     assert.ok(seed !== undefined, `not found in ${SEEDS} seeds`);
   });
 }
 
 test("an interrupted promotion exposes a learner that blocks elections", async () => {
   const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a learner receives uncommitted entries"))!;
-  const { violation } = await hunt(bug, SEEDS, "interruptedPromotion");
+  const { violation } = await hunt(bug, SEEDS);
   assert.match(violation, "until a write is committed");
 });
 
 test("a follower that is cut off with its leader exposes reads that are confirmed too easily", async () => {
   const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a follower's request confirms"))!;
-  const { violation } = await hunt(bug, 2 * SEEDS, "loyalFollower");
+  const { violation } = await hunt(bug, 2 * SEEDS);
   assert.match(violation, "read");
 });
 
 test("a lack of space exposes a leader that does not hand over", async () => {
   const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a leader without space"))!;
-  const { violation } = await hunt(bug, SEEDS, "fullDisk,fullMemory");
+  const { violation } = await hunt(bug, SEEDS);
   assert.match(violation, "does not hand over");
 });
 
