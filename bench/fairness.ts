@@ -24,10 +24,14 @@ import { SundialCluster } from "./sundial/sundial-cluster.ts";
 const QUIET: Job = { kind: "quiet", valueBytes: 256 };
 const LOADS: readonly Job[] = [
   { kind: "ranges", concurrency: 1_000, keys: 1_000, valueBytes: 16 },
+  // A listing returns no values.
   { kind: "listings", concurrency: 200, keys: 16, valueBytes: 1 << 20 },
   { kind: "watches", concurrency: 1, keys: 1_000, valueBytes: 16, watchedRanges: 64_000 },
+  // etcd's limits are raised to allow these.
   { kind: "transactions", concurrency: 16, keys: 1_000, valueBytes: 2_000 },
+  // Each call posts 5 MB of nested brackets to the HTTP route for transactions.
   { kind: "json", concurrency: 4 },
+  // All callers compete for one lock.
   { kind: "waiters", concurrency: 3_000 },
 ];
 /** The latency in the first seconds of a load is reported separately, because V8 is still compiling then. */

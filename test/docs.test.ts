@@ -44,7 +44,7 @@ test("the index lists every page of the manual", () => {
 
 test("the index of the design decisions lists every ADR once", () => {
   const index = readFileSync(join(ROOT, "docs/adr/README.md"), "utf8");
-  const listed = [...index.matchAll(/^\| \d+ \| \[.*?\]\(([^)]+)\)/gm)].map(([, name]) => name);
+  const listed = [...index.matchAll(/^- \[\d+\. .*?\]\(([^)]+)\)/gm)].map(([, name]) => name);
   const records = readdirSync(join(ROOT, "docs/adr")).filter((name) => name !== "README.md");
   assert.equal(listed.sort(), records.sort());
 });

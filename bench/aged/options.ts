@@ -1,4 +1,4 @@
-/** The command line of the `aged` part. bench/README.md describes it. */
+/** The command line of the `aged` part. */
 import { parseArgs } from "node:util";
 import { SHAPES } from "./plan.ts";
 

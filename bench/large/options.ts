@@ -1,4 +1,4 @@
-/** The command line of the `large` part. bench/README.md describes it. */
+/** The command line of the `large` part. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { StoreSize } from "../size/subjects.ts";
@@ -27,15 +27,21 @@ export function parseOptions(): Options {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
+      // The last phase runs the README's put, get and failover, and kills the leader for it.
       only: { type: "string", default: PHASE_NAMES.join() },
+      // The bursts and `crowded-watch` are sized for the default store.
       keys: { type: "string", default: "1500000" },
       "value-bytes": { type: "string", default: "1000" },
+      // After this time, a phase starts no more calls.
       seconds: { type: "string", default: "8" },
+      // After this many seconds, a phase abandons its unfinished work.
       limit: { type: "string", default: "30" },
+      // The seconds for which `idle` waits for the end of the background check, which takes about 50 minutes in a cold store.
       settle: { type: "string", default: "3" },
       "memory-mib": { type: "string", default: "512" },
       "etcd-memory-mib": { type: "string", default: "1024" },
       port: { type: "string", default: "21100" },
+      // Keeps the loaded data and the logs. Each run works on a copy, and all builds share the data that the first has loaded.
       keep: { type: "string" },
       json: { type: "string" },
     },

@@ -76,10 +76,12 @@ export const PHASES: readonly Phase[] = [
   reads("gets", { concurrency: 16 }),
   reads("large-gets", { calls: LARGE_VALUES }),
   reads("transactions", { concurrency: 4 }),
+  // Sends 100 transactions with ranges at once, while another client holds a lock. It needs `--limit=120`.
   { ...reads("range-burst", { calls: 1 }), isOnlyForSundial: true },
+  // Catches up with five seconds of 100 changes a second, beside twelve readers of ranges.
   { ...reads("crowded-watch", { calls: 1 }), isOnlyForSundial: true },
   { name: "compaction", prepare: async (run, leader) => () => compact(run, leader) },
-  // Its old versions would be counted in the compaction.
+  // Like `range-burst`, with 50,000 puts with `ifExists`. Its old versions would be counted in the compaction.
   { ...reads("put-burst", { calls: 1 }), isOnlyForSundial: true },
 ];
 

@@ -55,7 +55,7 @@ const STORE: readonly Section[] = [
   {
     name: "quota",
     args: `large . --keys=250000 --value-bytes=32000 --limit=900 --only=${QUOTA_PHASES}`,
-    rows: MAIN_ROWS,
+    rows: /^(empty|start|restart|ranges|backup|join|gets|large-gets|transactions|compaction|memory|elections)/,
   },
   { name: "leases", args: "leases --without=etcd", rows: MAIN_ROWS },
   { name: "memory-limit", args: "memory-limit 160" },
