@@ -61,13 +61,18 @@ function installApplication(directory: string): void {
     copyFileSync(path, join(directory, relative(ROOT, path)));
 }
 
-/** Removes types, source maps, and the native libraries for another C library or another version of Node.js. */
+/**
+ * Removes types, source maps, tests, the sources of native libraries, and the native libraries for another C library or
+ * another version of Node.js.
+ */
 function removeUnusedFiles(directory: string): void {
   const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
   const otherLibc =
     process.platform === "linux" && header.glibcVersionRuntime === undefined ? "glibc" : "musl";
   const unused = [
     /\.([cm]?ts|map)$/,
+    /\/node_modules\/bintrees\/test\//,
+    /\.(c|cc|cpp|h|hh|hpp)$/,
     new RegExp(`\\.${otherLibc}\\.node$`),
     new RegExp(`/${otherLibc === "musl" ? "musl" : "linux"}_\\w+/koffi\\.node$`),
     new RegExp(`\\.abi(?!${process.versions.modules}\\.)[^/]*\\.node$`),
