@@ -36,7 +36,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: sundial:1.3.0
+              image: sundial:1.4.0
               imagePullPolicy: IfNotPresent
               command:
                 - kv_client
