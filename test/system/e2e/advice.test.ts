@@ -5,6 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { withClusterFlags } from "../../../src/cli/kv-client/output/advice.ts";
 import { ROOT, run } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
@@ -46,6 +47,17 @@ test("every command that a message names exists, and gets the flags of the clust
       const { code, stderr } = await paste(isComplete ? line : `${line} --help`);
       assert.is(code, 0, `${line}: ${stderr}`);
     }
+  }));
+
+test("the summary of status repeats --server in its advice", () =>
+  withCluster({ size: 3 }, async (cluster) => {
+    await cluster.servers[2]!.kill();
+    const flag = `--server=${cluster.addresses.join()}`;
+    const stderr = await eventually("status advises a replacement", async () => {
+      const { code, stderr } = await paste(`kv_client ${flag} status`);
+      return code === 0 && stderr.includes("member remove") ? stderr : undefined;
+    });
+    assert.match(stderr, `(kv_client ${flag} member remove)`);
   }));
 
 test("a key that looks like advice stays as it is", () => {

@@ -10,6 +10,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { WATCH_PAUSE_MS } from "../../policy.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
+import { withClusterFlags } from "../output/advice.ts";
 import { clusterJson, clusterTable } from "../output/cluster-table.ts";
 import { failureReport } from "../output/failure-report.ts";
 import { historyLine, historyWarning } from "../output/history-reach.ts";
@@ -52,12 +53,14 @@ export async function status(
   }
   await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
   const isJson = context.options.output === "json";
-  const summary = isNamed ? stderr : stdout;
+  // Standard output stays as it is, because scripts may match its text.
+  const writeSummary = (text: string): Promise<void> =>
+    isNamed ? stderr.write(withClusterFlags(text, context.options.clusterFlags)) : stdout.write(text);
   if (isJson) await noteWarnings(context, result);
-  else await summary.write(linesBelowTable(result));
+  else await writeSummary(linesBelowTable(result));
   const failure = leaderFailure(result, isNamed);
   if (failure !== undefined) throw failure;
-  if (!isJson) await summary.write(`${result.sentence}\n`);
+  if (!isJson) await writeSummary(`${result.sentence}\n`);
 }
 
 /** Returns a failure if none of the servers in the table knows a leader. */
