@@ -3,7 +3,7 @@
  * moment, and the server could not tell that from memory in use (ADR 59).
  */
 
-import { readFileSync } from "node:fs";
+import { fstatSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import {
   ALLOCATOR_KEPT_BYTES_MAX,
@@ -14,6 +14,7 @@ import {
 
 /** The server's own copy of koffi. It has another name so that Kerberos keeps using the program's version. */
 const KOFFI = "sundial-koffi";
+const STANDARD_OUTPUTS = [1, 2];
 const GLIBC_FILE = /\/libc(\.so\.6|-2\.\d+\.so)\b/;
 
 /** Returns the parameters of mallopt(3), by the name that their environment variable and their tunable share. */
@@ -59,6 +60,10 @@ export function tuneAllocator(glibc: Glibc, memoryBytes: number, environment: No
 export function loadGlibc(): Glibc | undefined {
   if (!usesGlibc()) return undefined;
   const library = createRequire(import.meta.url)(KOFFI).load("libc.so.6");
+  // At the exit, koffi syncs standard output and error. If they are files on a failing disk, it then hangs forever.
+  // The last handler runs first, so this one ends the process before koffi's.
+  if (STANDARD_OUTPUTS.some((descriptor) => fstatSync(descriptor).isFile()))
+    library.func("int on_exit(void *, void *)")(library.symbol("_exit"), null);
   return {
     mallopt: library.func("int mallopt(int, int)"),
     mallocTrim: library.func("int malloc_trim(size_t)"),

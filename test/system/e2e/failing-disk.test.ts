@@ -5,13 +5,17 @@
  */
 
 import { spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { eventually } from "../../support/eventually.ts";
 import { logDirectory } from "../../support/log-files.ts";
 import { moveLeader } from "../../support/move-leader.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { variants } from "../../support/variants.ts";
 
 const EXIT_DISK_FAILED = 7;
@@ -90,6 +94,23 @@ testThatNeeds(
       const all = await cluster.settled();
       assert.is(new Set(all.map(({ header, status }) => `${header.revision} ${status.storeHash}`)).size, 1);
     }),
+);
+
+testThatNeeds(lack, "a server whose output goes to a file on a failing disk still exits", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const output = join(scratchDirectory(), "output");
+    writeFileSync(output, "");
+    const wrapper = [
+      ...["sh", "-c", 'exec "$@" >>"$0" 2>&1', output],
+      ...["strace", "-D", "-f", "-qq", "-o", "/dev/null", "-P", output, "-e", "inject=fsync:error=EIO", "--"],
+    ];
+    // The data directory is in use, so this second server fails.
+    const second = cluster.variant(cluster.servers[0]!, { wrapper });
+    second.start();
+    await eventually("the second server exits", () => (second.isRunning ? undefined : true));
+    assert.is((await second.ended()).code, 5);
+    assert.match(readFileSync(output, "utf8"), "in use");
+  }),
 );
 
 test.run();

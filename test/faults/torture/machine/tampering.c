@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
@@ -79,6 +80,10 @@ time_t time(time_t *where)
 
 static int disturbed(int (*sync)(int), int file)
 {
+    /* The server's output is a pipe or a socket, which no disk can slow down or fail. */
+    struct stat status;
+    if (fstat(file, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)))
+        return sync(file);
     int64_t delay_ms = orders->sync_delay_ms;
     if (delay_ms > 0) {
         __atomic_add_fetch(&orders->syncs_disturbed, 1, __ATOMIC_RELAXED);
