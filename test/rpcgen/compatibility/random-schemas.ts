@@ -80,7 +80,8 @@ export class RandomSchemas {
     const schema = structuredClone(original);
     const suitable = schema.structs.filter(({ fields }) => fields[0]!.type === "choice");
     const struct = this.pick(this.below(4) === 0 ? schema.structs : suitable);
-    if (struct.fields.length > 1) struct.fields.shift();
+    // Optional data is a union too, but its decoded value has no tag, so an exchange could not compare the two.
+    if (struct.fields.length > 1 && struct.fields[0]!.shape !== "optional") struct.fields.shift();
     struct.arms = structuredClone(schema.arms);
     return schema;
   }
