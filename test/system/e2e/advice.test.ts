@@ -51,7 +51,7 @@ test("every command that a message names exists, and gets the flags of the clust
 
 test("the summary of status repeats --server in its advice", () =>
   withCluster({ size: 3 }, async (cluster) => {
-    await cluster.servers[2]!.kill();
+    await cluster.servers[2]!.kill("SIGKILL");
     const flag = `--server=${cluster.addresses.join()}`;
     const stderr = await eventually("status advises a replacement", async () => {
       const { code, stderr } = await paste(`kv_client ${flag} status`);

@@ -15,7 +15,7 @@ const BUGS: readonly PlantedBug[] = [
     file: "src/kv/native/node/node.ts",
     find: "machine.appliedIndex + 1, lastIndex, APPLY",
     replace:
-      'machine.appliedIndex + 1, Math.min(log.lastIndex, raft.commitIndex + Number(raft.role === "follower")), APPLY',
+      'machine.appliedIndex + 1, Math.min(log.lastIndex, lastIndex + Number(this.parts.raft.role === "follower")), APPLY',
   },
   {
     name: "the log is discarded up to the applied index, instead of the checkpoint's",
