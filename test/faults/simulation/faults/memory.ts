@@ -8,7 +8,7 @@ export const MEMORY_STRIKES: Readonly<Record<MemoryFault, Strike>> = {
   memoryBurst(victim, { dice }) {
     if (!victim.isUp) return undefined;
     const memory = victim.simulatedMemory;
-    if (memory.unexplainedBytes > 0) return undefined;
+    if (memory.unexplainedBytes !== 0) return undefined;
     memory.leaveRoom(dice.between(-10, 20) * MIB);
     const end = memory.startBurst(dice.fraction(1, 2));
     return () => {
