@@ -116,6 +116,12 @@ export const TEST_EDITS: readonly TestEdit[] = [
     released: "await leaveReplyUnread(server);\n      const waiting",
     today: "await leaveReplyUnread(server);\n      await leaveReplyUnread(server);\n      const waiting",
   },
+  {
+    cites: "addition",
+    file: "test/system/behaviour/resources.test.ts",
+    released: "/gm)].map(([, name]) => name)",
+    today: '/gm)].map(([, name]) => name).filter((name) => name !== "compacted_history")',
+  },
 ];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [];

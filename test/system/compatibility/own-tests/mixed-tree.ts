@@ -51,7 +51,7 @@ export async function buildMixedTree(tree: string, commit: string, build: string
   // The copied build looks outdated in this tree. No script may replace it, and no launcher may warn of it.
   const manifest = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
   manifest.scripts.build = "true";
-  manifest.scripts.start = "node dist/cli/npm-start.js";
+  writeFileSync(join(tree, "bin/npm-start.mjs"), 'import "../dist/cli/npm-start.js";\n');
   const manifestText = JSON.stringify(manifest, null, 2);
   writeFileSync(join(tree, "package.json"), manifestText);
   appendFileSync(join(tree, "dist/.stamp"), manifestText);
