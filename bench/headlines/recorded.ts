@@ -55,6 +55,11 @@ export function comparison(benchmark: string): Reader {
   };
 }
 
+/** Reads one of the indented rows below `benchmark`. Their names recur below other rows. */
+export function detail(benchmark: string, name: string): Reader {
+  return (rows) => comparison(name)(rowsFrom(rows, benchmark));
+}
+
 /** Reads the quiet client's p99 latency from the table of `fairness.ts`, as the median of the load's rounds. */
 export function quietLatency(load: string): Reader {
   return (rows) => {

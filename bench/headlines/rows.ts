@@ -1,5 +1,13 @@
 /** The results that the README's chart and the first table of docs/reference/figures.md show. */
-import { comparison, type Figure, outage, quietLatency, type Reader, rowsOfSection } from "./recorded.ts";
+import {
+  comparison,
+  detail,
+  type Figure,
+  outage,
+  quietLatency,
+  type Reader,
+  rowsOfSection,
+} from "./recorded.ts";
 
 export interface Group<Row> {
   readonly title: string;
@@ -43,8 +51,8 @@ const GROUPS: readonly Group<Source>[] = [
     isHigherBetter: true,
     rows: [
       ["Puts, one at a time", "work", comparison("put, 1 at a time")],
-      ["Single puts in the first 3 s", "spread", comparison("first seconds: put, 1 at a time"), "chart"],
-      ["Puts, 1,000 at a time", "work", comparison("put, 1000 at a time"), "chart"],
+      ["Single puts in the first 3 s", "spread", comparison("first seconds: put, 1 at a time")],
+      ["Puts, 1,000 at a time", "work", comparison("put, 1000 at a time")],
       ["The same, to all servers", "spread", comparison("put to all servers, 1000 at a time")],
       ["Puts of 64 KiB, 8 at a time", "work", comparison("put of 64 KiB, 8 at a time")],
       ["Gets, 64 at a time", "work", comparison("get, 64 at a time"), "chart"],
@@ -67,7 +75,13 @@ const GROUPS: readonly Group<Source>[] = [
         comparison("after a failover: 1,000 calls a second: p99"),
         "chart",
       ],
-      ["p99 beside 64,000 watches", "watches", quietLatency("watches")],
+      [
+        "Median get on a slow disk",
+        "latency",
+        detail("syncs of 50 ms: 1,000 calls a second: p50", "gets: p50"),
+        "chart",
+      ],
+      ["p99 beside 64,000 watches", "watches", quietLatency("watches"), "chart"],
       ["A write reaches 100 caches", "jobs", comparison("write until 100 caches show it")],
       ["Slowest update of 8 clients", "jobs", comparison("slowest update, 8 contenders, a client each")],
     ],
@@ -96,7 +110,12 @@ const GROUPS: readonly Group<Source>[] = [
     unit: "in MiB",
     isHigherBetter: false,
     rows: [
-      ["After 1,000 calls/s", "latency", comparison("memory of a server, without files"), "chart"],
+      [
+        "After 1,000 calls/s",
+        "latency",
+        detail("1,000 calls a second: p50", "memory of a server, without files"),
+        "chart",
+      ],
       ["Peak under full load", "work", comparison("peak memory of a server")],
       ["With 2 million keys", "scale", comparison("2,000,000 keys: memory after a restart"), "chart"],
     ],

@@ -3,6 +3,7 @@ import * as assert from "uvu/assert";
 import { chartOf } from "../../../bench/headlines/chart.ts";
 import {
   comparison,
+  detail,
   outage,
   quietLatency,
   type Reader,
@@ -17,6 +18,9 @@ const PAGE = `# Figures
 | benchmark | unit | Sundial | peer | ratio | range |
 | --- | --- | --: | --: | --: | --: |
 | put | 1/s | 38,777 | etcd 3.7 8,423 | 5.52x | 0.900–6.00 |
+|   memory | MiB | 50 | etcd 3.7 25 | 2.00x | 1.90–2.10 |
+| range | 1/s | 2,000 | etcd 3.7 500 | 4.00x | 3.00–5.00 |
+|   memory | MiB | 90 | etcd 3.7 30 | 3.00x | 2.90–3.10 |
 
 ## rivals
 
@@ -69,6 +73,12 @@ test("results are read from each kind of table", () => {
   assert.throws(() => read("jobs", comparison("put")), /no section "jobs"/);
 });
 
+test("a detail is read below the row that it belongs to", () => {
+  const rows = rowsOfSection(PAGE, "work");
+  assert.is(detail("put", "memory")(rows).sundial, "50");
+  assert.is(detail("range", "memory")(rows).sundial, "90");
+});
+
 test("the table of rivals has a column for each peer", () => {
   assert.equal(rivalsTable(PAGE).split("\n"), [
     "| Sundial's throughput, relative to | NATS 2.15 | bare Node |",
@@ -91,6 +101,22 @@ test("a bar points to the winner, and equal factors have equal lengths", () => {
   assert.equal(barOf(0.25, false), [0, 64]);
   assert.equal(barOf(0.25, true), [-64, 0]);
   assert.equal(barOf(4, false), [-64, 0]);
+});
+
+test("all bars shrink alike if one would leave the chart", () => {
+  const rows = [4, 512].map((ratio) => ({
+    label: "a",
+    sundial: "",
+    etcd: "",
+    ratio,
+    roundRatios: [],
+    isInChart: true,
+  }));
+  const chart = chartOf([{ title: "t", unit: "u", isHigherBetter: true, rows }]);
+  const widths = [...chart.matchAll(/<rect x="\d+" y="\d+" width="(\d+)"/g)].map(([, width]) =>
+    Number(width),
+  );
+  assert.equal(widths, [40, 180]);
 });
 
 test.run();
