@@ -65,7 +65,7 @@ const BUGS: readonly PlantedBug[] = [
     name: "compaction waits to reach the revision that the leader saw first, which may be 1",
     file: "src/kv/native/node/background/history-budget.ts",
     find: "    if (!isClean || !this.isExceeded) return 0;\n",
-    replace: `const { oldestRevision } = this.machine.store;
+    replace: `const { oldestRevision, revision } = this.machine.store;
       if (isClean && oldestRevision >= (this.awaited ?? 0)) this.awaited = revision;
       if (!isClean || !this.isExceeded) return 0;
       if (this.awaited === 1) return 1;`,
