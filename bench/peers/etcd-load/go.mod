@@ -1,6 +1,6 @@
 module sundial/bench/etcd-load
 
-go 1.19
+go 1.27.0
 
 require (
 	github.com/coreos/go-semver v0.3.0 // indirect

@@ -1,6 +1,6 @@
 module sundial/bench/rival-load
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/go-zookeeper/zk v1.0.4

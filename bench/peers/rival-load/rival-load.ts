@@ -3,7 +3,7 @@ import { buildGo } from "../../harness/go-program.ts";
 import { ROOT } from "../../harness/workers.ts";
 import type { Workspace } from "../../harness/workspace.ts";
 
-export const INSTALL_GO = "install Go 1.26.8 or later, with access to a module proxy";
+export const INSTALL_GO = "install Go 1.27 or later, with access to a module proxy";
 
 /**
  * Compiles the client for ZooKeeper and NATS, and returns its path.
