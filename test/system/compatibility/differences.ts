@@ -124,7 +124,14 @@ export const TEST_EDITS: readonly TestEdit[] = [
   },
 ];
 
-export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
+export const TASK_DIFFERENCES: readonly TaskDifference[] = [
+  {
+    cites: "newer runtimes",
+    step: "jq -c '{engines, bin}' node_modules/sundial-kv/package.json",
+    released: ">=20.15",
+    today: ">=26",
+  },
+];
 
 /** The helpers in `test/support` that have a new name. A test that differs only in these names is still the released test. */
 export const RENAMED_HELPERS: Readonly<Record<string, string>> = {};
