@@ -56,7 +56,7 @@ func encodeJSON[T any](value T) ([]byte, error) {
 		return nil, fmt.Errorf("the value could not be read back from JSON: %w", err)
 	}
 	again, err := json.Marshal(&decoded)
-	if err != nil || !bytes.Equal(data, again) && (hasReplacedBytes(data) || !isSameJSON(data, again)) {
+	if err != nil || hasReplacedBytes(&value, data, again) || !bytes.Equal(data, again) && !isSameJSON(data, again) {
 		return nil, errors.New("the value would be read back differently from JSON; check for invalid UTF-8 and for large integers in interfaces")
 	}
 	return data, nil
@@ -67,11 +67,6 @@ func decodeJSON[T any](data []byte) (value T, err error) {
 		return value, err
 	}
 	return value, checkNumbers(data, &value)
-}
-
-// hasReplacedBytes finds the escape sequence that json.Marshal writes in place of invalid UTF-8.
-func hasReplacedBytes(data []byte) bool {
-	return bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`))
 }
 
 // isSameJSON ignores the order of fields, because a struct in an interface is read back as a map.
