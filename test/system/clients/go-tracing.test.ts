@@ -14,7 +14,7 @@ interface ExportedSpan {
   readonly Name: string;
   readonly SpanContext: { readonly SpanID: string };
   readonly Parent: { readonly SpanID: string };
-  readonly Attributes: readonly { readonly Key: string; readonly Value: { readonly Value: unknown } }[];
+  readonly Attributes: readonly Readonly<Record<string, unknown>>[];
 }
 
 testThatNeeds(
@@ -37,7 +37,7 @@ testThatNeeds(
         ["sundial put", "save greeting"],
       );
       const [put, parent] = spans as [ExportedSpan, ExportedSpan];
-      const attributes = new Map(put.Attributes.map(({ Key, Value }) => [Key, Value.Value]));
+      const attributes = new Map(put.Attributes.flatMap((attribute) => Object.entries(attribute)));
       assert.is(put.Parent.SpanID, parent.SpanContext.SpanID);
       assert.is(attributes.get("db.response.status_code"), "OK");
       assert.is(`${attributes.get("server.address")}:${attributes.get("server.port")}`, addresses[0]);
