@@ -46,8 +46,10 @@ int main(void)
     truth yes = { .which = TRUE, .truth_u.yes = H };
     truth no = { .which = FALSE };
     char letters[] = { 'x', -1 };
-    node last = { .name = "last", .bytes = "bytes of", .letters = { 0, NULL }, .next = NULL };
-    node first = { .name = "", .bytes = "12345678", .letters = { 2, letters }, .next = &last };
+    node last = { .name = "last", .letters = { 0, NULL }, .next = NULL };
+    node first = { .name = "", .letters = { 2, letters }, .next = &last };
+    memcpy(last.bytes, "bytes of", sizeof last.bytes);
+    memcpy(first.bytes, "12345678", sizeof first.bytes);
     list none = NULL;
     list two = &first;
     from_c c = { .object = { 3, "abc" }, .key = { .c = "secret!" }, .name = "unix.0@host" };
