@@ -41,10 +41,16 @@ function libraryDependencies(root: string): string {
   // dpkg-shlibdeps expects to run in a source package.
   const cwd = dirname(root);
   writeFile(join(cwd, "debian/control"), `Source: ${MANIFEST.name}\n`);
-  const output = execFileSync("dpkg-shlibdeps", ["-O", "--warnings=0", ...binaries], {
-    cwd,
-    encoding: "utf8",
-  });
+  // Search the distribution's libraries first. A separately installed compiler has copies that belong to no package.
+  const triplet = execFileSync("dpkg-architecture", ["-qDEB_HOST_MULTIARCH"], { encoding: "utf8" }).trim();
+  const output = execFileSync(
+    "dpkg-shlibdeps",
+    ["-O", "--warnings=0", `-l/usr/lib/${triplet}`, ...binaries],
+    {
+      cwd,
+      encoding: "utf8",
+    },
+  );
   return output.trim().replace("shlibs:Depends=", "");
 }
 

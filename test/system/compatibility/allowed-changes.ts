@@ -23,7 +23,7 @@ export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
     row: [
       "runs on a Node.js before 26, or a Python before 3.15",
       "gets a warning or an error when it installs the package",
-      "Upgrade the runtime first. The program needs no change.",
+      "Upgrade the runtime first. For the Node.js in the archive, install `libatomic1`.",
     ],
   },
 };
