@@ -43,7 +43,7 @@ export async function cleaned(cluster: RealCluster, records = 0): Promise<void> 
 
 /**
  * Changes keys until each server has an image, and leaves none of these keys: their deletions are in the images,
- * and purged from the stores. Cleaning on the way keeps the files small.
+ * and most are purged from the stores. Cleaning on the way keeps the files small.
  * @returns the oldest revision that can be read
  */
 export async function makeImages(cluster: RealCluster): Promise<number> {
@@ -62,8 +62,8 @@ export async function makeImages(cluster: RealCluster): Promise<number> {
       await checkpoint(cluster, server);
       return existsSync(join(server.dataDir, "store.keys")) || undefined;
     });
-  // The last record is never purged.
+  // The last record is never purged. A purge can begin before the cleaning ends, and then leaves fewer than MANY deletions.
   const oldest = await kv.compact((await kv.put("churned", "yes")).revision);
-  await cleaned(cluster);
+  await cleaned(cluster, MANY);
   return oldest;
 }
