@@ -16,14 +16,4 @@ export interface AllowedChange {
   readonly row?: readonly [ifYourProgram: string, itNow: string, change: string];
 }
 
-export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
-  "newer runtimes": {
-    wrongResult: "None. The supported versions of Node.js and Python have changed (ADR 23).",
-    concerns: /engines/,
-    row: [
-      "runs on a Node.js before 26, or a Python before 3.15",
-      "gets a warning or an error when it installs the package",
-      "Upgrade the runtime first. For the Node.js in the archive, install `libatomic1`.",
-    ],
-  },
-};
+export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {};
