@@ -39,7 +39,7 @@ async function convert(file: string): Promise<void> {
   const { code } = await transform(source, {
     format: "cjs",
     platform: "node",
-    target: "node26",
+    target: "node20",
     banner: banner.join("\n"),
     define: { "import.meta.url": "originalModuleUrl" },
     // Jest supports import() only with an experimental flag.

@@ -11,7 +11,7 @@ const FOR_NODE: BuildOptions = {
   bundle: true,
   platform: "node",
   format: "esm",
-  target: "node26",
+  target: "node20",
   packages: "external",
   banner: { js: BUNDLE_PROLOGUE },
   logLevel: "error",

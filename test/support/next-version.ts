@@ -67,7 +67,7 @@ export async function nextVersion(directory: string): Promise<string> {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node26",
+    target: "node20",
     packages: "external",
     logLevel: "error",
     plugins: [

@@ -29,7 +29,7 @@ export class RawPeer {
     socket.on("close", () => {
       this.closed = true;
     });
-    socket.on("data", (chunk: Buffer) => {
+    socket.on("data", (chunk) => {
       this.chunks += 1;
       this.messages.push(...reader.push(chunk));
     });
