@@ -16,14 +16,4 @@ export interface AllowedChange {
   readonly row?: readonly [ifYourProgram: string, itNow: string, change: string];
 }
 
-export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {
-  "invalid UTF-8 in Go": {
-    wrongResult: "With Go 1.27, the JSON codec loses the bytes that are not valid UTF-8.",
-    concerns: /codec_test/,
-    row: [
-      "stores a string with invalid UTF-8 through the Go client's JSON codec, and is built with Go 1.27",
-      "gets an error, as with earlier versions of Go, instead of storing a changed value",
-      "Store the data as bytes, or call `strings.ToValidUTF8` first.",
-    ],
-  },
-};
+export const ALLOWED_CHANGES: Readonly<Record<string, AllowedChange>> = {};
