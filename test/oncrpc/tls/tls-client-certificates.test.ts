@@ -124,7 +124,10 @@ testThatNeeds(LACK, "required: a client without a certificate is refused", () =>
     const { error, reason } = await refusal(echo, {});
     assert.is(error.code, "TLS_FAILED");
     // The alert may be lost with the connection.
-    assert.match(error.message, /requires a certificate, but none was presented|it may require a certificate/);
+    assert.match(
+      error.message,
+      /requires a certificate, but none was presented|it may require a certificate/,
+    );
     assert.match(reason, /a certificate is required, but the peer presented none/);
     assert.equal(sessions, []);
   }),
