@@ -91,7 +91,7 @@ async function run(context: PartContext): Promise<PartReport> {
   const { workspace, quick } = context;
   const [go, python] = [findTool("go"), findTool("python3")];
   if (go === undefined || python === undefined)
-    return { comparisons: [], measured: [], missing: ["clients: Go 1.23, and Python 3.10 with venv"] };
+    return { comparisons: [], measured: [], missing: ["clients: Go 1.27, and Python 3.15 with venv"] };
   const inGo = join(workspace.directory, "load.exe");
   await runProgram(workspace, go, ["build", "-o", inGo, join(HERE, "load.go")], {
     cwd: join(ROOT, "clients", "go"),

@@ -10,7 +10,7 @@ import { prepareSundial } from "./sundial/sundial.ts";
 async function run(context: PartContext): Promise<PartReport> {
   const { workspace, quick } = context;
   const python = findTool("python3");
-  if (python === undefined) return { comparisons: [], measured: [], missing: ["asyncio: Python 3.10"] };
+  if (python === undefined) return { comparisons: [], measured: [], missing: ["asyncio: Python 3.15"] };
   const program = [python, "-B", join(ROOT, "bench", "peers", "clients", "concurrency.py")];
   const cluster = await (await prepareSundial(workspace)).start();
   const sides = [

@@ -55,7 +55,7 @@ async function run({ workspace, quick, progress }: PartContext): Promise<PartRep
     return {
       comparisons: [],
       measured: [],
-      missing: [`servers: ${["Go", "Python 3.10", ...packages].join(", ")}`],
+      missing: [`servers: ${["Go", "Python 3.15", ...packages].join(", ")}`],
     };
   const durations = quick ? QUICK : FULL;
   const programs = await buildCPrograms(workspace);

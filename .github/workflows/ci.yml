@@ -26,7 +26,7 @@ jobs:
     timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
     container:
       # .ci/run installs Debian 12's packages. The fault tests create namespaces and mount small file systems.
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6
@@ -36,7 +36,7 @@ jobs:
           persist-credentials: false
       - name: Trust the checkout, which belongs to the runner's user
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      # .ci/run gets the other versions of Node.js and Python with micromamba.
+      # Debian's Python is too old. .ci/run gets a later one with micromamba.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -59,7 +59,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: .ci/audit
 
   count:
@@ -73,7 +73,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - name: Compare the work per call with the last release
         run: npm run compare -- --count "$(jq --raw-output '[.[]] | last' test/system/released/releases.json)"
@@ -87,7 +87,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: npm test
 
@@ -101,7 +101,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: node bin/kv_client cert ca
       - run: node bin/rpcgen-ts examples/calculator/calc.x -o calc.mts

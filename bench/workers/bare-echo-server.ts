@@ -23,7 +23,7 @@ const mark = Buffer.alloc(MARK_BYTES);
 mark.writeUInt32BE(LAST_FRAGMENT + REPLY_BYTES);
 const tcp = createServer((socket) => {
   socket.setNoDelay(true);
-  socket.on("data", (call) => socket.write(Buffer.concat([mark, replyTo(call, MARK_BYTES)])));
+  socket.on("data", (call: Buffer) => socket.write(Buffer.concat([mark, replyTo(call, MARK_BYTES)])));
   socket.on("error", () => socket.destroy());
 });
 const udp = createSocket("udp4", (call, from) => udp.send(replyTo(call, 0), from.port, from.address));

@@ -1,7 +1,7 @@
 import nodeModule from "node:module";
 
 interface Builtins {
-  "node:cluster": typeof import("node:cluster").default;
+  "node:cluster": typeof import("node:cluster");
   "node:os": typeof import("node:os");
   "node:util": typeof import("node:util");
 }

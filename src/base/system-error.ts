@@ -35,7 +35,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 /** The errno code of an error from Node, e.g. `ECONNREFUSED`; undefined when it carries none. */
 export function errnoOf(error: unknown): string | undefined {
   if (!isError(error)) return undefined;
-  // Recognise EDQUOT by its number, because Node.js 20 has no name for it.
+  // Recognise EDQUOT by its number, because Node.js has no name for it.
   if ("errno" in error && error.errno === -EDQUOT) return "EDQUOT";
   const code: unknown = "code" in error ? error.code : undefined;
   if (typeof code === "string") return code;

@@ -55,7 +55,7 @@ const WRONG: readonly (readonly [args: string[], message: string])[] = [
     ["--port", "65536"],
     "error: option '--port <number>' argument '65536' is invalid. It must be a whole number from 1 to 65535.",
   ],
-  [["start"], "error: too many arguments. Expected 0 arguments but got 1."],
+  [["start"], "error: too many arguments. Expected 0 arguments but got 1: start."],
   [["-x"], "error: unknown option '-x'"],
 ];
 

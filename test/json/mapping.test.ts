@@ -16,7 +16,7 @@ const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 const seed = firstSeed(1);
 
 for (const file of ["zoo.x", "rfc4506.x", "rfc5531.x", "names.x", "order.x", "comments.x", "included.x"])
-  test(`${file}: bytes to JSON text and back is the identity, and so is the other way; templates encode`, () => {
+  test(`${file}: bytes to JSON text and back is the identity, and so is the other way; templates encode`, async () => {
     const model = modelOf(readGolden(file));
     const reference = new ReferenceXdr(new Names(model), "bigint");
     for (const showText of [false, true]) {
@@ -31,7 +31,7 @@ for (const file of ["zoo.x", "rfc4506.x", "rfc5531.x", "names.x", "order.x", "co
           assert.equal(JSON.parse(text), json);
           assert.is(hex(encodeXdr(codec, JSON.parse(text))), hex(bytes), `${type.name}: ${text}`);
         });
-        fc.assert(property, { numRuns: 25, seed });
+        await fc.assert(property, { numRuns: 25, seed });
       }
     }
   });

@@ -125,8 +125,8 @@ function agreement(memory: SimLog, disk: SimLog): number {
   return index;
 }
 
-test("what is called durable is on disk as it is in memory, and when all is written all is durable", () => {
-  fc.assert(
+test("what is called durable is on disk as it is in memory, and when all is written all is durable", async () => {
+  await fc.assert(
     fc.property(changes, (run: Change[]) => {
       const durability = new Durability(0);
       const [memory, disk] = [new SimLog(), new SimLog()];

@@ -21,8 +21,8 @@ const someEntries = fc
   )
   .map((all) => all.map((entry, at): Entry => ({ index: FIRST + at, ...entry })));
 
-test("a run gives its entries back, and its bytes are those of idl/log.x", () => {
-  fc.assert(
+test("a run gives its entries back, and its bytes are those of idl/log.x", async () => {
+  await fc.assert(
     fc.property(someEntries, (entries) => {
       const run = EntryRun.of(entries);
       assert.equal([...run], entries);
@@ -32,9 +32,9 @@ test("a run gives its entries back, and its bytes are those of idl/log.x", () =>
   );
 });
 
-test("slices of slices have the entries in between, and join again whether or not they share their bytes", () => {
+test("slices of slices have the entries in between, and join again whether or not they share their bytes", async () => {
   const index = fc.integer({ min: FIRST - 2, max: FIRST + 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(someEntries, index, index, index, (entries, from, middle, to) => {
       const slice = EntryRun.of(entries).slice(from, to);
       const between = entries.filter((entry) => entry.index >= from && entry.index <= to);

@@ -86,8 +86,8 @@ function compare(log: LogPositions, model: Model): void {
   }
 }
 
-test("terms and bounds are those of an array of entries, whatever is appended, truncated and discarded", () => {
-  fc.assert(
+test("terms and bounds are those of an array of entries, whatever is appended, truncated and discarded", async () => {
+  await fc.assert(
     fc.property(steps, (run) => {
       const log = new LogPositions();
       const model = new Model();
@@ -99,8 +99,8 @@ test("terms and bounds are those of an array of entries, whatever is appended, t
   );
 });
 
-test("sizes are those of an array of entries, between any two of them and within any limits", () => {
-  fc.assert(
+test("sizes are those of an array of entries, between any two of them and within any limits", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(40), fc.integer({ min: 1, max: 10 }), (run, bytesLimit, entriesLimit) => {
       const log = new LogPositions();
       const model = new Model();
@@ -119,8 +119,8 @@ test("sizes are those of an array of entries, between any two of them and within
   );
 });
 
-test("§5.3: the last index of a term at most is the one that a search from the back finds", () => {
-  fc.assert(
+test("§5.3: the last index of a term at most is the one that a search from the back finds", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(80), fc.nat(60), (run, index, term) => {
       const log = new LogPositions();
       const model = new Model();

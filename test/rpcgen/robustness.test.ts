@@ -120,21 +120,21 @@ function compilesOrReportsInAllWays(text: string): void {
   compilesOrReports(text, { client: false, hyper: "number", defines: { A: "2", F: "(x)" } });
 }
 
-test("any words in any order", () => {
+test("any words in any order", async () => {
   const words = fc
     .array(fc.constantFrom(...WORDS.split(" ")), { maxLength: 40 })
     .map((list) => list.join(" "));
-  fc.assert(fc.property(words, compilesOrReportsInAllWays), { numRuns: 400 });
+  await fc.assert(fc.property(words, compilesOrReportsInAllWays), { numRuns: 400 });
 });
 
-test("any definitions in any order", () => {
+test("any definitions in any order", async () => {
   const definitions = fc
     .array(fc.constantFrom(...DEFINITIONS), { maxLength: 8 })
     .map((list) => list.join("\n"));
-  fc.assert(fc.property(definitions, compilesOrReportsInAllWays), { numRuns: 300 });
+  await fc.assert(fc.property(definitions, compilesOrReportsInAllWays), { numRuns: 300 });
 });
 
-test("any definitions and any lines for the preprocessor, in files that include each other and are imported", () => {
+test("any definitions and any lines for the preprocessor, in files that include each other and are imported", async () => {
   const file = fc
     .array(fc.constantFrom(...DEFINITIONS, ...DIRECTIVES), { maxLength: 8 })
     .map((list) => list.join("\n"));
@@ -144,7 +144,7 @@ test("any definitions and any lines for the preprocessor, in files that include 
     { "*.x": "./*.ts" },
     { b: "./b.ts", "b.x": "./b.ts" },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(file, file, file, modules, fc.boolean(), (text, a, b, imports, strict) => {
       const files: Readonly<Record<string, string>> = { "a.x": a, "b.x": b, "lib/c.x": a };
       const readFile = (path: string): string | undefined => files[path];
@@ -154,22 +154,22 @@ test("any definitions and any lines for the preprocessor, in files that include 
   );
 });
 
-test("any text", () => {
+test("any text", async () => {
   const text = anyText(60);
-  fc.assert(fc.property(text, compilesOrReportsInAllWays), { numRuns: 300 });
+  await fc.assert(fc.property(text, compilesOrReportsInAllWays), { numRuns: 300 });
   const marks = fc.constantFrom(...`#%"'\\/*:<>(){}-+!~?&|= \n\r\tab01;,`.split(""));
   const ofMarks = fc.array(marks, { maxLength: 60 }).map((list) => list.join(""));
-  fc.assert(fc.property(ofMarks, compilesOrReportsInAllWays), { numRuns: 400 });
+  await fc.assert(fc.property(ofMarks, compilesOrReportsInAllWays), { numRuns: 400 });
 });
 
-test("a good file from which a piece was taken", () => {
+test("a good file from which a piece was taken", async () => {
   const files = { "included.x": readGolden("included.x") };
   for (const file of ["zoo.x", "dialect.x"]) {
     const good = readGolden(file);
     const damaged = fc
       .tuple(fc.nat({ max: good.length - 1 }), fc.integer({ min: 1, max: 30 }))
       .map(([at, length]) => good.slice(0, at) + good.slice(at + length));
-    fc.assert(
+    await fc.assert(
       fc.property(damaged, (text) => compilesOrReports(text, compileFiles(files))),
       { numRuns: 60 },
     );

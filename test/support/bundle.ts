@@ -11,7 +11,7 @@ const FOR_NODE: BuildOptions = {
   bundle: true,
   platform: "node",
   format: "esm",
-  target: "node20",
+  target: "node26",
   packages: "external",
   banner: { js: BUNDLE_PROLOGUE },
   logLevel: "error",

@@ -5,15 +5,13 @@ import { isInstalled } from "./program.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 export const PYTHON: string = process.env["SUNDIAL_PYTHON"] ?? "python3";
-/** The interpreters for the client's own tests. `SUNDIAL_OTHER_PYTHON` adds a second version, which needs no packages. */
-export const PYTHONS: readonly string[] = [PYTHON, process.env["SUNDIAL_OTHER_PYTHON"] ?? ""].filter(Boolean);
 export const PYTHON_CLIENT: string = join(ROOT, "clients", "python");
 export const GO_CLIENT: string = join(ROOT, "clients", "go");
 
 export function lackOfPython(): string | undefined {
-  return isInstalled(PYTHON, ["-c", "import sys; assert sys.version_info >= (3, 10)"])
+  return isInstalled(PYTHON, ["-c", "import sys; assert sys.version_info >= (3, 15)"])
     ? undefined
-    : "Python 3.10 or later is missing";
+    : "Python 3.15 or later is missing";
 }
 
 export function lackOfPythonTools(): string | undefined {
@@ -53,12 +51,7 @@ export async function succeed(command: readonly string[], options?: ProgramOptio
 
 /** The command that runs a script or module, which may import `sundial`. All runs share one bytecode cache. */
 export function pythonCommand(...args: string[]): string[] {
-  return commandOfPython(PYTHON, ...args);
-}
-
-/** Like `pythonCommand`, with one of `PYTHONS`. */
-export function commandOfPython(python: string, ...args: string[]): string[] {
-  return withClient(PYTHON_CLIENT, [python, ...args]);
+  return withClient(PYTHON_CLIENT, [PYTHON, ...args]);
 }
 
 /** Like `pythonCommand`, with the package of another checkout. */

@@ -67,7 +67,7 @@ export async function nextVersion(directory: string): Promise<string> {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     packages: "external",
     logLevel: "error",
     plugins: [

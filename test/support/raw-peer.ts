@@ -29,7 +29,7 @@ export class RawPeer {
     socket.on("close", () => {
       this.closed = true;
     });
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       this.chunks += 1;
       this.messages.push(...reader.push(chunk));
     });

@@ -95,7 +95,7 @@ export function compileProgram(
   flags: readonly string[] = [],
 ): string {
   const program = join(directory, basename(source, ".c"));
-  const strict = ["-std=c2x", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror", ...flags];
+  const strict = ["-std=c23", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror", ...flags];
   const includes = [...libtirpc("--cflags"), `-I${directory}`];
   run("gcc", [...strict, ...includes, source, ...objects, "-o", program, ...libtirpc("--libs")], directory);
   return program;

@@ -123,7 +123,7 @@ export class TcpProxy {
   private pass(from: PassedBytes["from"], source: Socket, sink: Socket): void {
     this.sockets.add(source);
     source.on("error", () => sink.destroy());
-    source.on("data", (bytes) => {
+    source.on("data", (bytes: Buffer) => {
       if (this.isHung || this.dropped.has(source)) return;
       if (from === "server" && this.losesReply) {
         this.losesReply = false;

@@ -52,19 +52,19 @@ function agree<T>(codecOf: (xdr: typeof here) => here.Codec<T>, value: T): void 
   else assert.equal(theirs, ours);
 }
 
-test("text of every length and script has the same bytes as in Node", () => {
-  fc.assert(fc.property(anyText(100), (text) => agree(({ stringCodec }) => stringCodec(), text)));
+test("text of every length and script has the same bytes as in Node", async () => {
+  await fc.assert(fc.property(anyText(100), (text) => agree(({ stringCodec }) => stringCodec(), text)));
   agree(({ stringCodec }) => stringCodec(), "a".repeat(300_000));
 });
 
-test("numbers and opaque data have the same bytes as in Node", () => {
-  fc.assert(fc.property(fc.double(), (value) => agree(({ doubleCodec }) => doubleCodec, value)));
-  fc.assert(
+test("numbers and opaque data have the same bytes as in Node", async () => {
+  await fc.assert(fc.property(fc.double(), (value) => agree(({ doubleCodec }) => doubleCodec, value)));
+  await fc.assert(
     fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (value) =>
       agree(({ uhyperCodec }) => uhyperCodec, value),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 50 }), (value) =>
       agree(({ varOpaqueCodec }) => varOpaqueCodec(), value),
     ),

@@ -53,8 +53,8 @@ const TYPES: readonly Type<any>[] = [
 ];
 
 for (const { name, codec, values } of TYPES) {
-  test(`${name}: decoding is the inverse of encoding, in whole words`, () => {
-    fc.assert(
+  test(`${name}: decoding is the inverse of encoding, in whole words`, async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const encoded = encodeXdr(codec, value);
         assert.is(encoded.length % 4, 0);
@@ -63,8 +63,8 @@ for (const { name, codec, values } of TYPES) {
     );
   });
 
-  test(`${name}: bytes that decode are the ones that the value encodes to`, () => {
-    fc.assert(
+  test(`${name}: bytes that decode are the ones that the value encodes to`, async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 24 }), (bytes) => {
         let value: unknown;
         try {
@@ -85,8 +85,8 @@ const item = fc
   .constantFrom(...TYPES)
   .chain((one) => one.values.map((value: unknown) => ({ codec: one.codec, value })));
 
-test("items that are written one after the other are read one after the other", () => {
-  fc.assert(
+test("items that are written one after the other are read one after the other", async () => {
+  await fc.assert(
     fc.property(fc.array(item, { maxLength: 40 }), (items) => {
       const all: Codec<unknown[]> = {
         encode: (writer, values) => {
@@ -162,8 +162,8 @@ const anything = fc.array(fc.oneof(fc.nat(20), fc.nat(0xffff_ffff)), { maxLength
   }),
 );
 
-test("whatever is read from whatever bytes, nothing but XdrError is thrown, and nothing beyond them is read", () => {
-  fc.assert(
+test("whatever is read from whatever bytes, nothing but XdrError is thrown, and nothing beyond them is read", async () => {
+  await fc.assert(
     fc.property(anything, fc.array(read, { maxLength: 20 }), fc.boolean(), (bytes, reads, isLax) => {
       // The bytes lie within others, as a record lies within a chunk.
       const chunk = new Uint8Array(bytes.length + 64).fill(0xa5);

@@ -11,8 +11,8 @@ test("RFC 4506 §4.8: one is sign 0, exponent 16383, fraction 0", () => {
   assert.is(hex(quadrupleFromNumber(-2)), "c0000000000000000000000000000000");
 });
 
-test("every number survives the way to a quadruple and back", () => {
-  fc.assert(
+test("every number survives the way to a quadruple and back", async () => {
+  await fc.assert(
     fc.property(fc.double(), (value) => {
       assert.ok(Object.is(quadrupleToNumber(quadrupleFromNumber(value)), value), String(value));
     }),

@@ -81,7 +81,6 @@ function measure(directory: string, testArguments: readonly string[]): boolean {
   return tests.status === 0;
 }
 
-if (!("getBuiltinModule" in process)) throw new Error("npm run coverage needs Node.js 20.16 or later");
 const directory = mkdtempSync(join(tmpdir(), "coverage-"));
 try {
   process.exitCode = measure(directory, process.argv.slice(2)) ? 0 : 1;

@@ -35,6 +35,8 @@ export async function buildArchive(tree: string): Promise<string> {
     .join("");
   const fromInput = ["--no-recursion", "--null", "-T", "-"];
   execFileSync("tar", ["-cf", `${root}.tar`, ...owner, "--numeric-owner", ...fromInput], { cwd, input });
-  await promisify(execFile)("xz", ["--threads=0", `${root}.tar`]);
+  // Node.js is most of the archive. A filter for machine code and one stream with a large window save 5%.
+  const filter = process.arch === "x64" ? ["--x86"] : [];
+  await promisify(execFile)("xz", ["--threads=1", ...filter, "--lzma2=preset=8", `${root}.tar`]);
   return `${root}.tar.xz`;
 }

@@ -1,14 +1,8 @@
 /** The version of Node.js that the packages of a release bundle. `ops/Containerfile` uses the same version. */
-export const RELEASE_NODE_MAJOR = 24;
+export const RELEASE_NODE_MAJOR = 26;
 
 /** The last day of support for each major version, from the schedule of the Node.js Release Working Group. */
 const END_OF_LIFE: Readonly<Record<number, string>> = {
-  20: "2026-04-30",
-  21: "2024-06-01",
-  22: "2027-04-30",
-  23: "2025-06-01",
-  24: "2028-04-30",
-  25: "2026-06-01",
   26: "2029-04-30",
 };
 

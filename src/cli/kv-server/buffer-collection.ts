@@ -5,7 +5,7 @@
  * starts a full collection, several times a second. Node.js allocates a buffer for each read from an accepted socket, so
  * a server cannot avoid this by reusing its own.
  */
-import { constants, type NodeGCPerformanceDetail } from "node:perf_hooks";
+import { constants } from "node:perf_hooks";
 import type { Clock } from "../../kv/platform/ports.ts";
 import { backgroundClock } from "../../kv/platform/process-clock.ts";
 import {
@@ -93,9 +93,7 @@ export async function processHeap(): Promise<ProcessHeap> {
     },
     pageBytes: () => getHeapStatistics().total_physical_size,
     releasePages() {
-      // Node.js 20 does not know this flavor, and returns its pages after an ordinary collection.
       collectGarbage({ type: "major", flavor: "last-resort" });
-      collectGarbage();
     },
   };
 }
@@ -104,8 +102,7 @@ export async function processHeap(): Promise<ProcessHeap> {
 export function collectBuffersEarly(heap: BufferHeap): void {
   const collector = new BufferCollector(heap, backgroundClock);
   const isFull = (entry: object): boolean =>
-    "detail" in entry &&
-    (entry.detail as NodeGCPerformanceDetail).kind === constants.NODE_PERFORMANCE_GC_MAJOR;
+    "detail" in entry && (entry.detail as { kind: number }).kind === constants.NODE_PERFORMANCE_GC_MAJOR;
   new PerformanceObserver((list) => {
     if (list.getEntries().some(isFull)) collector.watch();
   }).observe({ type: "gc" });

@@ -6,16 +6,14 @@ export interface CollectionOptions {
   readonly flavor?: "last-resort";
 }
 
-let collect: ((options?: CollectionOptions) => void) | undefined;
+let collect: ((options: CollectionOptions) => void) | undefined;
 
 /** Runs V8's garbage collector, which makes a full collection by default. */
-export function collectGarbage(options?: CollectionOptions): void {
+export function collectGarbage(options: CollectionOptions = { type: "major" }): void {
   if (collect === undefined) {
     // V8 gives its collector only to the contexts that are created after this flag is set.
     setFlagsFromString("--expose-gc");
     collect = runInNewContext("gc");
   }
-  // An argument would select a minor collection in Node.js 20, even if it is undefined.
-  if (options === undefined) collect!();
-  else collect!(options);
+  collect!(options);
 }

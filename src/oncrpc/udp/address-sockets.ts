@@ -174,14 +174,9 @@ function sharingFor(
   return isPrivileged(port) && addressesBehind(ip, ipv6Only).length > 0 ? "anyUser" : "none";
 }
 
-/**
- * Whether Node has the option `reusePort`, and the system restricts it to one user. Node 23.0 lacks the option, and Deno
- * ignores it.
- */
+/** Whether the option `reusePort` works, and the system restricts it to one user. Deno ignores the option. */
 export function canShareWithSameUser(): boolean {
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12);
-  return hasOption && process.platform === "linux" && !("deno" in process.versions);
+  return process.platform === "linux" && !("deno" in process.versions);
 }
 
 /** Whether binding a port requires privileges. Containers often lower the boundary to 0. */

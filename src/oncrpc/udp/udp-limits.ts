@@ -31,8 +31,8 @@ export const DEFAULT_UDP_LIMITS: UdpLimits = {
 export interface UdpListenOptions extends Partial<UdpLimits> {
   /**
    * Whether to use a single socket on 0.0.0.0 or `::`. With `false`, each address of the machine gets an additional
-   * socket, so that a reply comes from the address that was called. That is safe, and is the default, on Linux with
-   * Node.js 22.12 or later, and on a privileged port. Elsewhere it lets any user of the machine intercept calls.
+   * socket, so that a reply comes from the address that was called. That is safe, and is the default, on Linux
+   * and on a privileged port. Elsewhere it lets any user of the machine intercept calls.
    */
   readonly oneSocket?: boolean | undefined;
   /**

@@ -76,7 +76,7 @@ function check<Input>(
   holds: (server: LocalServer, input: Input) => Promise<void>,
 ): Promise<void> {
   return withLocalServer(async (server) => {
-    const property = fc.asyncProperty(inputs, async (input) => {
+    const property = fc.property(inputs, async (input) => {
       await runKvClient(server, ["del", "--prefix", PREFIX]);
       await holds(server, input);
     });

@@ -111,7 +111,7 @@ const PIECES = [
   "x".repeat(130),
 ];
 
-test("each part of a key has a name that a file may have, and that leads back to it", () => {
+test("each part of a key has a name that a file may have, and that leads back to it", async () => {
   const hashOf = (part: string): string => hash("md5", part);
   const parts = fc
     .array(fc.constantFrom(...PIECES.filter((piece) => piece !== "/")))
@@ -122,7 +122,7 @@ test("each part of a key has a name that a file may have, and that leads back to
     const { text, hash: digits } = partOf(name);
     assert.ok(digits === undefined ? text === part : digits === hashOf(part) && part.startsWith(text));
   });
-  fc.assert(property, { seed: 45, numRuns: 2_000 });
+  await fc.assert(property, { seed: 45, numRuns: 2_000 });
 });
 
 test("the names are those of the manual", async () => {

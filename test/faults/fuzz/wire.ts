@@ -30,7 +30,7 @@ export class Wire {
   private constructor(socket: Socket) {
     this.socket = socket;
     socket.setNoDelay(true);
-    socket.on("data", (chunk) => this.onData(chunk));
+    socket.on("data", (chunk: Buffer) => this.onData(chunk));
     socket.on("end", () => {
       this.hasEnded = true;
       this.wake?.();

@@ -3,7 +3,7 @@
 
 /** The gateway believes only what etcd says. */
 import { once } from "node:events";
-import { connect, createServer, type IncomingHttpHeaders } from "node:http2";
+import { connect, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -137,7 +137,7 @@ testWithEtcd(
   {},
   async (etcd) => {
     const upstream = connect(etcd.urls[0]!).on("error", () => {});
-    const relay = createServer().on("stream", (stream, headers) => {
+    const relay = createServer().on("stream", (stream: ServerHttp2Stream, headers) => {
       stream.on("error", () => {});
       const denial = {
         "content-type": "application/grpc",

@@ -19,9 +19,9 @@ function messageOf(pairs: readonly Buffer[]): Buffer {
   return message;
 }
 
-test("the fragments add up to the messages, wherever the chunks end", () => {
+test("the fragments add up to the messages, wherever the chunks end", async () => {
   const sizes = fc.array(fc.array(fc.integer({ min: 1, max: 300 })));
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 400 }), (messages, chunkBytes) => {
       const sent = messages.map((pairs) => pairs.map((size, at) => Buffer.alloc(size, at)));
       const stream = Buffer.concat(sent.map(messageOf));

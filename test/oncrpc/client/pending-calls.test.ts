@@ -40,8 +40,8 @@ test("an xid that is not waiting finds nothing, even where its slot is taken", (
   for (let distance = 1; distance < 4096; distance++) assert.is(calls.get(call.xid + distance), undefined);
 });
 
-test("whatever is added and removed, each waiting call is found under its xid, and no other", () => {
-  fc.assert(
+test("whatever is added and removed, each waiting call is found under its xid, and no other", async () => {
+  await fc.assert(
     fc.property(
       fc.nat(0xffff_ffff),
       fc.array(fc.oneof({ weight: 3, arbitrary: fc.constant("add" as const) }, fc.nat(1000)), {

@@ -23,7 +23,7 @@ test("RFC 5531 §10.1: AUTH_NONE is flavor 0 and nothing", () => {
   assert.equal(read(new CredentialReader(), 0, bytes("")), { flavor: "none" });
 });
 
-test("every AUTH_SYS credential comes back as it was", () => {
+test("every AUTH_SYS credential comes back as it was", async () => {
   const uint32 = fc.nat(0xffff_ffff);
   const any = fc.record(
     {
@@ -37,7 +37,7 @@ test("every AUTH_SYS credential comes back as it was", () => {
     { noNullPrototype: true },
   );
   const reader = new CredentialReader();
-  fc.assert(
+  await fc.assert(
     fc.property(any, (credential) => {
       const encoded = encodeCredential(credential);
       const bodyEnd = 8 + Buffer.from(encoded).readUInt32BE(4);

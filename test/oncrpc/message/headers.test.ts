@@ -31,8 +31,8 @@ function decodePrefix(message: Uint8Array): { value: RpcMsg; end: number } | und
   }
 }
 
-test("a call header is written as the generated codec writes it", () => {
-  fc.assert(
+test("a call header is written as the generated codec writes it", async () => {
+  await fc.assert(
     fc.property(arbitraryCall, (message) => {
       if (message.body.mtype !== MsgType.CALL) throw new Error("not a call");
       const { cbody } = message.body;
@@ -62,8 +62,8 @@ function agrees(message: Uint8Array): void {
   assert.is(hex(message.slice(header.credStart, header.credEnd)), hex(call.cred.body));
 }
 
-test("a call header is read as the generated codec reads it, whatever the bytes", () => {
-  fc.assert(
+test("a call header is read as the generated codec reads it, whatever the bytes", async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         arbitraryCall.map((message) => encodeXdr(rpcMsgCodec, message)),
@@ -89,8 +89,8 @@ test("a call header says which part of it is bad", () => {
   assert.is(read(`${start} 00000000 00000000 00000000 00000000`), CallStatus.OK);
 });
 
-test("the header of a successful reply is written as the generated codec writes it", () => {
-  fc.assert(
+test("the header of a successful reply is written as the generated codec writes it", async () => {
+  await fc.assert(
     fc.property(fc.nat(0xffff_ffff), (xid) => {
       const writer = new XdrWriter(16);
       encodeSuccessHeader(writer, xid);
@@ -106,9 +106,9 @@ test("the header of a successful reply is written as the generated codec writes 
   );
 });
 
-test("a message is taken for a successful reply when the generated codec takes it for one", () => {
+test("a message is taken for a successful reply when the generated codec takes it for one", async () => {
   const success = concat(bytes("12345678 00000001 00000000 00000000 00000000 00000000 00000007"));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.constant(success),

@@ -17,13 +17,14 @@ import {
 import { bytes } from "../../support/bytes.ts";
 import { ECHO, echoService } from "../../support/echo-service.ts";
 import { failureOf, failureOfClass } from "../../support/failure.ts";
+import { joinStreams } from "../../support/joined-streams.ts";
 import { turns, until } from "../../support/until.ts";
 
 /** Two duplexes, each of which reads what the other writes. */
 function pair(): [Duplex, Duplex] {
   const there = new PassThrough({ highWaterMark: 1000 });
   const back = new PassThrough({ highWaterMark: 1000 });
-  return [Duplex.from({ readable: back, writable: there }), Duplex.from({ readable: there, writable: back })];
+  return [joinStreams(back, there), joinStreams(there, back)];
 }
 
 /** A stream that keeps what is written to it, uncopied, as a `PassThrough` does until somebody reads. */
@@ -65,7 +66,7 @@ test("a stream may keep what is written to it: it does not change afterwards", a
 
 test("the standard input and output of a child are a connection", async () => {
   const child = spawn("cat", { stdio: ["pipe", "pipe", "inherit"] });
-  const echoed = duplexStream(Duplex.from({ readable: child.stdout, writable: child.stdin }), "cat");
+  const echoed = duplexStream(joinStreams(child.stdout, child.stdin), "cat");
   const [records, received] = [Uint8Array.of(0x80, 0, 0, 1, 7), [] as number[]];
   echoed.start({
     onData: (chunk) => received.push(...chunk),

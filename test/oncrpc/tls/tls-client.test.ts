@@ -220,7 +220,7 @@ test("RFC 9289 §5: the client speaks TLS 1.3 and nothing older, and says that i
     const { peer, xid } = await scripted.probed();
     const hello: Buffer[] = [];
     peer.socket.removeAllListeners("data");
-    peer.socket.on("data", (chunk) => hello.push(chunk));
+    peer.socket.on("data", (chunk: Buffer) => hello.push(chunk));
     peer.send(record(startTlsReply(xid)));
     await until(() => hello.length > 0, "the ClientHello came");
     const text = Buffer.concat(hello).toString("hex");
@@ -276,8 +276,7 @@ testThatNeeds(
     assert.match(without.message, /ALPN `sunrpc`/);
     const other = await failsWith({ ...loopback(), ALPNProtocols: ["h2"] });
     assert.is(other.code, "TLS_FAILED");
-    // Node 20.15 does not pass on the alert in which the server says why.
-    assert.match(other.message, /ALPN `sunrpc`|the other side ended the connection/);
+    assert.match(other.message, /ALPN `sunrpc`/);
   },
 );
 

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { Duplex, PassThrough } from "node:stream";
+import { PassThrough } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -21,6 +21,7 @@ import { bytes } from "../../support/bytes.ts";
 import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { ECHO, NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { joinStreams } from "../../support/joined-streams.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { loopback, TlsEcho, trusted } from "../../support/tls-echo.ts";
@@ -37,12 +38,12 @@ async function withPlaintextClients(
   await server.listenUnix(path);
   const up = new PassThrough();
   const down = new PassThrough();
-  server.serve(duplexStream(Duplex.from({ readable: up, writable: down })));
+  server.serve(duplexStream(joinStreams(up, down)));
   const clients = [
     new RpcClient(tcpTransport(address)),
     new RpcUdpClient(await server.listenUdp()),
     new RpcClient(unixTransport(path)),
-    new RpcClient(streamTransport(duplexStream(Duplex.from({ readable: down, writable: up })))),
+    new RpcClient(streamTransport(duplexStream(joinStreams(down, up)))),
     new RpcClient(memoryTransport((stream) => server.serve(stream))),
   ];
   try {

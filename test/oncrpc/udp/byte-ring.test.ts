@@ -6,9 +6,9 @@ import fc from "../../support/fast-check.ts";
 const SIZE_BYTES = 64;
 
 for (const largest of [16, SIZE_BYTES])
-  test(`pieces of up to ${largest} bytes are kept until they are given up, and little room is wasted`, () => {
+  test(`pieces of up to ${largest} bytes are kept until they are given up, and little room is wasted`, async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: largest }), { maxLength: 200, size: "max" });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (lengths) => {
         const ring = new ByteRing(SIZE_BYTES);
         const pieces: { start: number; bytes: Uint8Array }[] = [];

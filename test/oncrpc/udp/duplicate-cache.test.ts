@@ -139,8 +139,8 @@ function surely(history: readonly Step[], nowMs: number, times: readonly number[
   return remembered;
 }
 
-test("whatever comes: a reply is that of the same call, the limits hold, and the latest calls are remembered", () => {
-  fc.assert(
+test("whatever comes: a reply is that of the same call, the limits hold, and the latest calls are remembered", async () => {
+  await fc.assert(
     fc.property(steps, (taken) => {
       const cache = new DuplicateCache(LIMITS, NOW_MS);
       const history: Step[] = [];

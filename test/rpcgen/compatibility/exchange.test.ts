@@ -64,10 +64,10 @@ class Peer {
     return this.module.exports[this.names.codec(this.types.get(type)!)]!;
   }
 
-  values(type: string, seed: number): unknown[] {
+  async values(type: string, seed: number): Promise<unknown[]> {
     if (!this.samples.has(type)) {
       const arbitrary = new ReferenceXdr(this.names, "bigint").arbitrary(this.types.get(type)!, 1);
-      const values = fc.sample(arbitrary, { seed, numRuns: VALUES });
+      const values = await fc.sample(arbitrary, { seed, numRuns: VALUES });
       for (const value of values.slice(VALUES / 2)) this.aimAtNewArm(value);
       this.samples.set(type, values);
     }
@@ -132,9 +132,14 @@ function agreeByName(one: unknown, other: unknown): boolean {
 }
 
 /** Whether every sample arrives with the same content, and is encoded to the same bytes again. */
-function succeeds({ written, read }: Exchange, writer: Peer, reader: Peer, seed: number): boolean {
+async function succeeds(
+  { written, read }: Exchange,
+  writer: Peer,
+  reader: Peer,
+  seed: number,
+): Promise<boolean> {
   if (read === undefined) return false;
-  return writer.values(written, seed).every((value) => {
+  return (await writer.values(written, seed)).every((value) => {
     const bytes = xdr.encodeXdr(writer.codec(written), value);
     try {
       const received = xdr.decodeXdr(reader.codec(read), bytes);
@@ -162,7 +167,7 @@ function predicts(changes: readonly Change[], { party, isFromOld }: Exchange): b
 }
 
 /** Checks the comparison of two peers against their exchanges: as single files, as sets of files, and with an ignored type. */
-function check(old: Peer, current: Peer, schemas: RandomSchemas, seed: number) {
+async function check(old: Peer, current: Peer, schemas: RandomSchemas, seed: number) {
   const whole = { old: interfaceOf([old.text]), new: interfaceOf([current.text]) };
   const split = {
     old: interfaceOf(schemas.files(old.schema)),
@@ -181,19 +186,19 @@ function check(old: Peer, current: Peer, schemas: RandomSchemas, seed: number) {
 
   const ignored = old.typeNames[seed % old.typeNames.length]!;
   const remaining = compareInterfaces(whole, [ignored]).changes.filter((change) => !change.ignored);
-  const failed = exchangesOf(old, current).filter((exchange) =>
-    exchange.isFromOld ? !succeeds(exchange, old, current, seed) : !succeeds(exchange, current, old, seed),
-  );
-  for (const exchange of failed) {
+  const failed: Exchange[] = [];
+  for (const exchange of exchangesOf(old, current)) {
+    const [writer, reader] = exchange.isFromOld ? [old, current] : [current, old];
+    if (await succeeds(exchange, writer, reader, seed)) continue;
+    failed.push(exchange);
     assert.ok(predicts(changes, exchange) && predicts(ofSets.changes, exchange), explain(exchange));
-    const writer = exchange.isFromOld ? old : current;
     if (!writer.uses(exchange.written, ignored))
       assert.ok(predicts(remaining, exchange), explain({ exchange, ignored }));
   }
   return { compatible, changes, failed };
 }
 
-test("no exchange fails unless a change names its party, and an addition never affects the data of the old side", () => {
+test("no exchange fails unless a change names its party, and an addition never affects the data of the old side", async () => {
   const counts = { safe: 0, safeUnions: 0, incompatible: 0, confirmed: 0 };
   for (let seed = firstSeed(SCHEMAS); seed < firstSeed(SCHEMAS) + SCHEMAS; seed++) {
     const schemas = new RandomSchemas(seed);
@@ -204,8 +209,8 @@ test("no exchange fails unless a change names its party, and an addition never a
     for (const edited of [...unions, ...edits]) {
       if (errorsOf(textOf(edited)) !== "") continue;
       const current = new Peer(edited);
-      const { compatible, changes, failed } = check(old, current, schemas, seed);
-      if (unions.includes(edited)) check(current, old, schemas, seed);
+      const { compatible, changes, failed } = await check(old, current, schemas, seed);
+      if (unions.includes(edited)) await check(current, old, schemas, seed);
       if (compatible && edited === withUnion) counts.safeUnions += 1;
       if (compatible && changes.length > 0) counts.safe += 1;
       if (!compatible) counts.incompatible += 1;

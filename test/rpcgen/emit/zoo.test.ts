@@ -27,10 +27,10 @@ for (const [hyper, module] of [
 ] as const) {
   const reference = new ReferenceXdr(names, hyper);
 
-  test(`RFC 4506 §4: each type is encoded as the reference does and decoded to what it was (hyper: ${hyper})`, () => {
+  test(`RFC 4506 §4: each type is encoded as the reference does and decoded to what it was (hyper: ${hyper})`, async () => {
     for (const type of types) {
       const codec = codecIn(module, type);
-      fc.assert(
+      await fc.assert(
         fc.property(reference.arbitrary(type), (value) => {
           const bytes = encodeXdr(codec, value);
           assert.is(
@@ -45,7 +45,7 @@ for (const [hyper, module] of [
     }
   });
 
-  test(`bytes of any kind decode or throw XdrError, and nothing else (hyper: ${hyper})`, () => {
+  test(`bytes of any kind decode or throw XdrError, and nothing else (hyper: ${hyper})`, async () => {
     for (const type of types) {
       const codec = codecIn(module, type);
       const damaged = fc
@@ -54,7 +54,7 @@ for (const [hyper, module] of [
       const few = fc
         .array(fc.constantFrom(0, 1, 2, 255), { maxLength: 64 })
         .map((bytes) => Uint8Array.from(bytes));
-      fc.assert(
+      await fc.assert(
         fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), few, damaged), (bytes) => {
           const value = decodeOrXdrError(codec, bytes);
           // What was decoded is a value of the type: it can be encoded, and means the same again.

@@ -187,7 +187,7 @@ onBothEngines({
     const mute = createServer((caller) => {
       const server = connect(Number(addresses[0]!.split(":")[1]), "127.0.0.1");
       let isMute = false;
-      caller.on("data", (call) => {
+      caller.on("data", (call: Buffer) => {
         isMute ||= call.readUInt32BE(PROCEDURE_AT) === KV_LOCK.proc;
         server.write(call);
       });

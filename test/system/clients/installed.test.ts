@@ -7,21 +7,19 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
 import {
-  commandOfPython,
   GO_CLIENT,
   goCommand,
   lackOfGo,
   lackOfPython,
   lackOfPythonTools,
   PYTHON,
-  PYTHONS,
+  pythonCommand,
   succeed,
 } from "../../support/languages.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { variants } from "../../support/variants.ts";
 import { Release } from "../released/release.ts";
 
 const LACK_OF_GIT = isInstalled("git", ["--version"]) ? undefined : "git is missing";
@@ -107,15 +105,14 @@ testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the ma
   });
 });
 
-for (const python of variants(PYTHONS.toReversed()))
-  testThatNeeds(lackOfPython(), `${python}: threads, asyncio, signals, fork and garbage collection`, () =>
-    withNewAndOldServer((env) =>
-      succeed(commandOfPython(python, "-m", "unittest"), {
-        cwd: join(ROOT, "test/system/clients/python"),
-        env,
-      }),
-    ),
-  );
+testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garbage collection", () =>
+  withNewAndOldServer((env) =>
+    succeed(pythonCommand("-m", "unittest"), {
+      cwd: join(ROOT, "test/system/clients/python"),
+      env,
+    }),
+  ),
+);
 
 testThatNeeds(lackOfGo(), "Go: contexts, errors.Is and the common jobs", () =>
   withNewAndOldServer((env) =>

@@ -2,13 +2,10 @@
 // test-limit-ms: 900000
 // test-budget-s: 30
 import { test } from "uvu";
-import { lackOfPython, PYTHONS } from "../../support/languages.ts";
-import { variants } from "../../support/variants.ts";
+import { lackOfPython } from "../../support/languages.ts";
 import { pythonDriver } from "./python-driver.ts";
 import { testScenarios } from "./scenarios.ts";
 
-// With two versions of Python, each run uses one here and the other in `python-asyncio.test.ts`.
-for (const python of variants(PYTHONS))
-  testScenarios(`Python (${python})`, lackOfPython(), () => pythonDriver("blocking", python));
+testScenarios("Python", lackOfPython(), () => pythonDriver("blocking"));
 
 test.run();

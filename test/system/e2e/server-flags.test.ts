@@ -86,7 +86,7 @@ const REFUSALS: readonly (readonly [string, readonly string[], string | RegExp])
   [
     "an argument that is no flag",
     [...VALID, "9002"],
-    `too many arguments. Expected 0 arguments but got 1. ${HELP}`,
+    `too many arguments. Expected 0 arguments but got 1: 9002. ${HELP}`,
   ],
   ["a peer without a port", [...VALID, "--peers=localhost"], '--peers=localhost: address "localhost":'],
   ["a peer without a host", [...VALID, "--peers=:9002"], '--peers=:9002: address ":9002":'],

@@ -89,14 +89,14 @@ const file = fc
   )
   .map((parts) => `${parts.flat().join("\n")}\n`);
 
-testThatNeeds(LACK, "any macros make the same tokens, and the same files have errors", () => {
+testThatNeeds(LACK, "any macros make the same tokens, and the same files have errors", async () => {
   let sound = 0;
   const isSame = (text: string): void => {
     const own = ownWords(text);
     assert.is(own, wordsOfCpp(text), text);
     if (own !== undefined) sound += 1;
   };
-  fc.assert(fc.property(file, isSame), { numRuns: FILES });
+  await fc.assert(fc.property(file, isSame), { numRuns: FILES });
   assert.ok(sound >= SOUND_FILES_MIN, `${sound} files without errors`);
 });
 
@@ -118,8 +118,8 @@ const condition = fc.letrec<{ any: string }>((tie) => ({
   ),
 })).any;
 
-testThatNeeds(LACK, "any #if takes the same branch, also with unsigned numbers", () => {
-  const conditions = fc.sample(condition, CONDITIONS);
+testThatNeeds(LACK, "any #if takes the same branch, also with unsigned numbers", async () => {
+  const conditions = await fc.sample(condition, { numRuns: CONDITIONS });
   const text = conditions.map((each, index) => `#if ${each}\nc${index}\n#endif\n`).join("");
   const taken = (words = ""): string[] => words.split(" ").map((word) => conditions[Number(word.slice(1))]!);
   assert.equal(taken(ownWords(text)), taken(wordsOfCpp(text)));

@@ -99,7 +99,7 @@ async function withDevice(
   use: (port: number) => Promise<unknown>,
 ) {
   const device = createServer((socket) =>
-    socket.on("error", () => {}).on("data", (call) => answer(socket, call)),
+    socket.on("error", () => {}).on("data", (call: Buffer) => answer(socket, call)),
   );
   await once(device.listen(0, host), "listening");
   await use((device.address() as AddressInfo).port).finally(() => device.close());

@@ -107,7 +107,7 @@ testThatNeeds(LACK, "a Java server gives our client each of 500 random values ba
   withJavaServer(async (port) => {
     const rpc = new RpcClient(tcpTransport({ host: "127.0.0.1", port }));
     const client = new GauntletV2Client(rpc);
-    for (const value of fc.sample(everything, { numRuns: CALLS, seed: 7 }))
+    for (const value of await fc.sample(everything, { numRuns: CALLS, seed: 7 }))
       assert.equal(await client.everything(value), value);
     assert.is(await new GauntletV4Client(rpc).only(-5), -5);
     const unknown = { ...GAUNTLET_BYTES, proc: 99 };
@@ -124,7 +124,7 @@ testThatNeeds(LACK, "a Java server gives our client each of 500 random values ba
   withJavaServer(async (_tcpPort, port) => {
     const rpc = new RpcUdpClient({ host: "127.0.0.1", port });
     const client = new GauntletV2Client(rpc);
-    for (const value of fc.sample(everything, { numRuns: CALLS, seed: 8 }))
+    for (const value of await fc.sample(everything, { numRuns: CALLS, seed: 8 }))
       assert.equal(await client.everything(value), value);
     rpc.close();
   }),

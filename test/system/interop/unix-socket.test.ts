@@ -60,7 +60,7 @@ testThatNeeds(LACK, "our client calls a C server over a Unix-domain socket", asy
   assert.is(line, "ready");
   const rpc = new RpcClient(unixTransport(path));
   const client = new GauntletV2Client(rpc);
-  const values = fc.sample(everything, { numRuns: CALLS, seed: 11 });
+  const values = await fc.sample(everything, { numRuns: CALLS, seed: 11 });
   for (const value of values) assert.equal(await client.everything(value), value);
   // Many at a time, too: the replies come in order, but the client does not rely on it.
   assert.equal(await Promise.all(values.map((value) => client.everything(value))), values);

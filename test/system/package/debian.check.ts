@@ -15,7 +15,7 @@ assert.ok(existsSync(RELEASE), "run npm run package first");
 
 const system = join(scratchDirectory(), "debian");
 const prepared = process.env["SUNDIAL_DEBIAN"];
-const DEBOOTSTRAP = ["debootstrap", "--variant=minbase", "--include=systemd", "bookworm", system];
+const DEBOOTSTRAP = ["debootstrap", "--variant=minbase", "--include=systemd,libatomic1", "bookworm", system];
 await outputOf(
   prepared === undefined ? ["unshare", "--mount", ...DEBOOTSTRAP] : ["cp", "-a", prepared, system],
 );

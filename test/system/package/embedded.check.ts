@@ -9,8 +9,7 @@ import { installedProject, outputOf } from "../../support/installed-package.ts";
 let cwd: string;
 
 test.before(async () => {
-  // Later major versions of Vite do not support Node.js 20.15.
-  cwd = await installedProject(["vitest@4.0.18", "vite@6.4.1"]);
+  cwd = await installedProject(["vitest@5.1.2", "vite@8.4.6"]);
   cpSync(join(cwd, "node_modules/sundial-kv/examples/testing"), cwd, { recursive: true });
 });
 

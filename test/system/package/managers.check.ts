@@ -1,4 +1,4 @@
-/** The three packages with current package managers, Bun and Deno. The managers need Node.js 24 or later. */
+/** The three packages with current package managers, Bun and Deno. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";

@@ -6,14 +6,13 @@ import { ROOT } from "../../../tools/manifest.ts";
 import { bundledNodeWarning, RELEASE_NODE_MAJOR } from "../../../tools/package/node-release.ts";
 
 test("bundling a Node.js past its end of life causes a warning", () => {
-  assert.is(bundledNodeWarning("24.16.0", new Date("2028-04-30T12:00Z")), undefined);
-  assert.match(bundledNodeWarning("24.16.0", new Date("2028-05-01"))!, "end of life on 2028-04-30");
-  assert.match(bundledNodeWarning("20.20.0", new Date("2027-01-01"))!, "end of life on 2026-04-30");
+  assert.is(bundledNodeWarning("26.15.1", new Date("2029-04-30T12:00Z")), undefined);
+  assert.match(bundledNodeWarning("26.15.1", new Date("2029-05-01"))!, "end of life on 2029-04-30");
 });
 
 test("bundling another version than that of the releases causes a warning", () => {
-  for (const version of ["22.22.0", "28.0.0"])
-    assert.match(bundledNodeWarning(version, new Date("2027-01-01"))!, "build a release with Node.js 24");
+  for (const version of ["24.16.0", "28.0.0"])
+    assert.match(bundledNodeWarning(version, new Date("2027-01-01"))!, "build a release with Node.js 26");
 });
 
 test("the container has the same Node.js as the other packages", () => {

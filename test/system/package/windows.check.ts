@@ -63,7 +63,7 @@ async function checkJobEnds(
 // Set up outside `test.before`, whose errors uvu does not print.
 await prepareWine();
 // Install with the npm of this machine. Wine 8 lacks the TCP keepalive options that npm's connections need.
-const cwd = await installedProject(["koffi@3.3.4", "--os=win32", "--cpu=x64", "--ignore-scripts"]);
+const cwd = await installedProject(["koffi@3.5.1", "--os=win32", "--cpu=x64", "--ignore-scripts"]);
 writeFileSync(join(cwd, "job.cjs"), JOB);
 const cluster = await RealCluster.start({ size: 1 });
 const [address] = cluster.addresses;

@@ -23,7 +23,7 @@ export interface WindowsProgram {
 export async function prepareWine(): Promise<void> {
   if (!existsSync(NODE)) {
     const create = ["micromamba", "create", "--yes", "--platform=win-64", `--prefix=${PROGRAMS}`];
-    const packages = ["--channel=conda-forge", "nodejs=22", "python=3.12"];
+    const packages = ["--channel=conda-forge", "nodejs", "python"];
     await outputOf([...create, ...packages], { env: { CONDA_OVERRIDE_WIN: "10" } });
   }
   // Node.js refuses to start on the older version of Windows that Wine reports by default.

@@ -59,7 +59,7 @@ async function requireCodecs(project: string): Promise<void> {
       assert.is(Buffer.from(bytes).toString("hex"), reference.encode(type, value).toString("hex"), type.name);
       assert.equal(decodeXdr(codec, bytes), value, type.name);
     };
-    fc.assert(fc.property(reference.arbitrary(type), isRight), { numRuns: 10 });
+    await fc.assert(fc.property(reference.arbitrary(type), isRight), { numRuns: 10 });
   }
 }
 

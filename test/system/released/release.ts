@@ -1,5 +1,5 @@
 /** The versions that people have, as README.md says: their packages, and what they wrote. */
-import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/child-programs.ts";
@@ -132,7 +132,12 @@ export class Release {
     const { dependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
     for (const name of Object.keys(dependencies)) requireInstalled(name);
     // As after `npm install`, the indirect dependencies are beside the direct ones.
-    symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
+    mkdirSync(join(directory, "node_modules"));
+    for (const name of readdirSync(join(ROOT, "node_modules"))) {
+      const installed = join(ROOT, "node_modules", name);
+      const alias = `${installed}-${Number.parseInt(dependencies[name], 10)}`;
+      symlinkSync(existsSync(alias) ? alias : installed, join(directory, "node_modules", name));
+    }
     return directory;
   }
 }

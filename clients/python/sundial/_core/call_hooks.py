@@ -126,6 +126,6 @@ class CallReport:
     def _run(self, hook: Callable[[T], R], argument: T) -> R | None:
         try:
             return hook(argument)
-        except (Exception, asyncio.CancelledError):
+        except Exception, asyncio.CancelledError:
             self._warnings.log("the call hook (on_call) raised an exception, which is ignored", exc_info=True)
             return None

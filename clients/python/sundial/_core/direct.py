@@ -52,6 +52,6 @@ def attempt(
 
 
 @types.coroutine
-def move_to_loop() -> Generator[None, None, None]:
+def move_to_loop() -> Generator[None]:
     """Suspends the call, which makes the blocking client resume it on the event loop."""
     yield

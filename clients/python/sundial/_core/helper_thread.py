@@ -29,7 +29,7 @@ class HelperThread:
             return None
         try:
             return cls(work)
-        except (OSError, RuntimeError):
+        except OSError, RuntimeError:
             return None
 
     def __init__(self, work: Callable[[], Awaitable[None]]) -> None:

@@ -36,7 +36,7 @@ async def grant(operation: Operation, ttl: float, *, ends_with_keys: bool = Fals
 
     try:
         result = (await call(operation, procedures.LEASE_GRANT, new_args(), new_args=new_args)).result
-    except (asyncio.CancelledError, ClosedError, UnavailableError):
+    except asyncio.CancelledError, ClosedError, UnavailableError:
         if operation.has_sent:
             revoke_unused(operation.engine, *ids)
         raise

@@ -25,7 +25,7 @@ class LoopEnd:
             self._generator.asend(None).send(None)
 
 
-async def _call_when_closed(callback: Callable[[], object]) -> AsyncGenerator[None, None]:
+async def _call_when_closed(callback: Callable[[], object]) -> AsyncGenerator[None]:
     try:
         yield
     except GeneratorExit:

@@ -112,9 +112,8 @@ def _match_causes(
     """Returns, for each chain of causes that starts at `error`, whether it has an error that passes `test`."""
     if test(error):
         return [True]
-    # Python 3.10 has no ExceptionGroup class, but its backport has the same attribute.
-    members = getattr(error, "exceptions", None)
-    causes = [*members, error.__cause__] if isinstance(members, tuple) else [error.__cause__]
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+    causes = [*members, error.__cause__]
     matches = []
     for cause in causes:
         if isinstance(cause, BaseException) and cause not in wrappers:

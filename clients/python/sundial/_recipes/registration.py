@@ -76,7 +76,7 @@ class RegisteredKey(Service):
             with Operation(self.engine, "wait", timeout) as operation, self.joined_by(operation):
                 await self._put_first(operation, outlasts_outages=timeout is None)
                 operation.require_running()
-        except (Exception, asyncio.CancelledError):
+        except Exception, asyncio.CancelledError:
             self.stop()
             # The program may exit next. If the servers are slow, the revocation continues in the background.
             await asyncio.wait(self._tasks, timeout=0.5 + 4 * self.engine.servers.preferred.rtt)

@@ -202,7 +202,7 @@ class Updater:
                     await operation.pause()
             if turn.state in ("waiting", "too late"):
                 raise self._timed_out()
-        except (Exception, asyncio.CancelledError):
+        except Exception, asyncio.CancelledError:
             # The turn may have been granted together with the cancellation.
             self._snapshot = turn.inherited
             self._leave_queue()

@@ -91,9 +91,9 @@ class Connection:
                     return True
                 self._socket.setblocking(False)
                 self._socket.recv(1)
-            except (BlockingIOError, ssl.SSLWantReadError):
+            except BlockingIOError, ssl.SSLWantReadError:
                 return True
-            except (OSError, RpcError, xdr.XdrError):
+            except OSError, RpcError, xdr.XdrError:
                 pass
             self._socket.close()
             return False

@@ -134,7 +134,7 @@ class Dispatcher:
             if size > LARGE_BYTES:
                 self._largest_replies[args.data[_PROCEDURE]] = max(size, largest)
             return encoded
-        except (Refusal, Abandoned, SystemExit, KeyboardInterrupt):
+        except Refusal, Abandoned, SystemExit, KeyboardInterrupt:
             raise
         except BaseException:
             # Some failures are no Exception, such as asyncio's CancelledError.

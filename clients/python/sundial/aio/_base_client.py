@@ -5,7 +5,7 @@ import math
 import os
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from .. import op
 from .._callbacks import require_plain_function
@@ -34,10 +34,6 @@ from ..gen import kv
 from ..gen.kv import KvListWhat
 from ._leases import Acquisition, Lease, Lock, calling_tasks
 from ._stream import Stream
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
 
 _PROGRESS_INTERVAL = 2
 

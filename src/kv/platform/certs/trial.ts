@@ -1,4 +1,4 @@
-import { Duplex, PassThrough } from "node:stream";
+import { duplexPair } from "node:stream";
 import { connect, createServer } from "node:tls";
 import { tlsContextOptions } from "../../../oncrpc/tls/tls-identity.ts";
 import { type CertificateDirectory, type Credentials, chainProblem } from "./directory.ts";
@@ -24,10 +24,8 @@ export async function refusalInTrial(
   const problem = chainProblem(chain, role);
   if (problem !== undefined) return problem;
   const options = { ...tlsContextOptions(tls), rejectUnauthorized: false };
-  const up = new PassThrough();
-  const down = new PassThrough();
-  const near = Duplex.from({ readable: down, writable: up }).on("error", () => {});
-  const far = Duplex.from({ readable: up, writable: down }).on("error", () => {});
+  const [near, far] = duplexPair();
+  for (const stream of [near, far]) stream.on("error", () => {});
   const refusal = await new Promise<unknown>((resolve) => {
     const server = createServer({ ...options, requestCert: true }).on("tlsClientError", resolve);
     server.emit("connection", far);

@@ -78,13 +78,12 @@ test("other text is rejected with its reason", () => {
     for (const text of texts) assert.throws(() => revisionOrTimeParser(1)(text), new RegExp(reason), text);
 });
 
-test("a printed time is parsed to the same millisecond in every time zone", () => {
+test("a printed time is parsed to the same millisecond in every time zone", async () => {
   for (const zone of ["UTC", "Europe/Berlin", "America/St_Johns", "Asia/Kathmandu"]) {
-    const property = fc.property(
-      fc.integer({ min: 0, max: 2 * NOW }),
-      (ms) => parseTime(timeText(ms), NOW)?.startMs === ms,
+    const property = fc.property(fc.integer({ min: 0, max: 2 * NOW }), (ms) =>
+      inZone(zone, () => parseTime(timeText(ms), NOW)?.startMs === ms),
     );
-    inZone(zone, () => fc.assert(property, { seed: 74 }));
+    await fc.assert(property, { seed: 74 });
   }
   assert.is(
     inZone("America/St_Johns", () => timeText(NOW)),

@@ -16,7 +16,7 @@ export interface Preloaded {
 export function buildLibrary(source: URL, directory: string): string {
   const path = fileURLToPath(source);
   const library = join(directory, `${basename(path, ".c")}.so`);
-  const flags = ["-std=c2x", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"];
+  const flags = ["-std=c23", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"];
   execFileSync("gcc", [...flags, path, "-o", library], { stdio: "pipe" });
   return library;
 }

@@ -34,7 +34,7 @@ test("an address that cannot be stored, parsed again or resolved is rejected", (
     );
 });
 
-test("the stored form of every accepted address is accepted unchanged", () => {
+test("the stored form of every accepted address is accepted unchanged", async () => {
   const parts = fc.array(fc.constantFrom("[", "]", ":", "::1", "a", ".", "%", "é".repeat(100)), {
     maxLength: 5,
   });
@@ -47,7 +47,7 @@ test("the stored form of every accepted address is accepted unchanged", () => {
     }
     return memberAddress(stored) === stored && Buffer.byteLength(stored) <= RAFT_ADDRESS_MAX;
   });
-  fc.assert(property, { numRuns: 5_000 });
+  await fc.assert(property, { numRuns: 5_000 });
 });
 
 test("a member whose stored address is malformed is merely unreachable", async () => {

@@ -60,12 +60,12 @@ test("a message that is posted while others are sent is neither lost nor sent tw
   assert.equal(sent, [1, 10, 2, 11]);
 });
 
-test("whatever the order of posts and writes, each message leaves once, and never too early", () => {
+test("whatever the order of posts and writes, each message leaves once, and never too early", async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant("post" as const), after: fc.nat(12) }),
     fc.record({ kind: fc.constant("persisted" as const), by: fc.integer({ min: 1, max: 3 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let persisted = 0;
       let posted = 0;

@@ -66,9 +66,9 @@ test("the argument bytes are copied: they go with the call", () => {
   assert.is("sequence" in decoded && decoded.sequence, 2);
 });
 
-test("a put comes back as it was", () => {
+test("a put comes back as it was", async () => {
   const decoder = new CommandDecoder();
-  fc.assert(
+  await fc.assert(
     fc.property(putArgs, fc.maxSafeNat(), fc.maxSafeNat(), (args, logTimeMs, rightsVersion) => {
       const argBytes = encodeXdr(kvPutArgsCodec, args);
       const command = encodeCommand(KV_PUT, argBytes, rightsVersion);
@@ -82,10 +82,10 @@ test("a put comes back as it was", () => {
   );
 });
 
-test("a command keeps its wall-clock time and its user, whatever the length of the name", () => {
+test("a command keeps its wall-clock time and its user, whatever the length of the name", async () => {
   const decoder = new CommandDecoder();
   const users = fc.string({ unit: "binary", maxLength: 64 });
-  fc.assert(
+  await fc.assert(
     fc.property(putArgs, fc.maxSafeNat(), fc.nat(1), users, (args, clockMs, rightsVersion, user) => {
       const argBytes = encodeXdr(kvPutArgsCodec, args);
       const command = encodeCommand(KV_PUT, argBytes, rightsVersion, user);
@@ -99,9 +99,9 @@ test("a command keeps its wall-clock time and its user, whatever the length of t
   );
 });
 
-test("a delete comes back as it was, also stamped for the second time", () => {
+test("a delete comes back as it was, also stamped for the second time", async () => {
   const decoder = new CommandDecoder();
-  fc.assert(
+  await fc.assert(
     fc.property(deleteArgs, fc.maxSafeNat(), fc.maxSafeNat(), (args, firstMs, logTimeMs) => {
       const command = encodeCommand(KV_DELETE, encodeXdr(kvDeleteArgsCodec, args));
       stampCommand(command, firstMs);
@@ -114,7 +114,7 @@ test("a delete comes back as it was, also stamped for the second time", () => {
   );
 });
 
-test("the decoder throws nothing but XdrError on any bytes", () => {
+test("the decoder throws nothing but XdrError on any bytes", async () => {
   const decoder = new CommandDecoder();
   const nearlyCommands = fc
     .tuple(putArgs, fc.nat(), fc.nat(255), fc.nat(300))
@@ -124,7 +124,7 @@ test("the decoder throws nothing but XdrError on any bytes", () => {
       command[at % command.length] = byte;
       return command.subarray(0, end);
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), nearlyCommands), (some) => {
       try {
         commandIn(some, decoder);

@@ -94,7 +94,7 @@ const step = fc.record({
   restarts: fc.boolean(),
 });
 
-test("each write is carried out once for KV_SESSION_MIN_MS after the last one of its session, and all servers agree", () => {
+test("each write is carried out once for KV_SESSION_MIN_MS after the last one of its session, and all servers agree", async () => {
   const property = fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
     const one = new Bench(SMALL);
     const other = new Bench(SMALL);
@@ -117,7 +117,7 @@ test("each write is carried out once for KV_SESSION_MIN_MS after the last one of
       if (restarts) other.restart();
     }
   });
-  fc.assert(property, { numRuns: 600 });
+  await fc.assert(property, { numRuns: 600 });
 });
 
 test("a session for each write: a hundred thousand in a moment are remembered, with 30 bytes for each", () => {
@@ -166,7 +166,7 @@ test("a table of level 1 that is half full needs the archive, and fills it step 
   assert.equal(retriedWriteResult("put", table.admit("session1", 1, 0) as Uint8Array), last.result);
 });
 
-test("packed bytes come back as they were", () => {
+test("packed bytes come back as they were", async () => {
   const byte = fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 255 }));
   const property = fc.property(fc.array(byte, { maxLength: 40 }), fc.nat(5), (values, at) => {
     const bytes = Uint8Array.from(values);
@@ -175,7 +175,7 @@ test("packed bytes come back as they were", () => {
     assert.equal(unpack(packed, at, bytes.length), bytes);
     assert.is(packedEnd(packed, at, bytes.length), end);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("a restart makes no copy of the archive's pages, and the newest page is then filled as before", () => {

@@ -182,7 +182,7 @@ test("a restored table has the same sessions in the same order of idleness", () 
   }
 });
 
-test("two servers agree, one of them restored from a checkpoint at any point, whatever is written", () => {
+test("two servers agree, one of them restored from a checkpoint at any point, whatever is written", async () => {
   const write = fc.record({
     id: fc.constantFrom(...IDS),
     sequence: fc.integer({ min: 0, max: 4 }),
@@ -192,7 +192,7 @@ test("two servers agree, one of them restored from a checkpoint at any point, wh
     ),
   });
   const writes = fc.array(write, { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, fc.nat(60), fc.integer({ min: 1, max: 6 }), (all, restoreAt, limit) => {
       const one = new Bench(limit);
       let other = new Bench(limit);
@@ -208,7 +208,7 @@ test("two servers agree, one of them restored from a checkpoint at any point, wh
   );
 });
 
-test("a session survives its codec, whatever its last write came to", () => {
+test("a session survives its codec, whatever its last write came to", async () => {
   const numbers = [fc.maxSafeNat(), fc.maxSafeNat(), fc.maxSafeNat()] as const;
   const put = fc.oneof(
     fc.tuple(...numbers).map(([revision, prev, version]) => putDone(revision, prev, version)),
@@ -225,7 +225,7 @@ test("a session survives its codec, whatever its last write came to", () => {
     assert.equal(retriedWriteResult("put", copy.last), result);
     assert.equal(saved(copy), saved(session));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 function saved(session: Session): Uint8Array {
@@ -256,7 +256,7 @@ test("the state of a session is seven XDR items: sequence, time, index, status, 
   assert.is(Buffer.from(state).toString("hex"), `${hypers(1, 2, 3)}00000000${hypers(6, 5, 2)}`);
 });
 
-test("finding a session by its bytes never finds another one, nor one that is forgotten", () => {
+test("finding a session by its bytes never finds another one, nor one that is forgotten", async () => {
   // Few values in the bytes that choose among the recent places, so that ids meet there.
   const byte = fc.constantFrom(0, 1, 0x80);
   const write = fc.tuple(
@@ -266,7 +266,7 @@ test("finding a session by its bytes never finds another one, nor one that is fo
     fc.integer({ min: 1, max: 4 }),
     fc.constantFrom(0, 0, 1, IDLE_LIMIT_MS / 2),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(write, { minLength: 30, maxLength: 100 }), (writes) => {
       const [byBytes, byText] = [new Bench(6), new Bench(6)];
       let nowMs = 0;

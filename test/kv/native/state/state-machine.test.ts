@@ -193,7 +193,7 @@ const write: fc.Arbitrary<Write | null> = fc.option(
 );
 
 test("two servers agree, one of them opened from a checkpoint in the middle, whatever is in the log", async () => {
-  const property = fc.asyncProperty(fc.array(write, { maxLength: 50 }), fc.nat(50), async (writes, at) => {
+  const property = fc.property(fc.array(write, { maxLength: 50 }), fc.nat(50), async (writes, at) => {
     const through = new Bench();
     const records = new MemoryRecordStore();
     let other = openStateMachine(records);

@@ -378,8 +378,8 @@ test("checks of a span: how many keys, and whether anything has changed, deletio
   assert.ok(unchanged(revision + 1));
 });
 
-test("whatever changes, KV_SPAN_CHANGE is what a list of all changes says", () => {
-  fc.assert(
+test("whatever changes, KV_SPAN_CHANGE is what a list of all changes says", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(5), fc.boolean(), fc.nat(3)), { maxLength: 30 }),
       fc.nat(5),
@@ -585,7 +585,7 @@ test("what makes no sense is refused with the place where it is, and nothing hap
   assert.is(bench.machine.revision, 0);
 });
 
-test("random transactions come to what the same operations come to on a map", () => {
+test("random transactions come to what the same operations come to on a map", async () => {
   const keys = fc.constantFrom("a", "b", "c", "d");
   const ops = fc.array(
     fc.oneof(
@@ -602,7 +602,7 @@ test("random transactions come to what the same operations come to on a map", ()
     ),
     { maxLength: 8 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ops, { maxLength: 6 }), (transactions) => {
       const bench = new Bench();
       const model = new Map<string, string>();

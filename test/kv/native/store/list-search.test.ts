@@ -98,7 +98,7 @@ const question = fc.record({
   step: fc.integer({ min: 1, max: 8 }),
 });
 
-test("whatever the store went through, lists are as of one revision, page by page, as a simple model has them", () => {
+test("whatever the store went through, lists are as of one revision, page by page, as a simple model has them", async () => {
   const property = fc.property(
     fc.array(write, { minLength: 1, maxLength: 40 }),
     fc.array(write, { maxLength: 20 }),
@@ -147,7 +147,7 @@ test("whatever the store went through, lists are as of one revision, page by pag
       assert.equal([counting.count, found(counting)], [names.length, []]);
     },
   );
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 test("among thousands of keys, backwards is the reverse of forwards, and counts are right", () => {

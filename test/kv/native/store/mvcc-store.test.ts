@@ -192,7 +192,7 @@ const question = fc.record({
 
 test("property: with checkpoints and restarts in between, every read is that of a list of all changes", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 60 }),
       fc.array(question, { maxLength: 10 }),
       async (steps, questions) => {

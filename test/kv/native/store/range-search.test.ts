@@ -48,7 +48,7 @@ test("a search in the past stops after as many keys as it may look at, and goes 
 const KEYS = ["a", "b", "b\0", "c", "d", "\xff"];
 const write = fc.record({ key: fc.constantFrom(...KEYS), isPut: fc.boolean() });
 
-test("a range that is read in steps is as of one revision, whatever is written between them", () => {
+test("a range that is read in steps is as of one revision, whatever is written between them", async () => {
   const property = fc.property(
     fc.array(write, { minLength: 1, maxLength: 30 }),
     fc.array(write, { maxLength: 30 }),
@@ -77,7 +77,7 @@ test("a range that is read in steps is as of one revision, whatever is written b
       assert.is(next !== undefined, inRange.length > limit);
     },
   );
-  fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: 400 });
 });
 
 test.run();

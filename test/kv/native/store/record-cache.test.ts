@@ -97,7 +97,7 @@ test("a pair from the cache keeps its bytes when the cache is overwritten", asyn
 
 test("cached and uncached reads return the same pairs and pages, for records of any size", async () => {
   const { store, valueAt } = await storeOf(400, (key) => (key * key) % 1100);
-  for (const first of fc.sample(fc.nat(390), { seed: 1, numRuns: 200 })) {
+  for (const first of await fc.sample(fc.nat(390), { seed: 1, numRuns: 200 })) {
     const read = () => rangeOf(store, range(keyOf(first), "", 0, 10, 3000)).pairs.map(readable);
     const pairs = read();
     for (let time = 0; time < 3; time++) assert.equal(read(), pairs);

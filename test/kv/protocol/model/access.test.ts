@@ -93,7 +93,7 @@ const has = ({ start, end }: KeySpan, one: string): boolean =>
   Buffer.compare(Buffer.from(one), start) >= 0 &&
   (end.length === 0 || Buffer.compare(Buffer.from(one), end) < 0);
 
-test("a span is allowed when each of its keys is, and no denial meets it", () => {
+test("a span is allowed when each of its keys is, and no denial meets it", async () => {
   const rights = fc.array(
     fc.record({
       who: fc.constantFrom("user:ann", "group:dev", "user:bob"),
@@ -104,7 +104,7 @@ test("a span is allowed when each of its keys is, and no denial meets it", () =>
     { maxLength: 6 },
   );
   const names = new Set(["user:ann", "group:dev"]);
-  fc.assert(
+  await fc.assert(
     fc.property(rights, span, (wishes, asked) => {
       const all = wishes.map(({ who, denied, may, span: { start, end } }) =>
         right(who, may, start, end, denied),

@@ -10,7 +10,7 @@ function keysIn({ start, end }: { start: Uint8Array; end: Uint8Array }): string[
   return KEYS.filter((key) => key >= String(start) && (end.length === 0 || key < String(end)));
 }
 
-test("the readable parts of a range have each granted key that is not denied, once and in order", () => {
+test("the readable parts of a range have each granted key that is not denied, once and in order", async () => {
   const bound = fc.constantFrom("", ...KEYS).map((key) => Buffer.from(key));
   const bounds = { start: bound, end: bound };
   const permissions = fc.array(fc.record({ ...bounds, denied: fc.boolean() }), { maxLength: 5 });
@@ -21,7 +21,7 @@ test("the readable parts of a range have each granted key that is not denied, on
     const expected = keysIn(span).filter((key) => granted.includes(key) && !denied.includes(key));
     assert.equal(allowance.readableParts(span).flatMap(keysIn), expected);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 test.run();

@@ -27,7 +27,7 @@ class CancelledAt:
         self._step = step
         self._is_late = is_late
 
-    def __await__(self) -> Generator[Any, None, None]:
+    def __await__(self) -> Generator[Any]:
         task = asyncio.current_task()
         assert task is not None
         try:

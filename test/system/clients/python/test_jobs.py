@@ -1,7 +1,6 @@
 """The cases of caches, registrations, leaders, updates and namespaces that the shared scenarios do not cover."""
 
 import asyncio
-import builtins
 import os
 import queue
 import unittest
@@ -207,14 +206,13 @@ class Leaders(WithClient):
 
         self.assertRaises(sundial.LostError, self.kv.lead, "locks/released", work, ttl=LONG)
 
-    @unittest.skipUnless(hasattr(builtins, "ExceptionGroup"), "needs Python 3.11")
     def test_an_outage_and_a_shutdown_are_recognised_in_a_group(self) -> None:
         errors = [sundial.LostError(), sundial.UncertainError()]
 
         def work(_: sundial.Lock) -> None:
             if len(errors) == 1:
                 self.kv.shutdown()
-            raise vars(builtins)["ExceptionGroup"]("tasks", [errors.pop()])
+            raise ExceptionGroup("tasks", [errors.pop()])
 
         with self.assertLogs("sundial") as logs:
             self.kv.lead("locks/grouped", work, ttl=LONG)

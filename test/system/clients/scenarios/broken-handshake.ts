@@ -25,14 +25,14 @@ export async function withBrokenHandshake(
     };
     client.on("error", () => {}).on("close", () => server.destroy());
     server.on("error", () => {}).on("close", () => client.end());
-    client.on("data", (bytes) => {
+    client.on("data", (bytes: Buffer) => {
       const isAtStep = hasServerHello
         ? step === "client finished"
         : step === "client hello" && bytes[0] === HANDSHAKE_RECORD;
       if (isAtStep && !hasBroken) breakAfter(new Uint8Array(0));
       else server.write(bytes);
     });
-    server.on("data", (bytes) => {
+    server.on("data", (bytes: Buffer) => {
       hasServerHello ||= bytes[0] === HANDSHAKE_RECORD;
       const isAtStep = hasServerHello && step === "half of the server hello";
       if (isAtStep && !hasBroken) breakAfter(bytes.subarray(0, PARTIAL_RECORD_BYTES));

@@ -51,12 +51,12 @@ function requireSame(bytes: Uint8Array): void {
   );
 }
 
-test("the specialized append codec reads and writes the same calls as the generated codec", () => {
-  fc.assert(fc.property(someArgs, (args) => requireSame(encodeXdr(raftAppendArgsCodec, args))));
+test("the specialized append codec reads and writes the same calls as the generated codec", async () => {
+  await fc.assert(fc.property(someArgs, (args) => requireSame(encodeXdr(raftAppendArgsCodec, args))));
 });
 
-test("the specialized append codec rejects damaged calls with the generated codec's messages", () => {
-  fc.assert(
+test("the specialized append codec rejects damaged calls with the generated codec's messages", async () => {
+  await fc.assert(
     fc.property(someArgs, fc.nat(), fc.nat(255), fc.constantFrom(0, 0, 0, 1, 4), (args, at, byte, cut) => {
       const bytes = encodeXdr(raftAppendArgsCodec, args).slice();
       bytes[at % bytes.length] = byte;
@@ -66,8 +66,8 @@ test("the specialized append codec rejects damaged calls with the generated code
   );
 });
 
-test("an entry may be as large as idl/raft.x says, and no larger", () => {
-  const [args] = fc.sample(someArgs, 1);
+test("an entry may be as large as idl/raft.x says, and no larger", async () => {
+  const [args] = await fc.sample(someArgs, { numRuns: 1 });
   const entries = [{ term: 1, kind: EntryKind.COMMAND, data: new Uint8Array(RAFT_ENTRY_MAX) }];
   const largest = encodeXdr(raftAppendArgsCodec, { ...args!, entries });
   assert.is(decodeXdr(APPEND.args, largest).entries.dataBytes, RAFT_ENTRY_MAX);
