@@ -246,7 +246,7 @@ async function levels({ workspace, progress }: PartContext, listed: number): Pro
   const cluster = await SundialCluster.start(workspace);
   const kv = new KvClient({ servers: cluster.addresses.split(","), timeoutMs: START_MS });
   const comparisons = await growth("kv_client mount", listed, async (count) => {
-    for (let i = 0; i < count; ) {
+    for (let i = 0; i < count;) {
       const txn = kv.txn();
       for (const end = Math.min(count, i + 500); i < end; i++)
         txn.put(`${count}/key-${i}`, Buffer.alloc(2_000));

@@ -77,7 +77,7 @@ async function steadyLoad(): Promise<void> {
 async function burst(perSecond: number): Promise<void> {
   const { started } = counts;
   const startMs = performance.now();
-  for (let elapsedMs = 0; elapsedMs < plan.burstMs; ) {
+  for (let elapsedMs = 0; elapsedMs < plan.burstMs;) {
     await sleep(ARRIVAL_INTERVAL_MS);
     elapsedMs = Math.min(performance.now() - startMs, plan.burstMs);
     while (counts.started - started < (perSecond * elapsedMs) / 1_000) void runOperation();

@@ -76,7 +76,7 @@ function fromUnits(units: Uint16Array): string {
 function unitsOf(bytes: Uint8Array): Uint16Array {
   const units = new Uint16Array(bytes.length);
   let end = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = utf8Length(bytes, at);
     const code = length === 0 ? BYTES + bytes[at]! : codePoint(bytes, at, length);
     if (code > 0xffff) {

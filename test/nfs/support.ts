@@ -133,7 +133,7 @@ export class NfsCaller extends NfsV3Client {
 
   /** All but `.` and `..`, a few at a time. */
   async *entries(dir: Uint8Array, after: bigint = 2n): AsyncGenerator<Entryplus3> {
-    for (let cookie = after; ; ) {
+    for (let cookie = after; ;) {
       const { entries, eof } = await this.page(dir, cookie, 1_500);
       yield* entries;
       if (eof) return;

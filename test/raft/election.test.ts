@@ -180,7 +180,7 @@ test("§5.2: a split vote elects nobody, and is followed by another election", (
     while (server.raft.role === "follower") server.tick();
   }
   const isPreVote = (message: Message): boolean => "preVote" in message && message.preVote;
-  for (let isBusy = true; isBusy; ) {
+  for (let isBusy = true; isBusy;) {
     for (const server of cluster.running) server.completeWrite();
     isBusy = cluster.deliver(isPreVote);
   }

@@ -122,7 +122,7 @@ export class JobProcesses {
   /** Stops all processes before killing them, so that none can start another in between. */
   private stopAndKill(): void {
     const stopped = new Set<number>();
-    for (let count = -1; count < stopped.size; ) {
+    for (let count = -1; count < stopped.size;) {
       count = stopped.size;
       for (const pid of this.list()) if (signal(pid, "SIGSTOP")) stopped.add(pid);
     }

@@ -8,7 +8,7 @@ export const AFTER_SLASH = "after slash";
 export function matches(pattern: readonly string[], text: readonly string[]): boolean {
   let at = 0;
   let star: { readonly at: number; inText: number } | undefined;
-  for (let inText = 0; inText < text.length; ) {
+  for (let inText = 0; inText < text.length;) {
     if (pattern[at] === "*") {
       at += 1;
       star = { at, inText };

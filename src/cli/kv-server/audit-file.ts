@@ -82,7 +82,7 @@ export class AuditFile {
       this.takeWaiting(),
     ]);
     try {
-      for (let at = 0; at < rest.length; ) at += writeSync(this.fd, rest, at);
+      for (let at = 0; at < rest.length;) at += writeSync(this.fd, rest, at);
     } catch (error) {
       this.reportProblem(
         `${errnoOf(error) === "EAGAIN" ? "no process is reading it" : describeSystemError(error)}, so audit lines are being dropped`,

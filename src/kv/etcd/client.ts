@@ -33,14 +33,7 @@ export interface EtcdOptions {
  * - `once`: a write that must not be retried if it may have reached etcd.
  */
 export type RequestKind =
-  | "local"
-  | "repeatable"
-  | "renewal"
-  | "keepAlive"
-  | "watch"
-  | "lockWatch"
-  | "conditional"
-  | "once";
+  "local" | "repeatable" | "renewal" | "keepAlive" | "watch" | "lockWatch" | "conditional" | "once";
 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 

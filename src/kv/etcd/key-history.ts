@@ -30,7 +30,7 @@ export async function historyOf(
   const events: KvEvent[] = [];
   let bytes = 0;
   await reader.read();
-  for (let at = isReserved(key) ? 0 : reader.revision; at >= FIRST_REVISION; ) {
+  for (let at = isReserved(key) ? 0 : reader.revision; at >= FIRST_REVISION;) {
     const toBeContinued = { events, next: at, cutOff: false };
     let change: Change;
     try {
@@ -63,7 +63,7 @@ async function lastDeletion(reader: EtcdReader, call: EtcdCall, key: Uint8Array)
   const reserveMs = call.leftMs / 2;
   let oldest = Math.max(FIRST_REVISION, reader.revision - SEARCHED_REVISIONS);
   let size = 4;
-  for (let newest = reader.revision - 1; newest >= oldest; ) {
+  for (let newest = reader.revision - 1; newest >= oldest;) {
     if (call.leftMs < reserveMs) return "unknown";
     const revisions = Array.from({ length: Math.min(size, newest - oldest + 1) }, (_, at) => newest - at);
     const exists = await existenceAt(reader, key, revisions).catch(unless("COMPACTED"));

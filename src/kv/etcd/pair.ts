@@ -20,7 +20,7 @@ const LEASE = 48;
 export function pairOf(bytes: Uint8Array): EtcdPair {
   const pair = { key: NO_KEY, value: NO_KEY, createRevision: 0, modRevision: 0, keyVersion: 0, lease: "0" };
   const { buffer, byteOffset, length } = bytes;
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const tag = bytes[at++]!;
     const first = at;
     let number = 0;

@@ -154,7 +154,7 @@ export class EtcdReader {
     const waiting = this.call.claim?.reserve({ kind: "page", pairs: pairsAtFirst });
     if (waiting !== undefined) await waiting;
     const knownBytes = pairBytesByFolder.get(folder);
-    for (let left = span, step = this.firstStep(folder, limitBytes), stepMax = query.limit; ; ) {
+    for (let left = span, step = this.firstStep(folder, limitBytes), stepMax = query.limit; ;) {
       const limit = Math.min(step, stepMax, query.limit - pairs.length);
       const reading = this.page(left, { ...query, limit });
       const page = await (limit === 1 ? reading : reading.catch(unless("RESPONSE_TOO_LARGE")));
@@ -230,7 +230,7 @@ export class EtcdReader {
 
   /** Splits the end of a range into small windows, because etcd loads and sorts a whole range to read it backwards. */
   private async splitEnd(span: KeySpan, windows: number): Promise<void> {
-    for (let previousCount = Number.POSITIVE_INFINITY; ; ) {
+    for (let previousCount = Number.POSITIVE_INFINITY; ;) {
       const { window } = this.parts.splitPoints.take(span, windows, true);
       const { pairs, count } = await this.readWindow(window, { limit: 1, keysOnly: true });
       if (count <= WINDOW_KEYS_MAX || count >= previousCount) return;

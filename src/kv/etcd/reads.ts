@@ -175,7 +175,7 @@ async function levels(
   const hurryMs = call.leftMs / 2;
   const keys: Uint8Array[] = [];
   let bytes = 0;
-  for (let { start, end } = span; ; ) {
+  for (let { start, end } = span; ;) {
     const { pairs, more } = await reader.page(
       { start, end },
       { limit: LEVEL_PAGE, keysOnly: true, isBackwards },

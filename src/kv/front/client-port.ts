@@ -300,7 +300,7 @@ export class ClientPort implements Naming {
       gatherMs: 0,
     };
     const found: KvEvent[] = [];
-    for (let from = first; from <= last; ) {
+    for (let from = first; from <= last;) {
       const { result } = await callHandler(this.engine.kv, "watch", { ...asked, from });
       if (result.status !== KvStatus.KV_OK || result.ok.next <= from) return undefined;
       found.push(...result.ok.events.filter(({ pair }) => pair.modRevision <= last));

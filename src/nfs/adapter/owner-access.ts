@@ -68,7 +68,7 @@ export class OwnerAccess {
   /** Lists the permissions that an operation needs, from the export's root down to the file. */
   private needsOf(path: string, ownerBit: number): Need[] {
     const needs = ownerBit === 0 ? [] : [{ path, bit: ownerBit }];
-    for (let parent = path; parent.length > this.top.length; ) {
+    for (let parent = path; parent.length > this.top.length;) {
       parent = parent.slice(0, Math.max(1, parent.lastIndexOf("/")));
       needs.push({ path: parent, bit: S_IXUSR });
     }

@@ -70,7 +70,7 @@ function operationsOf(volume: Volume): FileWriter<PathFile> {
     write: (file, offset, data, isDurable) =>
       opener.using(file, "write", async (open) => {
         requireRoom(file, offset);
-        for (let done = 0; done < data.length; )
+        for (let done = 0; done < data.length;)
           done += (await open.write(data, done, data.length - done, offset + done)).bytesWritten;
         if (isDurable && shouldSync(file)) await open.sync?.();
       }),

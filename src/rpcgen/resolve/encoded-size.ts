@@ -15,7 +15,7 @@ export class EncodedSizes {
 
   constructor(types: readonly NamedType[]) {
     const contentsFirst = depthFirst(types, contentsOf);
-    for (let changed = true; changed; ) {
+    for (let changed = true; changed;) {
       changed = false;
       for (const type of contentsFirst) {
         const size = this.contentBytesMin(type);

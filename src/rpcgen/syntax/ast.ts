@@ -45,14 +45,7 @@ export interface TextLiteral {
 }
 
 export type BuiltinName =
-  | "int"
-  | "unsigned int"
-  | "hyper"
-  | "unsigned hyper"
-  | "float"
-  | "double"
-  | "quadruple"
-  | "bool";
+  "int" | "unsigned int" | "hyper" | "unsigned hyper" | "float" | "double" | "quadruple" | "bool";
 
 /** The range of a C integer narrower than four bytes. It still takes four on the wire. */
 export type IntRange = readonly [low: number, high: number];

@@ -36,14 +36,7 @@ export type Punctuation = (typeof PUNCTUATION)[number];
  * character literals. "operator" is any other symbol in a preprocessor line, and is never valid in the XDR grammar.
  */
 export type TokenKind =
-  | Keyword
-  | Punctuation
-  | "identifier"
-  | "number"
-  | "text"
-  | "character"
-  | "operator"
-  | "end of file";
+  Keyword | Punctuation | "identifier" | "number" | "text" | "character" | "operator" | "end of file";
 
 /** A comment as it stands in the source, with its slashes and stars. */
 export interface Comment {

@@ -20,7 +20,7 @@ export function readRecords(stream: Buffer): RecordStream {
   let bytes = 0;
   let smallFragments = 0;
   let recordAt = 0;
-  for (let at = 0; at < stream.length; ) {
+  for (let at = 0; at < stream.length;) {
     if (at + 4 > stream.length) return { messages, end: "unfinished", endAt: recordAt };
     const header = stream.readUInt32BE(at);
     const [isLast, length] = [header >= 0x8000_0000, header & 0x7fff_ffff];

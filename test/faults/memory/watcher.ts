@@ -6,8 +6,7 @@ const POLLS_MAX = 10;
 export const WATCHER_TIMEOUT_MS: number = KV_WAIT_MAX_MS + 30_000;
 
 export type WatchOutcome =
-  | { readonly kind: "delivered" }
-  | { readonly kind: "refused" | "failed"; readonly text: string };
+  { readonly kind: "delivered" } | { readonly kind: "refused" | "failed"; readonly text: string };
 
 export interface WatchedKey {
   readonly key: string;

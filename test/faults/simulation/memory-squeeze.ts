@@ -91,7 +91,7 @@ async function putKeysUntilRefused(cluster: SimulatedCluster, kv: KvClient): Pro
 }
 
 async function replaceLargeValue(cluster: SimulatedCluster, kv: KvClient): Promise<void> {
-  for (const endMs = cluster.clock.nowMs + BURST_MS; cluster.clock.nowMs < endMs; ) {
+  for (const endMs = cluster.clock.nowMs + BURST_MS; cluster.clock.nowMs < endMs;) {
     await cluster.complete(succeeds(kv.put("large", LARGE_VALUE)), "a value is put or refused");
     await cluster.advance(WRITE_PAUSE_MS);
   }

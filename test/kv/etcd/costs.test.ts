@@ -57,7 +57,7 @@ testWithEtcd("range deletions finish although a key is created before every comm
     };
     const deletion = { kind: "KV_OP_DELETE_SPAN", key: "d/", end: "d0" } as const;
     let deleted = 0;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const result = await commit({ ...deletion, number: 1_000 });
       assert.ok(result.number <= 1_000);
       deleted += result.number;

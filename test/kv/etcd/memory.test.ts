@@ -153,7 +153,7 @@ testWithEtcd(
     withGateway(urls, async ({ engine, call, exhaustMemory }) => {
       const keysSince = async (first: number): Promise<number> => {
         let keys = 0;
-        for (let from = first; keys < KEYS.length; ) {
+        for (let from = first; keys < KEYS.length;) {
           const { events, next } = granted((await call("watch", watchFrom(from))).result);
           keys += events.length;
           from = next;

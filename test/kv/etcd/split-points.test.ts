@@ -39,7 +39,7 @@ async function visitsPerKey(keys: readonly string[], isBackwards: boolean): Prom
   };
   parts.reads.read = async (_call, ranges) => ({ responses: ranges.map(respond), revision: 2 });
   const listed: string[] = [];
-  for (let span: KeySpan = { start: B(""), end: B("") }; ; ) {
+  for (let span: KeySpan = { start: B(""), end: B("") }; ;) {
     const { pairs, more } = await new EtcdReader(parts, parts.etcd.newCall()).page(span, {
       limit: 1_000,
       isBackwards,

@@ -33,7 +33,7 @@ export class LatentCluster {
     this.now += 1;
     this.cluster.tick();
     const { networkTicks, diskTicks } = this.latency;
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       isBusy = false;
       for (const server of this.cluster.running) {
         while (this.isDue(server.disk.underWay[0], diskTicks(server.id))) isBusy = server.completeWrite();

@@ -27,7 +27,7 @@ process.on("exit", () => running.forEach(killGroup));
 
 /** Runs all files of a job. When one of them ends the process, or has to be ended, the rest get another. */
 export async function runJob(job: Job, onOutcome: (outcome: Outcome) => void): Promise<void> {
-  for (let done = 0; done < job.files.length; )
+  for (let done = 0; done < job.files.length;)
     await runProcess(job.files.slice(done), job.command(done), (outcome) => {
       done += 1;
       onOutcome(outcome);

@@ -34,7 +34,7 @@ export class SimulatedFile {
     this.cached = withBytes(this.cached, position, bytes);
     const copy = new Uint8Array(bytes);
     const end = position + bytes.length;
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const next = Math.min(end, (Math.floor(at / SECTOR_BYTES) + 1) * SECTOR_BYTES);
       this.pieces.push({ position: at, bytes: copy.subarray(at - position, next - position) });
       at = next;

@@ -37,7 +37,7 @@ async function entries(at: Caller, prefix: string, more: Partial<KvEntriesArgs> 
 /** Values, `-` for a deletion, and `…` where it is cut off. */
 async function history(at: Caller, key: string, limit = 0, from = 0): Promise<string[]> {
   const all: string[] = [];
-  for (let revision = from; ; ) {
+  for (let revision = from; ;) {
     const { events, next, cutOff } = granted(
       (await at.stub.history({ ...NOW, key: B(key), limit, revision })).result,
     );

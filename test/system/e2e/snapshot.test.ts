@@ -101,7 +101,7 @@ for (const who of variants(["receiver", "sender"])) {
     withCluster({ flags: FLAGS }, async (cluster) => {
       const kv = cluster.client();
       await write(kv, "before", 50);
-      for (let kills = 0; kills < KILLS; ) {
+      for (let kills = 0; kills < KILLS;) {
         const follower = await leaveBehind(cluster, kv);
         follower.start();
         while (kills < KILLS && (await receiveMore(cluster, follower))) {

@@ -176,7 +176,7 @@ export class RandomValues {
   private text(lengthBytes: number): string {
     const pieces = this.below(2) === 0 ? PIECES : PIECES.filter((piece) => Buffer.byteLength(piece) === 1);
     let text = "";
-    for (let left = lengthBytes; left > 0; ) {
+    for (let left = lengthBytes; left > 0;) {
       const piece = this.pick(pieces.filter((candidate) => Buffer.byteLength(candidate) <= left));
       text += piece;
       left -= Buffer.byteLength(piece);

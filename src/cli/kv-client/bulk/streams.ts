@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 
 /** Requests the next page while the caller processes the current one. */
 export async function* readAhead<Page>(pages: AsyncIterator<Page>): AsyncGenerator<Page, void> {
-  for (let page = await pages.next(); page.done !== true; ) {
+  for (let page = await pages.next(); page.done !== true;) {
     const next = pages.next();
     next.catch(() => {});
     // Yield to the event loop, so that the request for the next page is sent before the caller starts on this one.

@@ -80,7 +80,7 @@ async function warnOfUnusableUri({ note }: CommandContext, who: string): Promise
 /** Splits the arguments into rules. RIGHTS decides whether a prefix follows, so a prefix may look like a user. */
 function parseRules(words: readonly string[]): Rule[] {
   const rules: Rule[] = [];
-  for (const rest = [...words]; rest.length > 0; ) {
+  for (const rest = [...words]; rest.length > 0;) {
     const whoText = rest.shift()!;
     const who = parseWho(whoText);
     const rights = rest.shift();

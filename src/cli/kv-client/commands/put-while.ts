@@ -44,7 +44,7 @@ class Registration {
   }
 
   async keep({ note }: CommandContext, signal: AbortSignal): Promise<void> {
-    for (let isFull = false; ; ) {
+    for (let isFull = false; ;) {
       if (this.held === this.leased.lease) await this.leased.renewUntilGone(signal);
       if (signal.aborted) return;
       if (this.wasDeleted) return note("another client deleted the key, so it is not written again");

@@ -204,7 +204,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     if (hasMoved === undefined) throw fileError("EAGAIN");
     if (hasMoved) throw fileError("EBADCOOKIE");
     let start: ListingStart = { revision, after: 1n };
-    for (let from: Buffer | undefined = Buffer.alloc(0); from !== undefined; ) {
+    for (let from: Buffer | undefined = Buffer.alloc(0); from !== undefined;) {
       const page: KvEntryList | undefined = await this.keys
         .page(target.path, { revision, separator: SLASH, from })
         .catch(ifCompacted);
@@ -250,7 +250,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     if (own !== undefined) yield { name: VALUE_NAME, cookie: cookieAt(1n), file: own };
     let listed: Mark["listed"] = after <= 1n ? [] : mark?.listed;
     let position = mark === undefined ? 1n : after - 1n;
-    for (let from: Buffer | undefined = mark?.key ?? Buffer.alloc(0); from !== undefined; ) {
+    for (let from: Buffer | undefined = mark?.key ?? Buffer.alloc(0); from !== undefined;) {
       // Read full-size pages if many entries must be skipped to reach the READDIR cookie, as after a restart.
       const most = after - position > limit ? {} : { limit: limit + 2 };
       const { entries, next } = await this.keys.page(target.path, {

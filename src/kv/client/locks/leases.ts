@@ -73,7 +73,7 @@ export class KvLeases {
       return new KvLease(id, validMs, undefined, () => this.revoke(id));
     }
     return core.lifecycle.run(async () => {
-      for (const deadline = core.deadlineOf(options); ; ) {
+      for (const deadline = core.deadlineOf(options); ;) {
         core.lifecycle.requireOpen();
         const held = { since: now(core.world), validMs };
         // A lease that is no longer fresh has no keys, and expires soon.
@@ -133,7 +133,7 @@ export class KvLeases {
    */
   async keep(id: string, options: KvCallOptions = {}): Promise<KvLease | undefined> {
     const { world } = this.core;
-    for (const deadline = this.core.deadlineOf(options); ; ) {
+    for (const deadline = this.core.deadlineOf(options); ;) {
       const since = now(world);
       const validMs = await this.renew(id, limitsWithin(deadline));
       if (validMs === undefined) return undefined;

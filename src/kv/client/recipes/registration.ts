@@ -301,7 +301,7 @@ export class KvRegistration<Value = Buffer> {
   private async watchUntilLost(since: number, limits: InternalCallOptions): Promise<void> {
     const { store, key, leased } = this;
     const check = store.txn(limits).if(key).hasLease(leased.lease!).else();
-    for (let state = { branch: 0, revision: since }; state.branch === 0; ) {
+    for (let state = { branch: 0, revision: since }; state.branch === 0;) {
       await this.nextChange(state.revision, limits);
       state = await store.core.outages.outlastFullStore({ ...limits, job: this.job }, () => check.commit());
     }

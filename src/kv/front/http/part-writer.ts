@@ -47,7 +47,7 @@ export class PartWriter {
   /** Resolves when the operating system has accepted the whole body, or the connection has closed. */
   async write(request: Request, body: Uint8Array, onProgress?: () => void): Promise<void> {
     const { connection, response } = request;
-    for (let at = 0; at < body.length && !connection.socket.destroyed; ) {
+    for (let at = 0; at < body.length && !connection.socket.destroyed;) {
       const part = body.subarray(
         at,
         at === 0 ? this.firstPartBytes(connection) : at + this.partBytes(connection),

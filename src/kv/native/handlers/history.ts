@@ -42,7 +42,7 @@ function historyOf({ machine, limits }: HandlerContext, args: KvHistoryArgs): Kv
   let bytes = 0;
   const newest = revisionFor(machine, args.revision);
   store.changes.expect(() => recordsOf(store, located, newest, limit + 1));
-  for (let at = newest; at >= oldestRevision; ) {
+  for (let at = newest; at >= oldestRevision;) {
     const record = store.lastChangeAt(located, at);
     // Stop at compacted history, which servers remove at different times. Only the value that is visible at the oldest
     // revision is on all of them.

@@ -13,8 +13,7 @@ import { isOfServer } from "../../platform/certs/certificate.ts";
  * `self` or `server` instead.
  */
 type CallerIdentity =
-  | { readonly header?: RaftHeader; readonly self?: RaftServer; readonly server?: number }
-  | undefined;
+  { readonly header?: RaftHeader; readonly self?: RaftServer; readonly server?: number } | undefined;
 
 /**
  * Adds certificate checks to the Raft program. A caller must show the certificate of the server that it claims to be.

@@ -151,7 +151,7 @@ async function changesFrom(
   const onGone = (listener: () => void): (() => void) => context.onGone(listener);
   const reader = readerOf(context);
   let { from } = args;
-  for (let isTimeUp = false; ; ) {
+  for (let isTimeUp = false; ;) {
     if (from <= store.revision) {
       if (mustGather()) await pace.gather();
       await pace.turn(context.peer);

@@ -257,7 +257,7 @@ export class SnapshotFetcher {
     let records: readonly Uint8Array[] = [];
     let pieces = 0;
     let bytes = 0;
-    for (let next = firstRevision; next <= offer.revision && pieces < BATCH_PIECES; ) {
+    for (let next = firstRevision; next <= offer.revision && pieces < BATCH_PIECES;) {
       const piece = await peer.readSnapshot(offer.id, next, 0);
       if (piece === null || !this.isUseful(offer)) return null;
       const addedBytes = piece.records.reduce((sum, { length }) => sum + length, 0);

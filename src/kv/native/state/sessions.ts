@@ -40,9 +40,7 @@ export interface Session {
 /** The outcome of checking a write for duplicates: `APPLY`, the saved result of the original, or an error status. */
 export type Admission = typeof APPLY | Session["last"] | SessionRefusal;
 export type SessionRefusal =
-  | typeof KvStatus.KV_SESSION_EXPIRED
-  | typeof KvStatus.KV_SEQUENCE_OLD
-  | typeof KvStatus.KV_BUSY;
+  typeof KvStatus.KV_SESSION_EXPIRED | typeof KvStatus.KV_SEQUENCE_OLD | typeof KvStatus.KV_BUSY;
 
 export const APPLY = "apply";
 

@@ -39,7 +39,7 @@ export class FileShrinker {
     const copy = await this.records.beginCopy();
     try {
       let copied = 0;
-      for (let end = copied; copied < checkpoints.saved.revision; ) {
+      for (let end = copied; copied < checkpoints.saved.revision;) {
         end = checkpoints.saved.revision;
         copied = await this.copySlice(copy, copied, end);
         await pause();

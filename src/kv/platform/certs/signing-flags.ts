@@ -47,7 +47,7 @@ function firstIn(bytes: Buffer): Buffer {
 /** Splits consecutive elements. Throws `RangeError` for an indefinite or truncated length. */
 function elementsIn(bytes: Buffer): DerElement[] {
   const elements: DerElement[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const lengthByte = bytes.readUInt8(at + 1);
     const isShort = lengthByte < 0x80;
     const furtherBytes = isShort ? 0 : lengthByte - 0x80;

@@ -192,7 +192,7 @@ export class ExtremeWorkload {
   /** A watcher of all keys gets past every revision. */
   private async watchFrom(first: number, isLost: () => boolean): Promise<void> {
     const spans = [{ start: NONE, end: NONE }];
-    for (let from = first; from <= this.witness.model.states.at(-1)!.revision; ) {
+    for (let from = first; from <= this.witness.model.states.at(-1)!.revision;) {
       const res = await this.insist(
         "watch",
         { cluster: 0, from, spans, flags: KV_WATCH_PREVIOUS, waitMs: 100, gatherMs: 0 },

@@ -60,7 +60,7 @@ function unsyncedChanges(notes: Buffer): Change[] {
   const synced = notes.readBigUInt64LE(0);
   const end = word(0, 2);
   const changes: Change[] = [];
-  for (let at = HEADER_WORDS * WORD_BYTES; at < end; ) {
+  for (let at = HEADER_WORDS * WORD_BYTES; at < end;) {
     const oldAt = at + CHANGE_WORDS * WORD_BYTES;
     const old = notes.subarray(oldAt, oldAt + word(at, 5));
     if (notes.readBigUInt64LE(at) > synced)
@@ -83,7 +83,7 @@ function restore(file: number, at: number, bytes: Buffer, arrives: () => boolean
   const result = Buffer.alloc(bytes.length);
   read(file, at, bytes.length).copy(result);
   let end = 0;
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const to = Math.min(bytes.length, from + SECTOR_BYTES - ((at + from) % SECTOR_BYTES));
     if (arrives()) {
       bytes.copy(result, from, from, to);

@@ -13,7 +13,7 @@ async function increment(tx: KvUpdate): Promise<number> {
 async function longestWait(clients: readonly KvClient[], total: number): Promise<number> {
   let longest = 0;
   const contend = async (kv: KvClient): Promise<void> => {
-    for (let previous = 0; previous < total; ) {
+    for (let previous = 0; previous < total;) {
       const sum = await kv.update(increment);
       longest = Math.max(longest, sum - previous - 1);
       previous = sum;

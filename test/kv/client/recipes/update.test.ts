@@ -197,7 +197,7 @@ simulated("getMany sees one revision while the keys change", async ({ kv, other 
       await other.compact((await other.txn().add("a").add("b").commit()).revision);
   };
   void write();
-  for (let value = 0; value < 30; ) {
+  for (let value = 0; value < 30;) {
     const [a, b] = await kv.getMany(["a", "b"]);
     assert.equal(a?.value, b?.value);
     value = Number(a?.value ?? 0);

@@ -27,7 +27,7 @@ function requireAgreement(cluster: SimulatedCluster, history?: SimulatedHistory)
 async function countUp(cluster: SimulatedCluster, history: SimulatedHistory, times: number): Promise<void> {
   const client = cluster.client();
   client.history = history;
-  for (let counted = 0; counted < times; ) {
+  for (let counted = 0; counted < times;) {
     const seen = await client.get("counter");
     if (seen.kind !== "ok") continue;
     const value = `${Number(seen.value.split(" ")[0] ?? 0) + 1} by ${client.id}`;

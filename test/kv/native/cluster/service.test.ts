@@ -45,7 +45,7 @@ test("clients on all servers, each counting up one key by conditional writes: no
   await cluster.elect();
   const counters = cluster.servers.map(async ({ id }) => {
     const client = cluster.client();
-    for (let counted = 0; counted < 8; ) {
+    for (let counted = 0; counted < 8;) {
       const seen = await client.get("counter", { at: id });
       if (seen.kind !== "ok") continue;
       const next = String(Number(seen.value) + 1);

@@ -56,7 +56,7 @@ for (const slow of ["all servers", "the followers", "the leader"] as const)
     const { clock } = cluster;
     const read = async () => {
       const timesMs = [];
-      for (const endMs = clock.nowMs + 3_000; clock.nowMs < endMs; ) {
+      for (const endMs = clock.nowMs + 3_000; clock.nowMs < endMs;) {
         const beganMs = clock.nowMs;
         await reader.get("key0");
         timesMs.push(clock.nowMs - beganMs);

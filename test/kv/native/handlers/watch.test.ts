@@ -237,7 +237,7 @@ test("an answer that is full says where to go on, and the next one begins there"
   bench.fill(...keys);
   await bench.clock.advance(0);
   const events: string[] = [];
-  for (let from = 1; from <= keys.length; ) {
+  for (let from = 1; from <= keys.length;) {
     const [some, next] = told(from === 1 ? waiting.answer! : await bench.watch({ from }));
     events.push(some);
     assert.ok(next > from && some.split(", ").length <= 4);

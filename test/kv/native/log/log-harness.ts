@@ -89,7 +89,7 @@ export async function openDriver(disk: SimulatedDisk, options: Partial<LogOption
 /** Everything the log holds, as `index/term/data`. */
 export async function contentOf(log: Log): Promise<string[]> {
   const content: string[] = [];
-  for (let index = log.firstIndex; index <= log.lastIndex; ) {
+  for (let index = log.firstIndex; index <= log.lastIndex;) {
     const some = entriesIn(await log.entriesFrom(index, log.lastIndex, 1 << 20));
     for (const one of some) content.push(describe(one));
     index += some.length;

@@ -129,7 +129,7 @@ test("whatever the store went through, lists are as of one revision, page by pag
 
       const pages: string[][] = [];
       const writes = [...later];
-      for (let from: Uint8Array | undefined = bytes(""); from !== undefined; ) {
+      for (let from: Uint8Array | undefined = bytes(""); from !== undefined;) {
         const search: ListSearch = store.search({ ...query, limit, from });
         while (!search.isDone) {
           search.advance(step);
@@ -184,7 +184,7 @@ test("a search that is given up says where to go on, also right behind a level",
     [true, ["c", "b/", "a/"]],
   ] as const) {
     const names: string[] = [];
-    for (let from: Uint8Array | undefined = bytes(""); from !== undefined; ) {
+    for (let from: Uint8Array | undefined = bytes(""); from !== undefined;) {
       const search: ListSearch = store.search({
         ...EVERYTHING,
         ...{ separator: SLASH, isBackwards, from, revision: 4 },

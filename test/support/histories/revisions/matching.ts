@@ -26,7 +26,7 @@ export function unmatched<Wish>(
       const free = reach(queue[i]!, wishes, candidatesOf, takers, owners, queue);
       if (free === undefined) continue;
       // Each wish on the way hands what it had to the one before it.
-      for (let thing: number | undefined = free; thing !== undefined; ) {
+      for (let thing: number | undefined = free; thing !== undefined;) {
         const taker: number = takers.get(thing)!;
         const had = things.get(taker);
         owners.set(thing, taker);

@@ -81,7 +81,7 @@ export class ColdReads {
   async resume<Result>(reader: Reader, needed: RecordsNeeded, work: () => Result): Promise<Result> {
     const waiting = this.beginWaiting(reader);
     try {
-      for (let next = needed; ; ) {
+      for (let next = needed; ;) {
         await this.load(waiting, next);
         if (this.isStopped) return new Promise(() => {});
         try {

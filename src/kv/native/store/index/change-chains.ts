@@ -167,7 +167,7 @@ export class ChangeChains {
   }
 
   private releaseFrom(chain: number): void {
-    for (let block = chain; block !== 0; ) {
+    for (let block = chain; block !== 0;) {
       const before = this.before(block);
       this.units -= this.unitsOf(block);
       this.arena.release(block, this.unitsOf(block));

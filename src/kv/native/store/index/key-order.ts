@@ -179,7 +179,7 @@ export class KeyOrder {
   /** Adds sorted keys that come after all others. */
   append(refs: readonly number[]): void {
     this.resize(refs.length);
-    for (let at = 0; at < refs.length; ) {
+    for (let at = 0; at < refs.length;) {
       const last = this.blocks[this.blocks.length - 1];
       if (last === undefined || last.count === BLOCK_REFS) this.addBlock(refs[at++]!);
       else {

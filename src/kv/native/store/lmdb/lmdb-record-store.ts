@@ -180,7 +180,7 @@ export class LmdbRecordStore implements RecordStore {
     const meta = this.meta();
     if (meta === undefined) return undefined;
     const stateItems: Uint8Array[] = [];
-    for (let last: Uint8Array | undefined; ; ) {
+    for (let last: Uint8Array | undefined; ;) {
       const slice = this.sliceAfter(this.file.stateItems, last);
       if (slice.length === 0) return { meta, stateItems };
       for (const { value } of slice) stateItems.push(value);
@@ -318,7 +318,7 @@ export class LmdbRecordStore implements RecordStore {
    */
   private async replaceBy(copy: LmdbRecordStore): Promise<void> {
     if (this.hasStagedStateItems()) await this.applyStagedStateItems();
-    for (let last: Uint8Array | undefined; ; ) {
+    for (let last: Uint8Array | undefined; ;) {
       const slice = this.sliceAfter(this.file.stateItems, last);
       if (slice.length === 0) break;
       await copy.transaction(() => {
@@ -357,7 +357,7 @@ export class LmdbRecordStore implements RecordStore {
     itemAt: (at: number) => Uint8Array,
     layout: RecordLayout,
   ): Promise<void> {
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       let hasStoredAll: Promise<boolean> | undefined;
       await this.transaction(() => {
         const writer = new RecordWriter(this.file, layout);
@@ -419,7 +419,7 @@ export class LmdbRecordStore implements RecordStore {
 
   /** Moves the staged state items into their own database. It is idempotent, and can be repeated after a crash. */
   private async applyStagedStateItems(): Promise<void> {
-    for (let last: Uint8Array | undefined; ; ) {
+    for (let last: Uint8Array | undefined; ;) {
       const slice = this.sliceAfter(this.file.staged, last);
       if (slice.length === 0) break;
       await this.transaction(() => {

@@ -91,7 +91,7 @@ export class TreeWalk {
       }
     };
     let leavesRead = 0;
-    for (let next = first; end === undefined && Number.isFinite(next); ) {
+    for (let next = first; end === undefined && Number.isFinite(next);) {
       const doneShare = Math.max(records / limitRecords, bytes / limitBytes);
       const leavesLeft = doneShare === 0 ? FIRST_LEAVES : Math.ceil(leavesRead / doneShare - leavesRead);
       const reader = this.reader();

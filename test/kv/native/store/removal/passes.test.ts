@@ -184,7 +184,7 @@ test("a short step reads at most 200 records, also after a longer one has been g
   const { store, records, seen } = observedStore();
   await age(store);
   await store.reclaimer.clean({ scale: 5, mayRemove: () => false });
-  for (const terms = { scale: 1, mayRemove: () => true }; store.reclaimer.isToBeCleaned; ) {
+  for (const terms = { scale: 1, mayRemove: () => true }; store.reclaimer.isToBeCleaned;) {
     seen.read = [];
     await store.reclaimer.clean(terms);
     assert.ok(seen.read.length <= 200, `${seen.read.length} reads`);
