@@ -10,7 +10,6 @@ import * as assert from "uvu/assert";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
 import { start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
-import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import {
@@ -22,13 +21,14 @@ import {
 } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
+import { BASELINE } from "../released/release.ts";
 import { alarmFault, INJECTED_FAULTS, targetWith } from "./alerts/injected-faults.ts";
 import { ReleasedRules, type Target } from "./alerts/released-rules.ts";
 import { Scraper } from "./alerts/scraper.ts";
 import { BUILD, RELEASE } from "./compared.ts";
 
 const missing = isInstalled("promtool", ["--version"]) ? [] : ["prometheus"];
-const lack = enterNamespaces() ?? lackOf([...missing, ...CERTIFICATE_TOOLS_MISSING]);
+const lack = BASELINE.enterNamespaces() ?? lackOf([...missing, ...CERTIFICATE_TOOLS_MISSING]);
 const HOUR_S = 3_600;
 const DAY_MS = 86_400_000;
 const MIB = 2 ** 20;

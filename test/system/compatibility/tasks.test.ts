@@ -6,7 +6,6 @@ import { readFileSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
-import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { ETCD_LACK } from "../../support/real-etcd.ts";
@@ -17,7 +16,7 @@ import { type Engine, runTasks, type StepResult } from "./tasks/run-tasks.ts";
 import { isSameResult } from "./tasks/same-result.ts";
 
 const missing = ["curl", "jq"].filter((name) => !isInstalled(name, ["--version"]));
-const lack = enterNamespaces() ?? lackOf([...missing, ...CERTIFICATE_TOOLS_MISSING]);
+const lack = BASELINE.enterNamespaces() ?? lackOf([...missing, ...CERTIFICATE_TOOLS_MISSING]);
 const SHOWN_CHARACTERS = 2_000;
 
 /** The release's result, with the allowed changes made to it. */

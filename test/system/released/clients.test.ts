@@ -4,10 +4,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_CLIENT, KV_SERVER } from "../../support/child-programs.ts";
-import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
-import { type Release, SAMPLED_RELEASES } from "./release.ts";
+import { BASELINE, type Release, SAMPLED_RELEASES } from "./release.ts";
 import { converse, type Exchange, saysTheSame } from "./transcript.ts";
 
 /** Runs each command that the release ran against its own servers. */
@@ -30,7 +29,7 @@ function requireNone(differences: readonly string[]): void {
   assert.ok(differences.length === 0, differences.join("\n"));
 }
 
-const lack = enterNamespaces();
+const lack = BASELINE.enterNamespaces();
 
 for (const release of SAMPLED_RELEASES) {
   testThatNeeds(lack, `kv_client ${release.version} does and says the same with today's servers`, async () =>

@@ -9,13 +9,12 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { eventually } from "../../support/eventually.ts";
 import { moveLeader } from "../../support/move-leader.ts";
-import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
-import { SAMPLED_RELEASES } from "./release.ts";
+import { BASELINE, SAMPLED_RELEASES } from "./release.ts";
 
-const lack = enterNamespaces();
+const lack = BASELINE.enterNamespaces();
 
 const HANDOVER = /handing leadership over to server \d, because this server has run out of disk space/g;
 

@@ -1,12 +1,14 @@
 /** The versions that people have, as README.md says: their packages, and what they wrote. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/child-programs.ts";
+import { enterNamespaces } from "../../support/namespaces.ts";
 import type { Seat } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { variants } from "../../support/variants.ts";
 import { unpack } from "./archive.ts";
+import { installDependencies } from "./dependencies.ts";
 import type { Exchange } from "./transcript.ts";
 import type { BrokenTruth, Truth } from "./truth.ts";
 
@@ -42,10 +44,21 @@ export class Release {
     this.kept = join(RELEASES, version);
   }
 
-  /** The package as npm installs it, beside the dependencies of this repository. */
+  /** The package as npm installs it, with the release's own dependencies. Only the baseline has a package. */
   package(): Promise<string> {
     this.unpacked ??= this.install();
     return this.unpacked;
+  }
+
+  /** The folder with the `package.json` and the lock file of its dependencies. */
+  get dependencies(): string {
+    return join(this.kept, "dependencies");
+  }
+
+  /** `enterNamespaces` for a program that uses the package. No registry is reachable inside, so this installs first. */
+  enterNamespaces(): string | undefined {
+    installDependencies(this.dependencies);
+    return enterNamespaces();
   }
 
   /** Whether the release's folder has this file or directory. Older releases lack the newer interfaces. */
@@ -126,18 +139,9 @@ export class Release {
   }
 
   private async install(): Promise<string> {
-    const modules = join(scratchDirectory(), "node_modules");
-    const directory = join(modules, "sundial-kv");
+    const directory = join(scratchDirectory(), "node_modules", "sundial-kv");
     await unpack(join(this.kept, "package.tar.br"), directory);
-    const { dependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
-    for (const name of Object.keys(dependencies)) requireInstalled(name);
-    // As after `npm install`, the indirect dependencies are beside the direct ones.
-    mkdirSync(join(directory, "node_modules"));
-    for (const name of readdirSync(join(ROOT, "node_modules"))) {
-      const installed = join(ROOT, "node_modules", name);
-      const alias = `${installed}-${Number.parseInt(dependencies[name], 10)}`;
-      symlinkSync(existsSync(alias) ? alias : installed, join(directory, "node_modules", name));
-    }
+    symlinkSync(installDependencies(this.dependencies), join(directory, "node_modules"));
     return directory;
   }
 }
@@ -154,11 +158,6 @@ async function seatsIn(archive: string, members: Truth["members"]): Promise<Seat
       flags: [],
     }))
     .filter(({ dataDir }) => existsSync(dataDir));
-}
-
-function requireInstalled(name: string): void {
-  const installed = join(ROOT, "node_modules", name);
-  if (!existsSync(installed)) throw new Error(`${name} is not installed here, and a release needs it`);
 }
 
 export const RELEASED: readonly Release[] = Object.keys(COMMITS).map((version) => new Release(version));

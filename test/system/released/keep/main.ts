@@ -7,6 +7,7 @@ import { succeed } from "../../../support/languages.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { extract } from "../../compatibility/own-tests/git.ts";
 import { pack } from "../archive.ts";
+import { recordDependencies } from "../dependencies.ts";
 import { BASELINE, Release } from "../release.ts";
 import { COMMANDS } from "./commands.ts";
 import { uncoveredCommands, uncoveredNames, uncoveredRoutes } from "./coverage.ts";
@@ -62,11 +63,12 @@ async function main([revision, ...rest]: readonly string[]): Promise<void> {
   const release = new Release(version);
   console.log(`building ${version}`);
   await keepPackage(release, source);
+  recordDependencies(source, release.dependencies);
   keepDrivers(release, source);
   await requireCoverage(release);
   console.log(`recording ${version}`);
   const recorder = fileURLToPath(new URL("./record.ts", import.meta.url));
-  await succeed([process.execPath, "--import", "tsx", recorder, version], { cwd: ROOT });
+  await succeed([process.execPath, recorder, version], { cwd: ROOT });
   await succeed([BIOME, "format", "--write", release.kept], { cwd: ROOT });
   // This comes last, so that the tests never see an incomplete recording.
   moveBaseline(ROOT, version, commit);

@@ -1,7 +1,6 @@
 /** Records what a kept package writes and prints: `record.ts VERSION`. `main.ts` runs it, and it enters a private network. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { enterNamespaces } from "../../../support/namespaces.ts";
 import { seatsFrom9001, withCluster } from "../../../support/real-cluster.ts";
 import { isolateEnvironment } from "../../../support/user-settings.ts";
 import { runTasks } from "../../compatibility/tasks/run-tasks.ts";
@@ -48,6 +47,7 @@ async function record(release: Release): Promise<void> {
   await recordBroken(release);
 }
 
-const lack = enterNamespaces();
+const release = new Release(process.argv[2]!);
+const lack = release.enterNamespaces();
 if (lack !== undefined) throw new Error(lack);
-await record(new Release(process.argv[2]!));
+await record(release);
