@@ -1,7 +1,6 @@
 import { encodeXdr, uint32Codec, XdrError, XdrReader } from "../../xdr/index.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_MAY_ADMINISTER, type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
-import { URI_USERS_LEVEL } from "../protocol/feature-level.ts";
 import { Access } from "../protocol/model/access.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
@@ -90,11 +89,8 @@ export class StoredRights {
 /** The fallback for stored permissions that cannot be decoded, which must not open the store to everybody. */
 const FOR_NOBODY: KvRight = { who: "", denied: true, may: KV_MAY_ADMINISTER, start: NO_KEY, end: NO_KEY };
 
-/**
- * Follows the permissions while users are named by URIs. An older gateway would let a common name pass for a URI. It
- * cannot decode this value, so it denies every request instead.
- */
-const URI_USERS_MARK = encodeXdr(uint32Codec, URI_USERS_LEVEL);
+/** Follows the stored permissions while users are named by URIs. The number is part of the format (`idl/gateway.x`). */
+const URI_USERS_MARK = encodeXdr(uint32Codec, 14);
 
 /** Returns the value that stores the permissions in etcd. */
 export function storedForm(access: Access): Uint8Array {
