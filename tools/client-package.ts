@@ -1,6 +1,5 @@
-/** `npm run pack:client` makes `sundial-client-VERSION.tgz`: the store's client without the server or native code. */
+/** `npm run package -- client` makes `sundial-client-VERSION.tgz`: the store's client without the server or native code. */
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { editFile, finishManual } from "./package-manual.ts";
 import { type PartialPackage, pack } from "./partial-package.ts";
 
@@ -17,7 +16,7 @@ const CLIENT: PartialPackage = {
   writeDocuments(directory) {
     editFile(join(directory, GUIDE), (text) =>
       text
-        .replace("Run `npm pack`", "Run `npm run pack:client`")
+        .replace("Run `npm pack`", "Run `npm run package -- client`")
         .replace(/If your program only needs the client[\s\S]*?\n\n/, ""),
     );
     finishManual(directory, GUIDE);
@@ -28,5 +27,3 @@ const CLIENT: PartialPackage = {
 export function packClient(destination: string): string {
   return pack(CLIENT, destination);
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(packClient(process.cwd()));

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { editFile, finishManual } from "./package-manual.ts";
 import { pack } from "./partial-package.ts";
 
@@ -37,7 +36,7 @@ function writeDocuments(directory: string): void {
   editFile(join(directory, TUTORIAL), (text) =>
     text
       .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")
-      .replace("npm ci && npm pack`", "npm ci && npm run pack:toolkit`"),
+      .replace("npm ci && npm pack`", "npm ci && npm run package -- toolkit`"),
   );
   finishManual(directory, TUTORIAL);
 }
@@ -56,5 +55,3 @@ export function packToolkit(destination: string): string {
   };
   return pack(toolkit, destination);
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(packToolkit(process.cwd()));

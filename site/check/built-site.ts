@@ -1,4 +1,4 @@
-/** The site that `npm run docs:build` has written, and a plain web server for it. */
+/** The site that `npm run docs -- build` has written, and a plain web server for it. */
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";

@@ -1,4 +1,4 @@
-/** The first step of `npm run docs` and `npm run docs:build`: collects the pages that VitePress turns into the site. */
+/** The first step of `npm run docs` and `npm run docs -- build`: collects the pages that VitePress turns into the site. */
 import { rmSync } from "node:fs";
 import { writeApiPages } from "./api.ts";
 import { PAGES } from "./paths.ts";

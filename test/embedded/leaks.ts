@@ -1,4 +1,4 @@
-/** `npm run embedded-leaks`: starts and closes 100 clusters of three servers, and checks that nothing leaks. */
+/** `npm run system -- embedded-leaks`: starts and closes 100 clusters of three servers, and checks that nothing leaks. */
 import * as assert from "uvu/assert";
 import { isolateEnvironment } from "../support/user-settings.ts";
 import { runCycles } from "./application.ts";

@@ -1,7 +1,7 @@
 // test-mostly-waits
 // test-budget-s: 50
 // test-limit-ms: 400000
-/** The short form of `npm run ageing`. */
+/** The short form of `npm run faults -- ageing`. */
 import { test } from "uvu";
 import { lackOfLinux, testThatNeeds } from "../../support/needs.ts";
 import { age } from "./ageing.ts";

@@ -162,7 +162,7 @@ export const FLOODS: Readonly<Record<ResourceName, StartFlood | string>> = {
   clients: MAKES_ROOM,
   permissions: permissions(100, 0, /near the limit on permissions/),
   permission_memory: permissions(2, 1_000, /near the limit on memory for permissions/),
-  memory: "npm run memory-limits fills it in a memory cgroup",
+  memory: "npm run faults -- memory-limits fills it in a memory cgroup",
   heap: "the server exits at this limit",
   open_files: "the limits on connections keep clients from reaching it",
   http_connections: MAKES_ROOM,

@@ -1,6 +1,6 @@
 /**
  * The long form of the test of ageing (docs/internals/reliability.md#ageing):
- * `npm run ageing [-- RESOURCE…] [--rounds=N] [--visits=N] [--gateway] [--server=PATH]`. With `--rounds=0`, it only fills
+ * `npm run faults -- ageing [RESOURCE…] [--rounds=N] [--visits=N] [--gateway] [--server=PATH]`. With `--rounds=0`, it only fills
  * the resources. `--server` names the `kv_server` of another build, whose memory for leases is too large to fill.
  */
 import { parseArgs } from "node:util";

@@ -1,7 +1,7 @@
 // test-limit-ms: 400000
 // test-budget-s: 25
 /**
- * A share of `npm run damage`: flipped bits and lost ends of the files of a stopped server. It has the truth, gets it from the
+ * A share of `npm run faults -- damage`: flipped bits and lost ends of the files of a stopped server. It has the truth, gets it from the
  * others, or says what is damaged and does not start.
  */
 

@@ -1,5 +1,5 @@
 /**
- * `npm run damage -- --cases N --seed S`: flipped bits and lost ends of the files of stopped servers. Nothing that is damaged
+ * `npm run faults -- damage --cases N --seed S`: flipped bits and lost ends of the files of stopped servers. Nothing that is damaged
  * may be served: the server has the truth, gets it from the others, or says what is damaged and does not start.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -16,7 +16,7 @@ import type { Verdict } from "./verdict.ts";
 
 isolateEnvironment();
 
-const USAGE = `npm run damage -- [options]
+const USAGE = `npm run faults -- damage [options]
   --cases N    how many (1000)
   --seed S     which (1)
   --first N    the number of the first (0)

@@ -3,7 +3,7 @@
 // test-budget-s: 25
 /**
  * Mutated calls: whatever comes, each answer is the one that RFC 5531 wants or a closed connection,
- * nothing goes wrong in the server, and it holds no more afterwards than before. `npm run fuzz` plays as many as one likes.
+ * nothing goes wrong in the server, and it holds no more afterwards than before. `npm run faults -- fuzz` plays as many as one likes.
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -14,7 +14,7 @@ import { fuzzCase } from "./fuzz-case.ts";
 import { type FuzzReport, runFuzz, type Transport } from "./fuzz-run.ts";
 import type { AnswerKind } from "./oracle.ts";
 
-/** A machine that has other things to do may take its time; that answers take less than a second `npm run fuzz` shows. */
+/** A machine that has other things to do may take its time; that answers take less than a second `npm run faults -- fuzz` shows. */
 const PATIENCE_MS = 60_000;
 
 const ANSWERS: readonly AnswerKind[] = [

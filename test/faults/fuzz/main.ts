@@ -1,5 +1,5 @@
 /**
- * `npm run fuzz -- --calls N --seed S [--only N] [--over tcp|unix|udp|tls] [--rate R]`: mutated calls to a server of
+ * `npm run faults -- fuzz --calls N --seed S [--only N] [--over tcp|unix|udp|tls] [--rate R]`: mutated calls to a server of
  * gauntlet.x, and an honest client beside them.
  */
 import { parseArgs } from "node:util";
@@ -16,7 +16,7 @@ import {
 import type { ServerMeasure } from "./fuzz-server.ts";
 import type { Tally } from "./tally.ts";
 
-const USAGE = `npm run fuzz -- [options]
+const USAGE = `npm run faults -- fuzz [options]
   --calls N      how many cases (100000)
   --seed S       which cases (1)
   --first N      the number of the first (0)

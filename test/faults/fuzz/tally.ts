@@ -43,7 +43,7 @@ function describeProblem(fuzzCase: FuzzCase, problem: string, over: string): str
   const { seed, number, story, ending } = fuzzCase;
   return [
     `seed ${seed}, case ${number}: ${problem}`,
-    `  again: npm run fuzz -- --over ${over} --seed ${seed} --only ${number}`,
+    `  again: npm run faults -- fuzz --over ${over} --seed ${seed} --only ${number}`,
     ...story.map((line) => `  - ${line}`),
     `  sent (${ending}), a line each chunk:`,
     ...chunksOf(fuzzCase).map((chunk) => `    ${chunk.toString("hex")}`),

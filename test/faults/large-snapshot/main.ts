@@ -1,5 +1,5 @@
 /**
- * `npm run large-snapshot -- --mib 1024 --kills 20`: a server comes back after so much was written that it needs a snapshot,
+ * `npm run faults -- large-snapshot --mib 1024 --kills 20`: a server comes back after so much was written that it needs a snapshot,
  * while clients keep writing. Says what the clients notice, how long the event loops are held and how much memory the servers
  * take; then ends one of the two by kill -9 at random moments of other transfers.
  */
@@ -19,7 +19,7 @@ import { TransferKills } from "./transfer-kills.ts";
 
 isolateEnvironment();
 
-const USAGE = `npm run large-snapshot -- [options]
+const USAGE = `npm run faults -- large-snapshot [options]
   --mib N      so much is written while a server is down (1024)
   --clients N  clients that write meanwhile (64)
   --kills N    kill -9 of the sender or the receiver, in other transfers (20)

@@ -1,5 +1,5 @@
 /**
- * `npm run memory-limits`: servers in an enforced memory limit, under all kinds of load at once. See
+ * `npm run faults -- memory-limits`: servers in an enforced memory limit, under all kinds of load at once. See
  * docs/internals/reliability.md#memory-limits. Start reading at plan.ts, which chooses the steps, and then run.ts.
  */
 import { existsSync } from "node:fs";
@@ -16,7 +16,7 @@ import { runScenario, SCENARIOS } from "./scenarios.ts";
 
 isolateEnvironment();
 
-const USAGE = `npm run memory-limits -- [options]
+const USAGE = `npm run faults -- memory-limits [options]
   --seed S          the first seed (default: 1)
   --seeds N         how many seeds to run (default: 1)
   --root CHECKOUT   the built checkout whose servers run (default: this one)

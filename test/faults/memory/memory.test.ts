@@ -1,6 +1,6 @@
 // test-budget-s: 90
 // test-limit-ms: 400000
-/** The short form of `npm run memory-limits`: a fixed plan in half the memory, without a gateway. */
+/** The short form of `npm run faults -- memory-limits`: a fixed plan in half the memory, without a gateway. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";

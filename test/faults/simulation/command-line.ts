@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { FAULT_NAMES, type FaultName } from "./faults/names.ts";
 import type { Limits } from "./scenario.ts";
 
-export const USAGE = `npm run simulate -- [options]
+export const USAGE = `npm run faults -- simulate [options]
   --seed S               this seed alone
   --seeds N              how many (100)
   --from S               the first (1)

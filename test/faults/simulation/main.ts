@@ -1,5 +1,5 @@
 /**
- * `npm run simulate -- --seed S | --seeds N --from S`: runs clusters in simulated worlds
+ * `npm run faults -- simulate --seed S | --seeds N --from S`: runs clusters in simulated worlds
  * (docs/internals/reliability.md).
  *
  * Exit code 0 when all seeds kept every promise; 1 with a line for each that did not, and the command that runs it

@@ -1,5 +1,5 @@
 // test-computes
-/** The share of the simulator's seeds that runs with all tests; `npm run simulate` runs others, and as many as one likes. */
+/** The share of the simulator's seeds that runs with all tests; `npm run faults -- simulate` runs others, and as many as one likes. */
 // test-limit-ms: 900000
 // test-budget-s: 60
 

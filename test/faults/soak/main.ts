@@ -1,4 +1,4 @@
-/** `npm run soak -- --minutes M --seed S`: a cluster and its long-lived jobs in ordinary operation. See docs/internals/reliability.md. */
+/** `npm run faults -- soak --minutes M --seed S`: a cluster and its long-lived jobs in ordinary operation. See docs/internals/reliability.md. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { isolateEnvironment } from "../../support/user-settings.ts";
@@ -10,7 +10,7 @@ isolateEnvironment();
 /** A shorter run has no time for restarts before and after the renewal of the certificates. */
 const MINUTES_MIN = 3;
 
-const USAGE = `npm run soak -- [options]
+const USAGE = `npm run faults -- soak [options]
   --minutes M     how long to run, at least ${MINUTES_MIN} (default: 60)
   --seed S        selects the order of the restarts and backups (default: random)
   --in-service    adds 512 MiB, a limited disk, a full default history and an upgrade; needs root and cgroup v1

@@ -1,5 +1,5 @@
 /**
- * `npm run torture -- --minutes M --seed S`: real servers, and what can happen to them. See
+ * `npm run faults -- torture --minutes M --seed S`: real servers, and what can happen to them. See
  * docs/internals/reliability.md.
  */
 import { parseArgs } from "node:util";
@@ -20,7 +20,7 @@ import { torture } from "./torture.ts";
 
 isolateEnvironment();
 
-const USAGE = `npm run torture -- [options]
+const USAGE = `npm run faults -- torture [options]
   --minutes M       how long; the last round is ended (10)
   --seed S          which faults (at random)
   --only KIND,...   these kinds of faults alone

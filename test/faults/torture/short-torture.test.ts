@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-/** A few rounds of `npm run torture`, which does the same for as long as it is told. */
+/** A few rounds of `npm run faults -- torture`, which does the same for as long as it is told. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { enterNamespaces } from "../../support/namespaces.ts";

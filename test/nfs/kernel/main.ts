@@ -1,5 +1,5 @@
 /**
- * `npm run nfs-suites -- [SUITE...] [SETUP...]`: runs file system test suites in the guest. By default, it runs every
+ * `npm run system -- nfs-suites [SUITE...] [SETUP...]`: runs file system test suites in the guest. By default, it runs every
  * suite on every setup. It needs root, and `cargo install --locked fsx@0.3.2 pjdfstest@0.2.2`.
  */
 import { writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * npm run kubernetes: holds ops/kubernetes.yaml and ops/kubernetes-update.sh against a real API server and controller
+ * npm run system -- kubernetes: holds ops/kubernetes.yaml and ops/kubernetes-update.sh against a real API server and controller
  * manager. It needs etcd, kube-apiserver, kube-controller-manager and kubectl on the PATH (conda-forge has
  * kubernetes-server and kubernetes-client). There is no kubelet: this program says which pods are ready.
  */

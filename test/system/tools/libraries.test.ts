@@ -1,4 +1,4 @@
-/** The built libraries in bundles and as CommonJS. `npm run installations` has the checks that need a registry. */
+/** The built libraries in bundles and as CommonJS. `npm run system -- installations` has the checks that need a registry. */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

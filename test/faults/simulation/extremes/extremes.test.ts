@@ -1,6 +1,6 @@
 // test-limit-ms: 900000
 // test-budget-s: 40
-/** The share of `npm run extremes` that runs with all tests. */
+/** The share of `npm run faults -- extremes` that runs with all tests. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Bundles } from "../../../support/bundle.ts";

@@ -1,4 +1,4 @@
-/** `npm run extremes -- [options of the simulator]`: extreme clients in each seed, and servers whose sizes are scaled down. */
+/** `npm run faults -- extremes [options of the simulator]`: extreme clients in each seed, and servers whose sizes are scaled down. */
 import { spawnSync } from "node:child_process";
 import { Bundles } from "../../../support/bundle.ts";
 import { BUNDLE_FLAGS } from "../../../support/loader-flags.ts";

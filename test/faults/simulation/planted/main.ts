@@ -1,5 +1,5 @@
 /**
- * `npm run planted [-- PART-OF-A-NAME …] [--seeds N] [--faults A,B]`: plants bugs in copies of the sources, one in each, and prints in
+ * `npm run faults -- planted [PART-OF-A-NAME …] [--seeds N] [--faults A,B]`: plants bugs in copies of the sources, one in each, and prints in
  * which seed the simulator notices it, as a table. A bug that tests an assertion gets a second row, for a search
  * without that assertion. Exit code 0: all were found; 1: some were not; 2: a mistake on the command line.
  */

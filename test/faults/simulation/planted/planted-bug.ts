@@ -6,7 +6,7 @@ export interface PlantedBug extends Mutation {
   readonly name: string;
   /** The rule of the assertion that finds it, if the bug is there to test an assertion. */
   readonly rule?: string;
-  /** It is looked for as `npm run extremes` does. */
+  /** It is looked for as `npm run faults -- extremes` does. */
   readonly isExtreme?: true;
   /** Whether the bug shows only if reads wait for the disk. */
   readonly isCold?: true;

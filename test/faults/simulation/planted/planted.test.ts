@@ -2,7 +2,7 @@
 // test-budget-s: 50
 /**
  * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds;
- * `npm run planted` looks for all of them (docs/internals/reliability.md).
+ * `npm run faults -- planted` looks for all of them (docs/internals/reliability.md).
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,4 +1,4 @@
-/** `npm run baseline -- COMMIT` records the release at a commit, and makes it the baseline. See ../README.md. */
+/** `npm run system -- baseline COMMIT` records the release at a commit, and makes it the baseline. See ../README.md. */
 import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -48,7 +48,7 @@ async function requireCoverage(release: Release): Promise<void> {
 
 async function main([revision, ...rest]: readonly string[]): Promise<void> {
   if (revision === undefined || revision.startsWith("-") || rest.length > 0)
-    throw new Error("usage: npm run baseline -- COMMIT");
+    throw new Error("usage: npm run system -- baseline COMMIT");
   const commit = (
     await succeed(["git", "rev-parse", "--verify", `${revision}^{commit}`], { cwd: ROOT })
   ).trim();
