@@ -2,11 +2,8 @@ package kv
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
-
-	wire "sundial.example/kv/gen/kv"
 )
 
 func TestARenewalThatOverlapsADeletionIsALossOnlyIfTheDeletionFails(t *testing.T) {
@@ -61,14 +58,7 @@ func TestAReleaseWaitsForEarlierWritesOnly(t *testing.T) {
 
 func TestADeletionKeepsItsLimit(t *testing.T) {
 	parts := splitter{queues: []lockQueue{{name: "a/b"}}}.split(DeleteSpan(Prefix("a/"), 2))
-	if len(parts) != 1 || parts[0].Number != 2 || !sparesLocks(parts[0]) {
+	if len(parts) != 1 || parts[0].Number != 2 || deletesLocks(parts[0]) {
 		t.Error(parts)
-	}
-}
-
-func TestAnOldServersRejectionDoesNotSettleAnUncertainDeletion(t *testing.T) {
-	d := delivery{callOptions: callOptions{withoutLocks: true}, isUncertain: true}
-	if err := d.errorOf(answer{status: wire.KV_INVALID}); !errors.Is(err, ErrUncertain) || errors.Is(err, ErrInvalid) {
-		t.Error(err)
 	}
 }

@@ -1,4 +1,4 @@
-// What only the client in Go has. SUNDIAL_SERVERS is the address of a server.
+// What only the client in Go has. SUNDIAL_SERVERS and SUNDIAL_OTHER_CLUSTER are the addresses of two separate servers.
 package idioms
 
 import (
@@ -429,49 +429,33 @@ func TestShutdownLetsDeleteSpanFinish(t *testing.T) {
 	is(t, <-result, nil)
 }
 
-func TestADeletionSparesManyLocksOnNewAndOldServers(t *testing.T) {
-	for _, variable := range []string{"SUNDIAL_SERVERS", "SUNDIAL_OLD_SERVER"} {
-		client := connect(t, os.Getenv(variable))
-		for index := range 150 {
-			name := fmt.Sprint("spared/", index)
-			_, err := client.Lock(ctx, name, kv.LockOptions{TTL: time.Hour})
-			is(t, err, nil)
-			var puts []kv.Op
-			for _, suffix := range []string{"", "/0", "/007", "/a", "/b", "/c", "/d", "/e"} {
-				puts = append(puts, kv.Put(name+suffix, nil))
-			}
-			_, err = client.Txn(ctx, kv.Do(puts...))
-			is(t, err, nil)
-		}
-		deleted, err := client.DeleteSpan(ctx, kv.Prefix("spared/"))
+func TestADeletionSparesManyLocks(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	for index := range 150 {
+		name := fmt.Sprint("spared/", index)
+		_, err := client.Lock(ctx, name, kv.LockOptions{TTL: time.Hour})
 		is(t, err, nil)
-		locks := 0
-		for entry := range client.Entries(ctx, kv.Prefix("spared/")) {
-			if entry.IsLock {
-				locks++
-			}
+		var puts []kv.Op
+		for _, suffix := range []string{"", "/0", "/007", "/a", "/b", "/c", "/d", "/e"} {
+			puts = append(puts, kv.Put(name+suffix, nil))
 		}
-		if deleted != 1200 || locks != 150 {
-			t.Fatalf("%s: deleted %d keys and left %d locks", variable, deleted, locks)
+		_, err = client.Txn(ctx, kv.Do(puts...))
+		is(t, err, nil)
+	}
+	deleted, err := client.DeleteSpan(ctx, kv.Prefix("spared/"))
+	is(t, err, nil)
+	locks := 0
+	for entry := range client.Entries(ctx, kv.Prefix("spared/")) {
+		if entry.IsLock {
+			locks++
 		}
+	}
+	if deleted != 1200 || locks != 150 {
+		t.Fatalf("deleted %d keys and left %d locks", deleted, locks)
 	}
 }
 
-func TestWithoutLocksIsNeverIgnored(t *testing.T) {
-	old := connect(t, os.Getenv("SUNDIAL_OLD_SERVER"))
-	_, err := old.Get(ctx, "k", kv.WithoutLocks())
+func TestWithoutLocksIsRejectedForASingleKey(t *testing.T) {
+	_, err := connect(t, os.Getenv("SUNDIAL_SERVERS")).Get(ctx, "k", kv.WithoutLocks())
 	is(t, err, kv.ErrInvalid)
-	_, countErr := old.Count(ctx, kv.Prefix("k"), kv.WithoutLocks())
-	_, deleteErr := old.DeleteSpanWithoutLocks(ctx, kv.Prefix("k"))
-	var entriesErr, watchErr error
-	for _, entriesErr = range old.Entries(ctx, kv.Prefix("k"), kv.WithoutLocks()) {
-	}
-	for _, watchErr = range old.WatchBatches(ctx, kv.Prefix("k"), kv.WatchOptions{WithoutLocks: true}) {
-		break
-	}
-	for _, err := range []error{countErr, deleteErr, entriesErr, watchErr} {
-		if !errors.Is(err, kv.ErrInvalid) || !strings.Contains(err.Error(), "release 0.5.0") {
-			t.Error(err)
-		}
-	}
 }

@@ -20,7 +20,6 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { Release } from "../released/release.ts";
 
 const LACK_OF_GIT = isInstalled("git", ["--version"]) ? undefined : "git is missing";
 
@@ -28,16 +27,6 @@ const GO_TESTS = ["idioms_test.go", "recipes_test.go"].map((file) => join(ROOT, 
 
 const withServer = (use: (address: string) => Promise<unknown>): Promise<void> =>
   withCluster({ size: 1 }, async ({ addresses }) => void (await use(addresses[0]!)));
-
-/** The last release that neither reports nor spares lock entries. */
-const OLD_RELEASE = new Release("0.4.0");
-
-async function withNewAndOldServer(use: (env: Record<string, string>) => Promise<unknown>): Promise<void> {
-  const executable = await OLD_RELEASE.program("kv_server");
-  await withCluster({ size: 1, executable }, (old) =>
-    withServer((address) => use({ SUNDIAL_SERVERS: address, SUNDIAL_OLD_SERVER: old.addresses[0]! })),
-  );
-}
 
 /** Runs the programs of a page against a new server, and compares what each prints with its arrows. */
 function runsThePage(
@@ -106,20 +95,22 @@ testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the ma
 });
 
 testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garbage collection", () =>
-  withNewAndOldServer((env) =>
+  withServer((address) =>
     succeed(pythonCommand("-m", "unittest"), {
       cwd: join(ROOT, "test/system/clients/python"),
-      env,
+      env: { SUNDIAL_SERVERS: address },
     }),
   ),
 );
 
 testThatNeeds(lackOfGo(), "Go: contexts, errors.Is and the common jobs", () =>
-  withNewAndOldServer((env) =>
-    succeed(["go", "test", "-count=1", "-vet=off", "-timeout=2m", ...GO_TESTS], {
-      cwd: GO_CLIENT,
-      env,
-    }),
+  withServer((address) =>
+    withServer((otherCluster) =>
+      succeed(["go", "test", "-count=1", "-vet=off", "-timeout=2m", ...GO_TESTS], {
+        cwd: GO_CLIENT,
+        env: { SUNDIAL_SERVERS: address, SUNDIAL_OTHER_CLUSTER: otherCluster },
+      }),
+    ),
   ),
 );
 

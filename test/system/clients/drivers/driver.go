@@ -253,6 +253,9 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return lockEntries(ctx, key)
 	case "replace":
 		return replace(ctx, key)
+	case "spare-and-add":
+		_, err := client.Txn(ctx, kv.Do(kv.DeleteSpanWithoutLocks(kv.Prefix(key), 0), kv.Add(w[0], 1)))
+		return "-", err
 	case "resign":
 		return resign(ctx, key, w[0])
 	case "clear":

@@ -208,6 +208,10 @@ class Driver:
                 steps = [op.delete_span(Span.prefix(prefix), **self.range_options), op.put(key, "new"), op.get(key)]
                 deleted, _, read = (await call(kv.txn, Branch(then=steps))).results
                 return f"{deleted.number} {value_of(read.pairs[0])}"
+            case ["spare-and-add", prefix, key]:
+                steps = [op.delete_span(Span.prefix(prefix), without_locks=True), op.add(key, 1)]
+                await call(kv.txn, Branch(then=steps))
+                return None
             case ["without-locks"]:
                 self.range_options = {"without_locks": True}
                 return None

@@ -98,6 +98,10 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
       .commit();
     return `${results[0]} ${results[1]?.value}`;
   },
+  /** Deletes a range without its lock entries and increments a key, in one transaction. */
+  async "spare-and-add"(prefix, key) {
+    await kv.txn().deleteRange({ prefix, withoutLocks: true }).add(key, 1).commit();
+  },
   /** Sets the option for all later `scan`, `levels`, `entries`, `count`, `watch`, `clear` and `replace` commands. */
   async "without-locks"() {
     withoutLocks = true;

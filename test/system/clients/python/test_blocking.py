@@ -122,17 +122,12 @@ class BlockingClient(unittest.TestCase):
                 self.kv.close()
             self.fail("the outer block went on without the lock")
 
-    def test_the_code_of_a_limit_error_equals_that_of_each_release(self) -> None:
-        for key, value, earlier in (
-            ("", "", "INVALID"),
-            ("k" * 5000, "", "XDR_TOO_LONG"),
-            ("k", "v" * 2**21, "XDR_TOO_LONG"),
-        ):
+    def test_every_limit_has_the_same_code(self) -> None:
+        for key, value in (("", ""), ("k" * 5000, ""), ("k", "v" * 2**21)):
             with self.assertRaises(sundial.LimitError) as raised:
                 self.kv.put(key, value)
-            for code in (raised.exception.code, pickle.loads(pickle.dumps(raised.exception)).code):
-                self.assertTrue(code == earlier and code == "OUT_OF_LIMITS" and code in {"OUT_OF_LIMITS"})
-                self.assertEqual([code != earlier, code != "NO_SPACE", f"{code}"], [False, True, "OUT_OF_LIMITS"])
+            for error in (raised.exception, pickle.loads(pickle.dumps(raised.exception))):
+                self.assertEqual(error.code, "OUT_OF_LIMITS")
 
     def test_garbage_collection_warns_and_releases_nothing(self) -> None:
         with self.assertLogs("sundial") as logs:

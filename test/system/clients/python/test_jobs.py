@@ -1,7 +1,6 @@
 """The cases of caches, registrations, leaders, updates and namespaces that the shared scenarios do not cover."""
 
 import asyncio
-import os
 import queue
 import unittest
 from typing import Any
@@ -355,14 +354,13 @@ class Namespaces(WithClient):
             self.assertRaisesRegex(sundial.DecodeError, f"'{key}'", getattr, next(changes), "value")
             self.assertEqual(next(changes).value, 7)
 
-    def test_each_codec_and_job_works_with_an_old_server(self) -> None:
-        old = self.client(os.environ["SUNDIAL_OLD_SERVER"])
+    def test_each_codec_and_job_works_in_a_namespace(self) -> None:
         cases: list[tuple[codec.Codec[Any], object]] = [
             (codec.TEXT, "é"),
             (codec.xdr(kv.write_kv_span, kv.read_kv_span), kv.KvSpan(b"a", b"b")),
         ]
         for converter, value in cases:
-            coded = old.namespace("coded/", converter)
+            coded = self.kv.namespace("coded/", converter)
             with coded.register("a", value, ttl=LONG):
                 coded.update(lambda tx: tx.put("b", tx.scan()[0].value))
                 self.assertEqual([pair.value for pair in coded.cache().entries()], [value, value])

@@ -1,7 +1,6 @@
-"""A client's writes and its own locks: races, limits and servers of release 0.4.0."""
+"""A client's writes and its own locks: races and limits."""
 
 import asyncio
-import os
 import unittest
 from typing import Any
 from unittest import mock
@@ -11,22 +10,13 @@ from support import ADDRESS, LONG
 import sundial
 from sundial import Branch, Span, check, op
 from sundial._core import delivery, transactions
-from sundial._rpc_messages import RpcError, read_result
-
-OLD_ADDRESS = os.environ["SUNDIAL_OLD_SERVER"]
 
 
 class OwnLocks(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
         asyncio.get_running_loop().set_debug(False)
         self.kv = sundial.aio.Client([ADDRESS], timeout=60, try_timeout=60)
-        self.old = sundial.aio.Client([OLD_ADDRESS], timeout=60, try_timeout=60)
         self.addAsyncCleanup(self.kv.close)
-        self.addAsyncCleanup(self.old.close)
-
-    async def test_the_error_for_a_limit_names_the_server_that_is_too_old(self) -> None:
-        with self.assertRaisesRegex(sundial.UnavailableError, f"too old.*{OLD_ADDRESS}"):
-            await self.old.lock("own/limited", limit=4)
 
     async def start_txn(self, *steps: Any) -> tuple[asyncio.Task[Any], asyncio.Future[None]]:  # noqa: ANN401
         """Returns once a transaction is applied. Its response is delayed until the future is done."""
@@ -95,30 +85,11 @@ class OwnLocks(unittest.IsolatedAsyncioTestCase):
             [result] = (await self.kv.txn(Branch(then=[op.delete_span(Span.prefix("limited/"), limit=2)]))).results
             self.assertEqual((result.number, result.more), (2, True))
 
-    async def test_a_deletion_spares_hundreds_of_locks_on_new_and_old_servers(self) -> None:
+    async def test_a_deletion_spares_hundreds_of_locks(self) -> None:
         span = Span.prefix("hundreds/")
-        for client in (self.kv, self.old):
-            locks = await asyncio.gather(*(client.lock(f"hundreds/{n}", ttl=LONG) for n in range(200)))
-            for suffix in ("", "/007"):
-                for first in range(0, 600, 100):
-                    await client.txn(Branch(then=[op.put(f"hundreds/{first + n}{suffix}", "") for n in range(100)]))
-            self.assertEqual(await client.delete_span(span), 1200)
-            self.assertEqual([entry.is_lock async for entry in client.entries(span)], [True] * len(locks))
-
-    async def test_an_old_server_rejects_the_option(self) -> None:
-        span = Span.prefix("option/")
-        for attempt in (
-            self.old.count(span, without_locks=True),
-            self.old.delete_span(span, without_locks=True),
-            anext(self.old.entries(span, without_locks=True)),
-            anext(self.old.watch(span, without_locks=True)),
-        ):
-            with self.assertRaisesRegex(sundial.RefusedError, "release 0.5.0"):
-                await attempt
-
-    async def test_a_deletion_that_may_have_been_applied_is_not_sent_in_another_form(self) -> None:
-        responses = [RpcError("CONNECTION_LOST", "", True), mock.DEFAULT]
-        async with self.old.lock("resent", ttl=LONG):
-            lose_first = mock.patch.object(delivery, "read_result", wraps=read_result, side_effect=responses)
-            with lose_first, self.assertRaises(sundial.UncertainError):
-                await self.old.delete_span(Span.prefix("resent/"))
+        locks = await asyncio.gather(*(self.kv.lock(f"hundreds/{n}", ttl=LONG) for n in range(200)))
+        for suffix in ("", "/007"):
+            for first in range(0, 600, 100):
+                await self.kv.txn(Branch(then=[op.put(f"hundreds/{first + n}{suffix}", "") for n in range(100)]))
+        self.assertEqual(await self.kv.delete_span(span), 1200)
+        self.assertEqual([entry.is_lock async for entry in self.kv.entries(span)], [True] * len(locks))

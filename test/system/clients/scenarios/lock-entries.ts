@@ -42,6 +42,17 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     assert.is(await kv.count({ prefix: "mixed/" }), 3);
   },
 
+  async "6.9: a rejected call that leaves out lock entries reports only the server's reason"({ drive }) {
+    const client = drive();
+    await client.says(
+      "spare-and-add reason/ reason-count → -",
+      "put reason-count text → #",
+      "spare-and-add reason/ reason-count → error INVALID",
+    );
+    await eventually("the driver logs the error", () => client.log.endsWith("\n") || undefined);
+    assert.match(client.log, /the value of "reason-count" is not a whole number\n$/);
+  },
+
   async "6.10: a range deletion spares the client's own lock and its waiters, but nothing else"({
     drive,
     kv,

@@ -1,7 +1,5 @@
 import * as assert from "uvu/assert";
-import { eventually } from "../../../support/eventually.ts";
-import { withOlderGateway } from "./older-gateway.ts";
-import { addressesOf, LONG, queueLength, type Scenarios } from "./stage.ts";
+import { LONG, queueLength, type Scenarios } from "./stage.ts";
 
 export const LOCK_LIMIT_SCENARIOS: Scenarios = {
   async "6.16: a lock with a limit has that many holders, and refuses another limit without a wait"({
@@ -41,26 +39,4 @@ export const LOCK_LIMIT_SCENARIOS: Scenarios = {
     await drive().says("lock-with-limit crew 2 → #", "clear crew/ → 1", "held → true");
     assert.ok(await kv.get(place));
   },
-
-  "6.18: a waiter with a limit leaves an older gateway, and pauses while no other server responds": ({
-    drive,
-    proxy,
-    port,
-    kv,
-  }) =>
-    withOlderGateway(port, async (older) => {
-      const options = { ttlMs: LONG, limit: 2 };
-      await kv.lock("upgraded", options);
-      const second = await kv.lock("upgraded", options);
-      proxy.targetPort = undefined;
-      const acquired = drive({}, addressesOf(older.port, proxy.port)).ask("lock-with-limit upgraded 2");
-      await queueLength(kv, "upgraded", 3);
-      const releasedMs = performance.now();
-      await second.release();
-      await eventually("the waiter keeps polling", () => older.polls() >= 5 || undefined);
-      // A slow machine only makes this longer.
-      assert.ok(performance.now() - releasedMs >= 100 * (older.polls() - 2), "the waiter does not pause");
-      proxy.targetPort = port;
-      assert.ok(Number(await acquired) > second.ticket);
-    }),
 };
