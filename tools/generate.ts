@@ -4,10 +4,9 @@
  * `--check` writes nothing and exits 1 when a file on the disk is not what would be written.
  */
 
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { makeDirectory } from "../src/base/make-directory.ts";
 import { type CompileOptions, compile, RpcgenError, Source } from "../src/rpcgen/index.ts";
 import { protoCodecs } from "./proto-codecs.ts";
 
@@ -111,7 +110,7 @@ function readIfThere(path: string): string | undefined {
 }
 
 function writeGenerated(path: string, generated: string): void {
-  makeDirectory(dirname(path));
+  mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, generated);
   console.log(`${path} written`);
 }

@@ -1,5 +1,4 @@
 import { createRequire } from "node:module";
-import { loadBuiltin } from "./load-builtin.ts";
 
 /** A logger of the `debug` package, or one that does nothing. */
 export interface Log {
@@ -25,7 +24,7 @@ export function logFor(module: string): Log {
 /** Logs without the `debug` package, if the comma-separated patterns select the namespace. */
 function plainLog(namespace: string, selection: string): Log {
   const matches = (pattern: string): boolean =>
-    new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`).test(namespace);
+    new RegExp(`^${pattern.split(/\*+/).map(RegExp.escape).join(".*")}$`).test(namespace);
   const patterns = selection.split(/[\s,]+/);
   const isExcluded = patterns.some((pattern) => pattern.startsWith("-") && matches(pattern.slice(1)));
   if (isExcluded || !patterns.some(matches)) return silent;
@@ -52,7 +51,7 @@ function loadDebug(): Debug | undefined {
 /** Gives each line of all loggers to `say` instead of writing it to standard error. */
 export function sendLogTo(say: (line: string) => void): void {
   if (!process.env["DEBUG"]) return;
-  const { format } = loadBuiltin("node:util");
+  const { format } = process.getBuiltinModule("node:util");
   const debug = loadDebug();
   if (debug !== undefined) debug.log = (...values) => say(format(...values));
 }

@@ -1,6 +1,5 @@
-import { closeSync, openSync, readFileSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { isatty } from "node:tty";
-import { descriptorStatus } from "./descriptor-status.ts";
 import { IS_WINDOWS } from "./os/platform.ts";
 
 const STANDARD_STREAMS = [0, 1, 2];
@@ -50,6 +49,6 @@ function parentIgnoresHangUp(): boolean {
  * supervisor, which may send SIGHUP on purpose, has no terminal or reads from a pipe.
  */
 function logsToFileFromTerminal(): boolean {
-  const output = descriptorStatus(STDOUT);
+  const output = fstatSync(STDOUT);
   return !output.isFIFO() && !output.isSocket() && hasControllingTerminal();
 }

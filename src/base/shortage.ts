@@ -1,6 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 import { constants, devNull } from "node:os";
-import { errnoOf, isError } from "./system-error.ts";
+import { errnoOf } from "./system-error.ts";
 
 /** A resource that the system has temporarily run out of. */
 export type Shortage = "space" | "files";
@@ -15,7 +15,7 @@ const SHORTAGES = [
 /** Returns the shortage that made a file operation fail, or undefined if a retry would not help. */
 export function shortageOf(error: unknown): Shortage | undefined {
   // Match both the errno's name, which Node.js reports, and its number, which LMDB reports.
-  const code = errnoOf(error) ?? (isError(error) && "code" in error ? error.code : null);
+  const code = errnoOf(error) ?? (Error.isError(error) && "code" in error ? error.code : null);
   return SHORTAGES.find(([name]) => code === name || code === constants.errno[name])?.[1];
 }
 

@@ -34,7 +34,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 
 /** The errno code of an error from Node, e.g. `ECONNREFUSED`; undefined when it carries none. */
 export function errnoOf(error: unknown): string | undefined {
-  if (!isError(error)) return undefined;
+  if (!Error.isError(error)) return undefined;
   // Recognise EDQUOT by its number, because Node.js has no name for it.
   if ("errno" in error && error.errno === -EDQUOT) return "EDQUOT";
   const code: unknown = "code" in error ? error.code : undefined;
@@ -53,13 +53,5 @@ export function isReaderGone(error: unknown): boolean {
 export function describeSystemError(error: unknown): string {
   const errno = errnoOf(error);
   if (errno !== undefined && Object.hasOwn(MEANINGS, errno)) return `${MEANINGS[errno]} (${errno})`;
-  return isError(error) && error.message !== "" ? error.message : String(errno ?? error);
-}
-
-/**
- * Whether `value` is an Error. Unlike `instanceof`, this also recognizes the errors of Node.js from inside a sandbox
- * such as Jest's.
- */
-export function isError(value: unknown): value is Error {
-  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+  return Error.isError(error) && error.message !== "" ? error.message : String(errno ?? error);
 }

@@ -1,4 +1,3 @@
-import { loadBuiltin } from "../base/load-builtin.ts";
 import { isPromise } from "./late-result.ts";
 
 /*
@@ -39,7 +38,7 @@ export function errorDetail(error: unknown): string {
   if (typeof error === "string") return error;
   if (error instanceof Error && error.stack !== undefined) return error.stack;
   // Load node:util only when needed, because a top-level import would slow down the start of every command.
-  const { inspect } = loadBuiltin("node:util");
+  const { inspect } = process.getBuiltinModule("node:util");
   return inspect(error);
 }
 

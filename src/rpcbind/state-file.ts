@@ -1,6 +1,6 @@
+import { mkdirSync } from "node:fs";
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { makeDirectory } from "../base/make-directory.ts";
 import { type Rpcblist, rpcblistPtrCodec } from "../oncrpc/gen/rpcbind.ts";
 import { linked, listOf } from "../oncrpc/rpcbind/linked-list.ts";
 import { decodeXdr, encodeXdr, XdrError } from "../xdr/index.ts";
@@ -31,7 +31,7 @@ async function writeEntries(path: string, entries: readonly Entry[]): Promise<vo
     rpcbMap: { rProg: prog, rVers: vers, rNetid: netid, rAddr: address, rOwner: owner.name },
     rpcbNext,
   }));
-  makeDirectory(dirname(path));
+  mkdirSync(dirname(path), { recursive: true });
   const unfinished = `${path}.new`;
   try {
     await writeFile(unfinished, encodeXdr(rpcblistPtrCodec, list), { mode: 0o600 });

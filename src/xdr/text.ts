@@ -1,19 +1,11 @@
-/** Matches a lone surrogate. With the `u` flag, the halves of a valid pair do not match. */
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 export const ASCII_MAX = 0x7f;
 
 /*
  * The longest ASCII strings that are encoded and decoded in JavaScript. Up to these lengths, that is faster than Node's
- * text functions, which have a call overhead of 50 ns (measured with Node 20).
+ * text functions, whose call overhead makes even the shortest string take 50 to 100 ns.
  */
 export const SHORT_WRITE_MAX = 40;
 export const SHORT_READ_MAX = 24;
-
-/** Whether `text` can be encoded as UTF-8, which requires that it has no lone surrogates. */
-export function hasUtf8(text: string): boolean {
-  return !LONE_SURROGATE.test(text);
-}
 
 /**
  * Decodes a short ASCII string. Returns undefined if the bytes are not ASCII.

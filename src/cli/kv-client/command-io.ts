@@ -1,6 +1,5 @@
-import { writeFileSync } from "node:fs";
+import { fstatSync, writeFileSync } from "node:fs";
 import { Socket } from "node:net";
-import { descriptorStatus } from "../../base/descriptor-status.ts";
 import { isUnderNohup } from "../../base/nohup.ts";
 import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
@@ -95,7 +94,7 @@ export function processIo(): ProcessIo {
 
 /** Returns standard input. Throws for a directory or block device, which Node would treat as an empty stream. */
 function standardInput(): AsyncIterable<Uint8Array> {
-  const stats = descriptorStatus(0);
+  const stats = fstatSync(0);
   if (stats.isDirectory() || stats.isBlockDevice())
     throw new CommandFailure(
       ExitCode.USAGE,

@@ -1,5 +1,4 @@
 import { isIP } from "node:net";
-import { loadBuiltin } from "../../base/load-builtin.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
@@ -124,7 +123,7 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
 function bootClock(): () => number {
   const lead = (): number => {
     // Loaded on demand, because only leases, locks and caches use this clock.
-    const { uptime } = loadBuiltin("node:os");
+    const { uptime } = process.getBuiltinModule("node:os");
     return uptime() * 1_000 - performance.now();
   };
   let first: number | undefined;

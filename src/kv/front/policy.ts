@@ -19,7 +19,7 @@ export const LONG_POLL_SHARE: number = 7 / 8;
 
 /** How many connections a server that is short of memory admits briefly above its limit, to see whether they are members. */
 export const SHORT_MEMORY_GUESTS = 64;
-/** The memory of a connection without TLS, as measured on Node.js 20 to 26. */
+/** The memory of a connection without TLS, as measured. */
 export const CONNECTION_BYTES: number = 16 << 10;
 /** The memory of a connection with TLS. */
 export const TLS_CONNECTION_BYTES: number = 80 << 10;
@@ -124,7 +124,7 @@ export const PIPELINE_MAX = 64;
 
 /** The connection limit never falls below this, however short memory is. */
 export const HTTP_CONNECTIONS_MIN = 32;
-/** The memory of an HTTP connection, as measured on Node.js 24. */
+/** The memory of an HTTP connection, as measured. */
 export const HTTP_CONNECTION_BYTES: number = 16 << 10;
 /** The memory of an HTTPS connection. A third of it is buffer space that is resident only once the server is busy. */
 export const HTTPS_CONNECTION_BYTES: number = 136 << 10;

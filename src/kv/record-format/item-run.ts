@@ -1,6 +1,5 @@
 import { crc32 } from "node:zlib";
 import { XdrWriter } from "../../xdr/index.ts";
-import { bufferOf, byteOffsetOf } from "../../xdr/typed-array.ts";
 import { SNAPSHOT_ITEM_MAX } from "../gen/snapshot.ts";
 import { CHECKSUM_BYTES, isWhole, wordAt } from "./record-codec.ts";
 
@@ -64,8 +63,8 @@ export class ItemRun {
   /** Returns a view of each item. */
   items(): Uint8Array[] {
     const { bytes } = this;
-    const buffer = bufferOf(bytes);
-    const offset = byteOffsetOf(bytes);
+    const buffer = bytes.buffer;
+    const offset = bytes.byteOffset;
     return this.starts.map(
       (start) => new Uint8Array(buffer, offset + start, wordAt(bytes, start - LENGTH_BYTES)),
     );

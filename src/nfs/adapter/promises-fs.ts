@@ -61,13 +61,9 @@ export const BIGINT = { bigint: true } as const;
 
 export const ifGone: (error: unknown) => undefined = ignoring("ENOENT", "ENOTDIR", "ELOOP");
 
-/** Unlike the second expression, the first rejects a Latin-1 string without scanning it. */
-const ANY_SURROGATE = /[\ud800-\udfff]/;
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 /** Converts a path for `fs`. Invalid UTF-8 becomes a buffer, because Node.js would replace those bytes in a string. */
 export function nativeOf(path: string): Path {
-  return ANY_SURROGATE.test(path) && LONE_SURROGATE.test(path) ? Buffer.from(stringToBytes(path)) : path;
+  return path.isWellFormed() ? path : Buffer.from(stringToBytes(path));
 }
 
 export function textOf(name: unknown): string {

@@ -1,5 +1,5 @@
 /** The messages between a program and the process that serves its directory. */
-import { errnoOf, isError } from "../../base/system-error.ts";
+import { errnoOf } from "../../base/system-error.ts";
 import { type HostPort, RpcTransportError } from "../../oncrpc/index.ts";
 import type { VolumeMount } from "../adapter/export-volume.ts";
 import type { LocalDirectory } from "../adapter/local-exports.ts";
@@ -38,7 +38,7 @@ export interface SentError {
 }
 
 export function sentErrorOf(error: unknown): SentError {
-  if (!isError(error)) return { message: String(error), code: undefined, cause: undefined };
+  if (!Error.isError(error)) return { message: String(error), code: undefined, cause: undefined };
   const cause = error.cause === undefined ? undefined : sentErrorOf(error.cause);
   return { message: error.message, code: errnoOf(error), cause };
 }

@@ -2,7 +2,7 @@ import { constants } from "node:crypto";
 import { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
 import { createServer, type Server, TLSSocket } from "node:tls";
-import { errnoOf, isError } from "../../base/system-error.ts";
+import { errnoOf } from "../../base/system-error.ts";
 import { contain } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import { HANDSHAKE_TURN_MS } from "../policy.ts";
@@ -144,7 +144,7 @@ export class TlsAcceptor {
     const serverView = withEventSink(this.server, (event, ...args) => {
       const [first, second] = args;
       const isSecured = event === "secureConnection" && first instanceof TLSSocket;
-      const isFailed = event === "tlsClientError" && isError(first) && second instanceof TLSSocket;
+      const isFailed = event === "tlsClientError" && Error.isError(first) && second instanceof TLSSocket;
       // Handle only the first outcome of the handshake, because Node may report one failure several times.
       if (isSettled || !(isSecured || isFailed)) return;
       isSettled = true;
@@ -207,7 +207,7 @@ function serverFor(options: TlsAcceptorOptions): Server {
   try {
     return createServer(context);
   } catch (error) {
-    throw new RpcTlsOptionsError(`tls: ${isError(error) ? error.message : String(error)}`, error);
+    throw new RpcTlsOptionsError(`tls: ${Error.isError(error) ? error.message : String(error)}`, error);
   }
 }
 

@@ -1,5 +1,3 @@
-import { isError } from "../../base/system-error.ts";
-
 /** What is wrong with a certificate, by the code that OpenSSL or Node gives it. */
 const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "it has expired",
@@ -42,7 +40,7 @@ const HANDSHAKE_PROBLEMS: readonly (readonly [RegExp, string])[] = [
 
 /** An error's code, if it has one. */
 function codeOf(error: unknown): string | undefined {
-  const code: unknown = isError(error) && "code" in error ? error.code : undefined;
+  const code: unknown = Error.isError(error) && "code" in error ? error.code : undefined;
   return typeof code === "string" ? code : undefined;
 }
 
@@ -80,5 +78,5 @@ export function describeTlsError(error: unknown): string {
   const code = codeOf(error);
   const known = code === undefined ? undefined : HANDSHAKE_PROBLEMS.find(([pattern]) => pattern.test(code));
   if (known !== undefined) return `${known[1]} (${code})`;
-  return isError(error) && error.message !== "" ? error.message : String(error);
+  return Error.isError(error) && error.message !== "" ? error.message : String(error);
 }

@@ -6,7 +6,6 @@ import type { Socket } from "node:dgram";
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { logFor } from "../../base/debug-log.ts";
-import { loadBuiltin } from "../../base/load-builtin.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { takePublicLock } from "./public-lock.ts";
 import { closeServerUdp, openServerUdp, type PortSharing } from "./udp-socket.ts";
@@ -168,7 +167,7 @@ function sharingFor(
 ): PortSharing {
   if (oneSocket === true || (ip !== "0.0.0.0" && ip !== "::")) return "none";
   // A worker may need its primary to bind a privileged port, and the primary cannot set SO_REUSEPORT.
-  const mayNeedPrimary = isPrivileged(port) && loadBuiltin("node:cluster").isWorker;
+  const mayNeedPrimary = isPrivileged(port) && process.getBuiltinModule("node:cluster").isWorker;
   if (canShareWithSameUser()) return mayNeedPrimary ? "anyUser" : "sameUser";
   if (oneSocket === false) return "anyUser";
   return isPrivileged(port) && addressesBehind(ip, ipv6Only).length > 0 ? "anyUser" : "none";

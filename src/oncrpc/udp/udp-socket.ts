@@ -1,7 +1,6 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
-import { loadBuiltin } from "../../base/load-builtin.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import type { InheritedSocket } from "../stream/inherited-socket.ts";
 import { workerGroup } from "./worker-group.ts";
@@ -75,7 +74,7 @@ async function bindServerUdp(socket: Socket, port: number, address: string): Pro
     await bindUdp(socket, port, address);
   } catch (error) {
     if (errnoOf(error) !== "EACCES") throw error;
-    const { worker } = loadBuiltin("node:cluster");
+    const { worker } = process.getBuiltinModule("node:cluster");
     // The primary ignores the requests of a worker that is disconnecting, so do not wait for its answer then.
     if (worker === undefined || worker.exitedAfterDisconnect) throw error;
     const signal = (await workerGroup())?.disconnecting;

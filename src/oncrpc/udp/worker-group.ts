@@ -1,7 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { Server } from "node:tls";
 import { logFor } from "../../base/debug-log.ts";
-import { loadBuiltin } from "../../base/load-builtin.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 
 const log = logFor("oncrpc:server");
@@ -24,7 +23,7 @@ let joined: Promise<WorkerGroup | undefined> | undefined;
 
 /** Returns the group of this process, or undefined if it is not a connected worker on Linux. */
 export async function workerGroup(): Promise<WorkerGroup | undefined> {
-  const { worker } = loadBuiltin("node:cluster");
+  const { worker } = process.getBuiltinModule("node:cluster");
   // Sharing a UDP port requires Linux, because the workers' lock is an abstract Unix-domain socket.
   if (process.platform !== "linux" || !worker?.isConnected() || worker.exitedAfterDisconnect)
     return undefined;

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
-import { closeSync } from "node:fs";
+import { closeSync, fstatSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { descriptorStatus } from "../../base/descriptor-status.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
@@ -233,7 +232,7 @@ function portName(place: Place, programs: readonly number[]): string {
 function inodeOf(inherited: InheritedSocket): number {
   const description = describePlace(inherited);
   try {
-    return Number(descriptorStatus(inherited.fd).ino);
+    return fstatSync(inherited.fd).ino;
   } catch (error) {
     throw listenFailed(description, error);
   }

@@ -1,8 +1,7 @@
 import { randomBytes, type X509Certificate } from "node:crypto";
-import { constants, existsSync, readFileSync, statSync } from "node:fs";
+import { constants, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { makeDirectory } from "../../../base/make-directory.ts";
 import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { isRoot, signersOf } from "../../../kv/platform/certs/chain.ts";
@@ -212,7 +211,7 @@ function authorityIn(directory: string): MadeCertificate {
 
 function makeFolder(path: string): void {
   try {
-    makeDirectory(path, DIRECTORY_MODE);
+    mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
   } catch (error) {
     throw new CommandFailure(
       ExitCode.OUTPUT_FAILED,

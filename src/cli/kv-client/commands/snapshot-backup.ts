@@ -1,7 +1,7 @@
+import { mkdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { makeDirectory } from "../../../base/make-directory.ts";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { snapshotFileAt } from "../../../kv/snapshot-file/file-on-disk.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -46,7 +46,9 @@ export async function snapshotBackup(
   const { stdout, stderr } = context.io;
   if (directory === "" || directory === "-")
     throw new CommandFailure(ExitCode.USAGE, `snapshot backup needs a directory; got "${directory}"`);
-  await orFail(`${directory} could not be created`, async () => makeDirectory(directory, DIRECTORY_MODE));
+  await orFail(`${directory} could not be created`, async () =>
+    mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE }),
+  );
   const snapshot = await context.connect().snapshot();
   const content = { about: snapshot.about, withoutHistory };
   const time = new Date();

@@ -1,6 +1,5 @@
 /** Shows the calls of all clients in this thread to the application (section 20 of the client specification). */
 import { type Channel, channel } from "node:diagnostics_channel";
-import { loadBuiltin } from "../../../base/load-builtin.ts";
 import { isPromise } from "../../../oncrpc/late-result.ts";
 import { processClock } from "../../platform/process-clock.ts";
 import { kindOf } from "../arguments/key-value-bytes.ts";
@@ -54,7 +53,7 @@ export function observeCalls(hook: KvCallHook): () => void {
   const endHooks = new WeakMap<KvCallStart, (end: KvCallEnd) => unknown>();
   const warning = new RepeatedWarning({ ...processClock, warn: emitWarning }, "SUNDIAL_CALLBACK_FAILED");
   const warn = (error: unknown): void =>
-    warning.log(() => `the call hook has failed: ${loadBuiltin("node:util").inspect(error)}`);
+    warning.log(() => `the call hook has failed: ${process.getBuiltinModule("node:util").inspect(error)}`);
   // Node.js would turn a subscriber's exception into an uncaught exception, which ends the process.
   const subscriberFor =
     (listener: (call: KvCallEnd) => unknown) =>

@@ -1,4 +1,3 @@
-import { loadBuiltin } from "../../../base/load-builtin.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { LEAD_OPTIONS } from "../arguments/known-options.ts";
 import { signalOf } from "../arguments/read-arguments.ts";
@@ -98,7 +97,7 @@ async function serveTerm<Result>(
   if (!isVoid && !wasStopped && !isDisruption(error)) throw error;
   if (!onlyReflects(error, stop) && !onlyReflects(error, lock.signal))
     world.warn?.(
-      `the leader of ${lock.name} failed during a loss, an outage, a denial or a shutdown: ${loadBuiltin("node:util").inspect(error)}`,
+      `the leader of ${lock.name} failed during a loss, an outage, a denial or a shutdown: ${process.getBuiltinModule("node:util").inspect(error)}`,
       "SUNDIAL_LEADER_FAILED",
     );
   return outcome;

@@ -75,8 +75,7 @@ export function leavable<Item>(
   };
   items.next = () => {
     if (signal?.aborted) return fail(new KvCancelledError("ABORTED", false, signal.reason)).catch(onError);
-    // Forward the abort with a listener. With AbortSignal.any, Node.js 20 could garbage-collect a signal from
-    // AbortSignal.timeout before it fires.
+    // Forward the abort with a listener, because AbortSignal.any does not follow a signal from a polyfill or from jsdom.
     if (signal !== undefined && !hasEnded) stopListening ??= onAbort(signal, () => stop.abort(signal.reason));
     return next().catch(onError);
   };

@@ -44,7 +44,7 @@ export class Site implements HttpSite {
   static async open(options: HttpOptions, clock: Clock): Promise<Site> {
     const site = new Site(clock);
     site.http = await HttpServer.listen(options, site);
-    // Format an empty list of metrics now, so that the first scrape does not wait for `prom-client` to load.
+    // Format an empty list of metrics now, so that the first scrape does not wait for its library to load.
     expose([], false).catch(() => {});
     return site;
   }

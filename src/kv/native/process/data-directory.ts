@@ -1,4 +1,5 @@
-import { join } from "node:path";
+import { existsSync, lstatSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { memoryLimit } from "../../../base/memory-limit.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { OnEvent } from "../../events/events.ts";
@@ -204,10 +205,17 @@ async function openDirectory(dataDir: string, requireHeld: RequireHeld): Promise
   try {
     return await RealDisk.open(dataDir, requireHeld);
   } catch (error) {
-    const problem = NO_DIRECTORY[errnoOf(error) ?? ""];
+    const code = errnoOf(error) ?? "";
+    const problem = NO_DIRECTORY[code === "ENOENT" && hasDanglingLink(dataDir) ? "EEXIST" : code];
     if (problem === undefined) throw error;
     throw new KvServerError("USAGE", `--data-dir=${dataDir} ${problem}; choose another path`, error);
   }
+}
+
+/** Whether the path or one of its parents is a symbolic link without a target, as to a disk that is not mounted. */
+function hasDanglingLink(path: string): boolean {
+  if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) return !existsSync(path);
+  return dirname(path) !== path && hasDanglingLink(dirname(path));
 }
 
 /** @throws KvServerError `USAGE` on a network file system */

@@ -1,6 +1,6 @@
 import * as fs from "node:fs";
+import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { makeDirectory } from "../../../base/make-directory.ts";
 import { syncDirectory, syncOpenDirectory } from "../../../base/os/sync.ts";
 import type { Disk, DiskFile, DiskSpace } from "../../platform/ports.ts";
 
@@ -43,7 +43,7 @@ export class RealDisk implements Disk {
    */
   static async open(path: string, requireHeld: RequireHeld = () => {}): Promise<RealDisk> {
     const absolute = resolve(path);
-    const made = makeDirectory(absolute, OWNER_ONLY);
+    const made = mkdirSync(absolute, { recursive: true, mode: OWNER_ONLY });
     if (made !== undefined) await syncParents(absolute, made);
     return new RealDisk(absolute, await fs.promises.open(absolute, "r"), requireHeld);
   }

@@ -1,39 +1,39 @@
 /** Reads the flags that let a certificate sign others. Node.js exposes neither `keyUsage` nor `cA` by itself. */
 import type { X509Certificate } from "node:crypto";
 
+/** An element of `X509Certificate.extensions`, which `@types/node` does not declare yet. */
+interface Extension {
+  readonly oid: string;
+  /** The extension's value in DER. */
+  readonly value: Buffer;
+}
+
 interface DerElement {
   readonly tag: number;
   readonly content: Buffer;
 }
 
-/** The DER tags of a BOOLEAN, and of the field `extensions` (RFC 5280 §4.1). */
+/** The DER tag of a BOOLEAN. */
 const BOOLEAN = 0x01;
-const EXTENSIONS = 0xa3;
-/** The encoded object identifiers 2.5.29.15 and 2.5.29.19. */
-const KEY_USAGE = "551d0f";
-const BASIC_CONSTRAINTS = "551d13";
+const KEY_USAGE = "2.5.29.15";
+const BASIC_CONSTRAINTS = "2.5.29.19";
 /** keyCertSign and cRLSign in the first byte of the key usage (RFC 5280 §4.2.1.3). */
 const SIGNING_USAGES = 0x04 | 0x02;
 
-/** Whether a certificate has none of `cA`, `keyCertSign` and `cRLSign`. It is false if the certificate is not in DER. */
-export function isLeaf({ raw }: X509Certificate): boolean {
+/** Whether a certificate has none of `cA`, `keyCertSign` and `cRLSign`. It is false if they cannot be read. */
+export function isLeaf(certificate: X509Certificate): boolean {
   try {
-    const signedFields = elementsIn(firstIn(firstIn(raw)));
-    const extensions = signedFields.find(({ tag }) => tag === EXTENSIONS);
-    return extensions === undefined || !elementsIn(firstIn(extensions.content)).some(allowsSigning);
-  } catch (error) {
-    if (error instanceof RangeError) return false;
-    throw error;
+    const { extensions } = certificate as X509Certificate & { readonly extensions: readonly Extension[] };
+    return !extensions.some(allowsSigning);
+  } catch {
+    return false;
   }
 }
 
-function allowsSigning(extension: DerElement): boolean {
-  const fields = elementsIn(extension.content);
-  const id = fields[0]!.content.toString("hex");
-  const value = fields.at(-1)!.content;
+function allowsSigning({ oid, value }: Extension): boolean {
   // The first byte of a BIT STRING counts its unused bits.
-  if (id === KEY_USAGE) return (firstIn(value).readUInt8(1) & SIGNING_USAGES) !== 0;
-  if (id !== BASIC_CONSTRAINTS) return false;
+  if (oid === KEY_USAGE) return (firstIn(value).readUInt8(1) & SIGNING_USAGES) !== 0;
+  if (oid !== BASIC_CONSTRAINTS) return false;
   return elementsIn(firstIn(value)).some(({ tag, content }) => tag === BOOLEAN && content.readUInt8(0) !== 0);
 }
 
