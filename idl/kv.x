@@ -13,7 +13,7 @@
  *
  * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
  *
- * The procedures are listed below in the order of this file, and are numbered at its end. An older server returns
+ * The procedures are listed below in the order of this file, and are numbered at its end. A server returns
  * PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
@@ -312,12 +312,11 @@ const KV_WITH_VALUES = 1;
 const KV_WITH_LEASE_NAMES = 2;      /* ignored unless the caller is an administrator */
 const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
 const KV_BACKWARDS = 8;
-const KV_MARK_UNKNOWN_TTL = 16;     /* release 0.3.0 returns KV_INVALID for this flag */
+const KV_MARK_UNKNOWN_TTL = 16;     /* report an unknown expiry as KV_TTL_UNKNOWN */
 const KV_TIMES_IN_SECONDS = 32;     /* ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
-                                       which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID */
+                                       which stands for any longer etcd lease */
 const KV_MARK_LOCKS = 64;           /* set KV_LOCK_MARK in the value_size of each lock entry */
-const KV_WITHOUT_LOCKS = 128;       /* leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
-                                       KV_INVALID for this flag and for KV_MARK_LOCKS */
+const KV_WITHOUT_LOCKS = 128;       /* leave out lock entries, as KV_LIST_DATA does */
 
 const KV_TTL_UNKNOWN = 1;
 const KV_LOCK_MARK = 0x40000000;    /* a bit that no real size has */
@@ -482,13 +481,12 @@ enum kv_op_kind {
                                        This lets many callers append to one queue without conflicts. Returns
                                        KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK) */
     KV_OP_PUT_KEEP_LEASE = 8        /* a put that keeps the key's lease. A missing or expired key is created without a
-                                       lease, so check that the key exists. An older server returns GARBAGE_ARGS */
+                                       lease, so check that the key exists */
 };
 
 /*
  * If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor counts lock
- * entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It returns
- * KV_INVALID until all servers run release 0.5.0 or later.
+ * entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them.
  */
 const KV_SPARE_LOCKS = 1;
 
@@ -584,7 +582,7 @@ const KV_WATCH_NO_PUTS = 1;
 const KV_WATCH_NO_DELETES = 2;
 const KV_WATCH_NO_VALUES = 4;       /* return empty values */
 const KV_WATCH_PREVIOUS = 8;        /* also return the pair as it was before the change */
-const KV_WATCH_NO_LOCKS = 16;       /* leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID */
+const KV_WATCH_NO_LOCKS = 16;       /* leave out the changes of lock entries */
 
 struct kv_watch_args {
     unsigned hyper cluster;         /* the id of the cluster that `from` refers to (see kv_header), or 0 for any
@@ -621,8 +619,7 @@ struct kv_watch_res {
  * revision have the same stamp, and a later revision never has an earlier time. Any client that may read a key may read
  * its stamps.
  *
- * Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on. Releases up
- * to 0.4.0 do not have these procedures.
+ * Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on.
  */
 const KV_USER_MAX = 256;            /* bytes in a user name; the end of a longer name is replaced with "..." */
 
@@ -710,8 +707,7 @@ struct kv_revision_at_res {
  *
  * With KV_LOG_COMPLETE, the call fails instead of leaving out changes. It is denied unless the caller may
  * read all of the spans, and returns KV_COMPACTED if the revision `after` was compacted, or lost in a
- * restore. A gateway and release 0.5.0 have no indexed search, and return KV_INVALID for this flag. Use
- * KV_WATCH there.
+ * restore. A gateway has no indexed search, and returns KV_INVALID for this flag. Use KV_WATCH there.
  */
 const KV_LOG_VALUES = 1;            /* return values and previous pairs; by default, values are empty */
 const KV_LOG_LOCKS = 2;             /* include the changes of lock entries */
@@ -940,13 +936,8 @@ struct kv_lock_res {
  * resource that rejects lower tickets would reject valid holders. The check for the key of the place still works.
  *
  * Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and below the limit
- * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit. A gateway of
- * release 1.1.0, or a cluster that has such a server, also does so without only_if_free.
- * KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
- * KV_TIME_AND_AUTHOR is on.
- *
- * A gateway before 1.1.0 adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
- * a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+ * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
+ * A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
  */
 const KV_LOCK_LIMIT_MAX = 256;
 
@@ -1004,7 +995,7 @@ const KV_LEADER_UNTOLD = 1000000000;    /* reported by a gateway if etcd has a l
 
 const KV_ALARM_DISK_FULL = 1;       /* writes are rejected until disk space is freed */
 const KV_ALARM_SNAPSHOT = 2;        /* the server is far behind and is receiving a snapshot from the leader */
-const KV_ALARM_OLDER_MEMBER = 4;    /* a server runs an older version: new features wait until it is upgraded */
+const KV_ALARM_OLDER_MEMBER = 4;    /* a member's version lacks a feature level, whose features wait for its upgrade */
 const KV_ALARM_SESSIONS_FULL = 8;   /* no new sessions: too many were started in the last KV_SESSION_MIN_MS */
 const KV_ALARM_MEMORY_FULL = 16;    /* no writes except deletes: keys and their history fill the memory */
 const KV_ALARM_QUOTA_FULL = 32;     /* no writes except deletes: keys and values have reached KV_QUOTA_BYTES */
@@ -1021,7 +1012,7 @@ const KV_ALARM_DISK_LOW = 32768;    /* little disk space is left; writes still w
 const KV_ALARM_DISK_SLOW = 65536;   /* entries that were committed an election timeout ago are not on this disk yet */
 const KV_ALARM_BACKLOG = 131072;    /* checkpoints do not keep up, so writes are slowed down */
 const KV_ALARM_BEHIND = 262144;     /* entries that were committed an election timeout ago are not applied here yet */
-const KV_ALARM_OUT_OF_FILES = 524288;   /* the server lacks file descriptors; KV_ALARM_DISK_FULL is set too */
+const KV_ALARM_OUT_OF_FILES = 524288;   /* the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too */
 const KV_ALARM_UNREACHABLE = 1048576;   /* a majority responds to this server, but cannot connect to it */
 const KV_ALARM_BLOCKED = 2097152;   /* the server refuses entries; another alarm names the resource that it lacks */
 const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved for deletes */
@@ -1363,13 +1354,13 @@ const KV_PREFERRED_LEADERS_MAX = 16;
 
 /*
  * Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
- * 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
+ * 0. It can be off only in a cluster of release 1.4. Once it is on, it cannot be turned off.
  */
 const KV_TIME_AND_AUTHOR = 6;
 
 /*
  * A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds from the earliest
- * time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and earlier.
+ * time that can be read to the present. It is missing if that time is unknown.
  */
 const KV_HISTORY_REACH = 7;
 
@@ -1580,8 +1571,7 @@ struct kv_access_args {
  * access control cannot be switched off again.
  *
  * If the first entry of revoked has the who "version:N", it is a condition: the call fails with KV_CONFLICT unless
- * rights_version is N (decimal). Without it, a resent or delayed copy of the call can undo a later change. Servers
- * before 0.4.0 reject the condition with KV_INVALID.
+ * rights_version is N (decimal). Without it, a resent or delayed copy of the call can undo a later change.
  */
 struct kv_change_access_args {
     kv_right granted<KV_RIGHTS_MAX>;

@@ -768,7 +768,7 @@ components:
           type: string
           description: >-
             Why a key is skipped. It is `lock` for a lock entry, `lease` if the old or the new value has a lease, and
-            `unknownExpiry` if an older server did not record whether it had one.
+            `unknownExpiry` if the stored history does not show whether it had one.
     Undo:
       type: object
       required: [restored, deleted, skipped, otherKeys, mayHaveHiddenKeys]
@@ -907,7 +907,7 @@ components:
           type: boolean
           description: >-
             Only for delete with a prefix. Keeps the entries of all locks. Set it if you hold a lock under the prefix,
-            because the deletion would otherwise end your lock. All servers must run release 0.5.0 or later.
+            because the deletion would otherwise end your lock.
         number: { type: integer, description: The amount for an add operation. The default is 1. }
         limit:
           type: integer

@@ -82,11 +82,8 @@ groups:
         annotations:
           summary: "Calls of {{ $labels.procedure }} fail with an internal error on {{ $labels.instance }}"
           action: "Find the error in the server log and report it as a bug."
-      # A server that lacks file descriptors raises disk_full too. Only out_of_files pages then.
       - alert: SundialAlarm
-        expr: >-
-          sundial_alarm{alarm=~"disk_reserve|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
-          or (sundial_alarm{alarm="disk_full"} == 1 unless ignoring (alarm) sundial_alarm{alarm="out_of_files"} == 1)
+        expr: sundial_alarm{alarm=~"disk_full|disk_reserve|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
         for: 1m
         labels: { severity: page }
         annotations:
@@ -208,7 +205,7 @@ groups:
         labels: { severity: look }
         annotations:
           summary: "The certificate of the user {{ $labels.user }}, or its CA, is valid only until {{ $value | humanizeTimestamp }}"
-          action: "If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and replace the files that its programs use. Restart programs whose client library is older than 1.1. Then run kv_client status with the new certificate, so that all servers see it."
+          action: "If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and replace the files that its programs use. Then run kv_client status with the new certificate, so that all servers see it."
       - alert: SundialAuditLinesDropped
         expr: increase(sundial_audit_lines_dropped_total[1h]) > 0
         labels: { severity: look }
@@ -238,7 +235,6 @@ groups:
       # - a value of the label "cluster" whose servers have no backup metric, and no CronJob in their namespace;
       # - a directory of such a cluster whose metric has disappeared in the last week;
       # - the same for a directory on a machine without the label "cluster";
-      # - the same for a machine whose metric had no directory, as in release 0.5.0;
       # - the same for a CronJob;
       # - a CronJob that has not succeeded in its first 26 hours;
       # - no backup metric at all, unless all targets are gateways.
@@ -254,8 +250,6 @@ groups:
           unless on (cluster, directory) sundial_backup_timestamp_seconds)
           or (count by (instance, directory) (last_over_time(sundial_backup_timestamp_seconds{cluster="",directory!=""}[7d]))
           unless on (instance, directory) sundial_backup_timestamp_seconds)
-          or (count by (instance) (last_over_time(sundial_backup_timestamp_seconds{cluster="",directory=""}[7d]))
-          unless on (instance) sundial_backup_timestamp_seconds)
           or (count by (cluster, namespace, cronjob)
           (last_over_time(kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"}[7d]))
           unless on (cluster, namespace, cronjob) kube_cronjob_status_last_successful_time)

@@ -128,10 +128,9 @@ function cardKey(server) {
   ];
 }
 
-/** An older server reports only its resident memory, which includes mapped files. @param {ServerData} server */
-function memoryText({ ownMemoryBytes, values }) {
-  if (ownMemoryBytes !== undefined) return size(ownMemoryBytes);
-  return `${size(values["memory_bytes"] ?? 0)} with mapped files`;
+/** @param {ServerData} server */
+function memoryText({ ownMemoryBytes }) {
+  return ownMemoryBytes === undefined ? "unknown" : size(ownMemoryBytes);
 }
 
 /** @param {ServerData} server */

@@ -4,8 +4,8 @@ import { capital, count, nameOf, size } from "./words.js";
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").ResourceData} ResourceData */
 
-/** Draws the use of each resource on each server. Behind a proxy, an older server may have sent none. @param {PageData} data */
-export function drawResources({ servers, resources = [], warnings = [], notes = [] }) {
+/** Draws the use of each resource on each server. @param {PageData} data */
+export function drawResources({ servers, resources, warnings, notes }) {
   show("level", notes, () =>
     notes.length === 0 ? [] : [element("b", {}, "For downgrades: "), notes.join(" ")],
   );

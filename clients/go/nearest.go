@@ -102,7 +102,7 @@ func (c *Client) measure(server *server) measurement {
 		return measurement{server: server}
 	}
 	status, err := c.status(conn, surveyTimeout-time.Since(began))
-	isHealthy := err == nil && status.Leader != 0 && status.Alarms&(wire.KV_ALARM_SNAPSHOT|wire.KV_ALARM_DISK_FULL) == 0
+	isHealthy := err == nil && status.Leader != 0 && status.Alarms&(wire.KV_ALARM_SNAPSHOT|wire.KV_ALARM_DISK_FULL|wire.KV_ALARM_OUT_OF_FILES) == 0
 	return measurement{server: server, elapsed: time.Since(began), isHealthy: isHealthy}
 }
 

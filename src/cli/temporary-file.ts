@@ -7,9 +7,9 @@ import { basename, dirname, join } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { errnoOf } from "../base/system-error.ts";
 
-/** A temporary file is named `NAME.part-PID-SCOPE-RANDOM`. Releases up to 0.4.0 used `NAME.part-PID`. */
+/** A temporary file is named `NAME.part-PID-SCOPE-RANDOM`. */
 const PART = ".part-";
-const OWNER = /^([1-9]\d*)(?:-([0-9a-f]{8})-[0-9a-f]{8})?$/;
+const OWNER = /^([1-9]\d*)-([0-9a-f]{8})-[0-9a-f]{8}$/;
 /** A longer name is shortened, so that it stays within the usual limit of 255 bytes with its suffix. */
 const NAME_MAX_BYTES = 220;
 /** The owner updates the file's modification time at this interval, to show other machines that it is alive. */

@@ -20,7 +20,7 @@ export interface Procedure<Args, Result> {
 /** Options for a one-way call. */
 export interface SendOptions {
   /** The credential for this call. Default: the credential of the client or connection. */
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
   /** The signed RPCSEC_GSS credential for this one call. It overrides `credential`. @internal */
   readonly secured?: CallCredential;
 }
@@ -28,9 +28,9 @@ export interface SendOptions {
 /** Options of one call. */
 export interface CallOptions extends SendOptions {
   /** The call fails with `RpcTimeoutError` if no reply comes within this time. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Aborting it cancels the call: the promise rejects at once, and a late reply is dropped. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** An object that can make calls. The generated client classes are built on this interface. */

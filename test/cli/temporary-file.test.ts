@@ -25,8 +25,8 @@ test("overlapping writers with the same process id do not share a file", async (
 test("the file of another machine or container is removed only when it is no longer touched", async () => {
   const directory = scratchDirectory();
   // No process has this id, which is above Linux's limit.
-  const live = ["file.part-9999999", "file.part-9999999-00000000-00000001"];
-  const abandoned = ["file.part-1", "file.part-1-00000000-00000002"];
+  const live = ["file.part-9999999-00000000-00000001"];
+  const abandoned = ["file.part-1-00000000-00000002"];
   const unrelated = "file.part-1.txt";
   for (const name of [...live, ...abandoned, unrelated]) writeFileSync(join(directory, name), "");
   const anHourAgo = new Date(Date.now() - 3_600_000);
@@ -57,11 +57,11 @@ test("a slow writer keeps touching its file, so that other machines do not take 
 
 test("a leftover that cannot be removed does not prevent a new file", async () => {
   const directory = scratchDirectory();
-  const leftover = join(directory, "file.part-1");
+  const leftover = join(directory, "file.part-1-00000000-00000001");
   mkdirSync(leftover);
   utimesSync(leftover, 0, 0);
   await replaceWith(join(directory, "file"), "new");
-  assert.equal(readdirSync(directory).sort(), ["file", "file.part-1"]);
+  assert.equal(readdirSync(directory).sort(), ["file", "file.part-1-00000000-00000001"]);
 });
 
 test.run();

@@ -122,19 +122,5 @@ testThatNeeds(LACK, "each mount of a directory has its own submounts and their c
   assert.is((await files.space!(submount)).bytes, 1024 * 1024);
 });
 
-testThatNeeds(LACK, "handles in the format of 0.3.0 stay valid in every kind of submount", async () => {
-  shell(`mkdir -p old/bind old/volume outside; mount --bind outside old/bind; mount -t tmpfs tmpfs old/volume
-    touch old/f old/bind/f old/volume/f`);
-  const earlier = await fromPromises(blockingFs, join(TOP, "old"));
-  const files = await fromPromises(blockingFs, join(TOP, "old"));
-  for (const path of ["f", "bind/f", "volume/f"]) {
-    const { id, handle } = await fileAt(earlier, path);
-    const released = Buffer.from(handle);
-    released.writeBigUInt64BE(id, 8);
-    assert.is(released.equals(handle), path !== "bind/f");
-    assert.is((await files.find(released)).id, id);
-  }
-});
-
 test.after(() => void spawnSync("umount", ["-Rl", TOP]));
 test.run();

@@ -59,7 +59,7 @@ export class FakeKvServer {
   replicaCount = 3;
   memberCount = 3;
   unreachable: readonly number[] = [];
-  /** The resource `memory`. Undefined for a server of release 1.1.0, which lacks it. */
+  /** The resource `memory`, or undefined to report none. */
   ownMemoryBytes: number | undefined = 10_200_000;
   onStatus: () => void = () => {};
 
@@ -89,7 +89,7 @@ export class FakeKvServer {
     this.store.machine.store.compact(revision);
   }
 
-  /** Makes KV_LIST unavailable, as in release 0.1.0. */
+  /** Makes KV_LIST unavailable. */
   forgetLists(): void {
     Object.assign(this, { list: undefined, listData: undefined });
   }

@@ -103,7 +103,7 @@ export function withKey(key: string, body: Sent["body"] = ""): Sent {
   return { headers: { "idempotency-key": key }, body };
 }
 
-/** The id that releases up to 0.4.0 derive from a user's Idempotency-Key. */
+/** The id that a server without a secret derives from a user's Idempotency-Key. */
 export function publicId(purpose: string, key: string, user: string = "ann"): Buffer {
   return createHash("sha256").update(`${purpose} ["${user}","${key}"]`).digest().subarray(0, 8);
 }

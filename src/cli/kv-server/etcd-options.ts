@@ -63,7 +63,7 @@ export function addEtcdFlags(program: Command): Command {
     .option("--etcd-password <password>", "password for --etcd-user (env: ETCDCTL_PASSWORD)")
     .option(
       "--etcd-lock-validity-ms <ms>",
-      "longest time that a lock stays valid without a renewal, and the pause of all locks after a restore of etcd; all gateways use the highest value among them; upgrade them all first",
+      "longest time that a lock stays valid without a renewal, and the pause of all locks after a restore of etcd; all gateways use the highest value among them",
       integerParser(GATEWAY_VALIDITY_MS, LOCK_VALIDITY_MAX_MS),
       GATEWAY_VALIDITY_MS,
     );

@@ -72,7 +72,7 @@ export class LeasePermissions {
 
   /**
    * Decides from the caller's permissions on a lease's keys whether it may use the lease. A lease without keys is open
-   * to every writer, because an older gateway may just have granted it to the caller.
+   * to every writer, because the caller may just have created it, with another etcd client or before the store had permissions.
    */
   private async verdictByKeys(
     use: LeaseUse,
@@ -93,8 +93,8 @@ export class LeasePermissions {
     if (ordinary.length === 0) return "empty";
     const mayWrite = (key: Uint8Array): boolean =>
       rights.access.gapIn({ start: key, end: keyAfter(key) }, KV_MAY_WRITE, names) === undefined;
-    // Renewing needs write permission on only one of the lease's keys. Users may share a lease from an older gateway.
-    // If none of them could renew it, an upgrade would delete their keys.
+    // Renewing needs write permission on only one of the lease's keys. Users may share a lease from before the store
+    // had permissions. If none of them could renew it, the first grant would delete their keys.
     const isAllowed = use === "renew" ? ordinary.some(mayWrite) : ordinary.every(mayWrite);
     return isAllowed ? "allowed" : "denied";
   }

@@ -1,6 +1,6 @@
 /*
  * Locks with several holders (ADR 58). An entry with a limit above 1 is an ordinary lock entry with a record beside it.
- * An entry without a record has a limit of 1. It therefore never shares the lock, even if an older gateway has added it.
+ * An entry without a record has a limit of 1. It therefore never shares the lock.
  */
 
 import type { RequestOp } from "../gen/etcd.ts";

@@ -23,8 +23,8 @@ export function isOwnLease(id: string, kind?: OwnLeaseKind): boolean {
 }
 
 /**
- * Whether a lock entry with this lease can have a limit above 1. Only its record proves that, because older gateways
- * grant odd ids too. An even id saves the request for the record.
+ * Whether a lock entry with this lease can have a limit above 1. Only its record proves that, because stored leases
+ * from before release 1.1.0 can have odd ids too. An even id saves the request for the record.
  */
 export function mayHaveLimit(id: string): boolean {
   return BigInt(id) % 2n === 1n;
@@ -76,7 +76,8 @@ export class OwnLeases {
 
   /**
    * Returns a shared lease for a session record. The lease lasts well beyond KV_SESSION_MIN_MS from now.
-   * @param isRecorded whether the lease's grant must be recorded, which `GatewaySecrets` needs in a store with permissions
+   * @param isRecorded  whether to record the lease's grant. In a store with permissions, a gateway of release 1.4 would
+   *   otherwise trust a session that one user has opened under the public id of another user's Idempotency-Key (ADR 42).
    */
   forSession(recordKey: Buffer, isRecorded: boolean = false): Promise<string> {
     this.forgetOldLeases();

@@ -266,7 +266,6 @@ function pausedText(lengthMs: number, keepsHolders: boolean): string {
 }
 
 const TIMED_OUT = "timed out checking whether etcd was restored; try again";
-const EXTENDED =
-  "another gateway had paused the locks for too short a time, so the pause was extended; restart any gateway of release 0.5.0 now, or it can grant a lock to a second holder";
+const EXTENDED = "another gateway had paused the locks for too short a time, so the pause was extended";
 const STATUS_DENIED =
   "etcd denies its status to the gateway's user, so a restore can go unnoticed and a lock can get two holders; upgrade etcd, or give the user the root role";

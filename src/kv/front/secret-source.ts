@@ -1,7 +1,6 @@
 /**
  * An engine's access to the cluster's secret, from which the HTTP API derives the session id and lease id for an
- * Idempotency-Key (ADR 42). Without the secret, and in releases up to 0.4.0, a request has *public ids*, which
- * any user can compute.
+ * Idempotency-Key (ADR 42). Without the secret, a request has *public ids*, which any user can compute.
  */
 export interface SecretSource {
   /**

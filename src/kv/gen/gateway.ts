@@ -7,8 +7,7 @@
  *     priority/HEX    empty, bound to a short lease; a starved write has claimed the keys with this CRC-32
  *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision. With URI
  *     users, the
- *                     unsigned int 14 follows, so that an older gateway cannot decode it and denies every
- *                     request
+ *                     unsigned int 14 follows, which gateways before release 1.1.0 could not decode
  *     lease/HEX       empty, bound to the lease with this id; a gateway granted it while the store had
  *     permissions
  *     ends/HEX        empty, bound to the lease with this id, which was granted with ends_with_keys

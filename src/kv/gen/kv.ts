@@ -16,8 +16,7 @@
  *
  * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
  *
- * The procedures are listed below in the order of this file, and are numbered at its end. An older server
- * returns
+ * The procedures are listed below in the order of this file, and are numbered at its end. A server returns
  * PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
@@ -955,19 +954,16 @@ export const KV_WITH_LEASE_NAMES = 2;
 /** as KV_LIST_LEVELS */
 export const KV_BY_LEVEL = 4;
 export const KV_BACKWARDS = 8;
-/** release 0.3.0 returns KV_INVALID for this flag */
+/** report an unknown expiry as KV_TTL_UNKNOWN */
 export const KV_MARK_UNKNOWN_TTL = 16;
 /**
  * ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
- * which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
+ * which stands for any longer etcd lease
  */
 export const KV_TIMES_IN_SECONDS = 32;
 /** set KV_LOCK_MARK in the value_size of each lock entry */
 export const KV_MARK_LOCKS = 64;
-/**
- * leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
- * KV_INVALID for this flag and for KV_MARK_LOCKS
- */
+/** leave out lock entries, as KV_LIST_DATA does */
 export const KV_WITHOUT_LOCKS = 128;
 export const KV_TTL_UNKNOWN = 1;
 /** a bit that no real size has */
@@ -1452,7 +1448,7 @@ export const KvOpKind = {
   KV_OP_PUT_NUMBERED: 7,
   /**
    * a put that keeps the key's lease. A missing or expired key is created without a
-   * lease, so check that the key exists. An older server returns GARBAGE_ARGS
+   * lease, so check that the key exists
    */
   KV_OP_PUT_KEEP_LEASE: 8,
 } as const;
@@ -1487,9 +1483,7 @@ function checkKvOpKind(value: number): KvOpKind {
 /**
  * If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor
  * counts lock
- * entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It
- * returns
- * KV_INVALID until all servers run release 0.5.0 or later.
+ * entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them.
  */
 export const KV_SPARE_LOCKS = 1;
 
@@ -1741,7 +1735,7 @@ export const KV_WATCH_NO_DELETES = 2;
 export const KV_WATCH_NO_VALUES = 4;
 /** also return the pair as it was before the change */
 export const KV_WATCH_PREVIOUS = 8;
-/** leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID */
+/** leave out the changes of lock entries */
 export const KV_WATCH_NO_LOCKS = 16;
 
 /** struct kv_watch_args */
@@ -1862,8 +1856,6 @@ export const kvWatchResCodec: Codec<KvWatchRes> = {
  * its stamps.
  *
  * Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on.
- * Releases up
- * to 0.4.0 do not have these procedures.
  *
  * bytes in a user name; the end of a longer name is replaced with "..."
  */
@@ -2131,8 +2123,7 @@ export const kvRevisionAtResCodec: Codec<KvRevisionAtRes> = {
  *
  * With KV_LOG_COMPLETE, the call fails instead of leaving out changes. It is denied unless the caller may
  * read all of the spans, and returns KV_COMPACTED if the revision `after` was compacted, or lost in a
- * restore. A gateway and release 0.5.0 have no indexed search, and return KV_INVALID for this flag. Use
- * KV_WATCH there.
+ * restore. A gateway has no indexed search, and returns KV_INVALID for this flag. Use KV_WATCH there.
  *
  * return values and previous pairs; by default, values are empty
  */
@@ -2830,15 +2821,8 @@ export const kvLockResCodec: Codec<KvLockRes> = {
  *
  * Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and
  * below the limit
- * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit. A
- * gateway of
- * release 1.1.0, or a cluster that has such a server, also does so without only_if_free.
- * KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
- * KV_TIME_AND_AUTHOR is on.
- *
- * A gateway before 1.1.0 adds a place with a limit of 1 to any queue. That place holds the lock alone, once
- * it is first. Such
- * a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+ * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
+ * A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
  */
 export const KV_LOCK_LIMIT_MAX = 256;
 
@@ -3024,7 +3008,7 @@ export const KV_LEADER_UNTOLD = 1000000000;
 export const KV_ALARM_DISK_FULL = 1;
 /** the server is far behind and is receiving a snapshot from the leader */
 export const KV_ALARM_SNAPSHOT = 2;
-/** a server runs an older version: new features wait until it is upgraded */
+/** a member's version lacks a feature level, whose features wait for its upgrade */
 export const KV_ALARM_OLDER_MEMBER = 4;
 /** no new sessions: too many were started in the last KV_SESSION_MIN_MS */
 export const KV_ALARM_SESSIONS_FULL = 8;
@@ -3058,7 +3042,7 @@ export const KV_ALARM_DISK_SLOW = 65536;
 export const KV_ALARM_BACKLOG = 131072;
 /** entries that were committed an election timeout ago are not applied here yet */
 export const KV_ALARM_BEHIND = 262144;
-/** the server lacks file descriptors; KV_ALARM_DISK_FULL is set too */
+/** the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too */
 export const KV_ALARM_OUT_OF_FILES = 524288;
 /** a majority responds to this server, but cannot connect to it */
 export const KV_ALARM_UNREACHABLE = 1048576;
@@ -4172,15 +4156,13 @@ export const KV_PREFERRED_LEADERS_MAX = 16;
 /**
  * Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes,
  * and otherwise
- * 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be
- * members.
+ * 0. It can be off only in a cluster of release 1.4. Once it is on, it cannot be turned off.
  */
 export const KV_TIME_AND_AUTHOR = 6;
 /**
  * A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds
  * from the earliest
- * time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and
- * earlier.
+ * time that can be read to the present. It is missing if that time is unknown.
  */
 export const KV_HISTORY_REACH = 7;
 
@@ -4821,8 +4803,6 @@ export const kvAccessArgsCodec: Codec<KvAccessArgs> = {
  * If the first entry of revoked has the who "version:N", it is a condition: the call fails with KV_CONFLICT
  * unless
  * rights_version is N (decimal). Without it, a resent or delayed copy of the call can undo a later change.
- * Servers
- * before 0.4.0 reject the condition with KV_INVALID.
  */
 export interface KvChangeAccessArgs {
   readonly granted: readonly KvRight[];

@@ -1,11 +1,11 @@
 import { KV_RIGHTS_MAX, type KvChangeAccessArgs } from "../gen/kv.ts";
-import { CONDITION_PREFIX } from "./frozen-texts.ts";
 
 /*
  * A change of permissions can depend on their version, so that a copy that the network delays cannot undo a later
  * change. The arguments of KV_CHANGE_ACCESS cannot grow, so the condition is a first entry of `revoked`.
  */
 
+const CONDITION_PREFIX = "version:";
 const CONDITION = new RegExp(`^${CONDITION_PREFIX}(\\d{1,16})$`);
 const EMPTY = new Uint8Array(0);
 

@@ -26,7 +26,6 @@ import {
   type KvWatchArgs,
 } from "../gen/kv.ts";
 import type { KvLimits, Problem } from "./arguments.ts";
-import { settingText } from "./frozen-texts.ts";
 import { refusal } from "./refusal.ts";
 import { isUriUsers, URI_USERS } from "./uri-users.ts";
 
@@ -59,7 +58,7 @@ export function unfitSetting({ changes }: KvChangeSettingsArgs): Problem | undef
     if (name === KV_TIME_AND_AUTHOR && limit !== 1)
       return refusal(KvStatus.KV_INVALID, "recording the time and author of changes can only be turned on");
     if (!SETTINGS.includes(name) && name !== KV_PREFERRED_LEADER && name !== KV_TIME_AND_AUTHOR)
-      return refusal(KvStatus.KV_INVALID, `unknown ${settingText(name)}`);
+      return refusal(KvStatus.KV_INVALID, `unknown setting ${name}`);
     if (name === KV_HISTORY_MS && limit > 0 && limit < KV_SESSION_MIN_MS)
       return refusal(KvStatus.KV_INVALID, "the history retention time must be at least 5 minutes");
   }

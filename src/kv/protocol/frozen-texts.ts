@@ -7,7 +7,7 @@
  * with different wording could diverge. `test/kv/protocol/refusal.test.ts` pins both kinds.
  */
 
-/** Begins the message for a compacted revision, for which older procedures return KV_INVALID. */
+/** Begins the message for a compacted revision, for which KV_GET and KV_RANGE return KV_INVALID. */
 export const HISTORY_COMPACTED = "history was compacted";
 
 /** Part of the message for an increment of a value that is not an integer. `kv_client incr` matches it. */
@@ -31,11 +31,3 @@ export const USE_SAME_LIMIT = "; use the same limit";
 
 /** Stands between the software and the release in the version that a server with a hold reports to its peers. */
 export const HOLD_MARK = " with --compatible-with=";
-
-/** Part of the message for a setting that a server does not know. */
-export function settingText(name: number): string {
-  return `setting ${name}`;
-}
-
-/** Begins the name in an entry that makes a change of permissions conditional. An older server quotes it in its refusal. */
-export const CONDITION_PREFIX = "version:";

@@ -39,6 +39,9 @@ export interface Health {
 
 export const FIT: Health = { state: "fit", cause: "none" };
 
+/** The alarms of a server that lacks the disk space or the file descriptors to store writes. */
+export const SHORTAGE_ALARMS: number = KV_ALARM_DISK_FULL | KV_ALARM_OUT_OF_FILES;
+
 /** The alarms that must all be raised for each state and cause, worst first. */
 const CONDITIONS: readonly (readonly [alarms: number, health: Health])[] = [
   [KV_ALARM_DISK_HUNG, { state: "blocked", cause: "disk_hung" }],
@@ -61,7 +64,7 @@ export function healthOf(alarms: number): Health {
   return CONDITIONS.find(([required]) => (alarms & required) === required)?.[1] ?? FIT;
 }
 
-/** Removes the alarm of a full disk if it only accompanies a lack of file descriptors, for older clients. */
+/** Removes the alarm of a full disk if it only accompanies a lack of file descriptors, as it does in release 1.4. */
 export function withoutImpliedDiskFull(alarms: number): number {
   return alarms & KV_ALARM_OUT_OF_FILES ? alarms & ~KV_ALARM_DISK_FULL : alarms;
 }

@@ -116,15 +116,6 @@ export class InodeTable {
     return key === this.top.key ? this.top : (this.known.get(key) ?? this.owned.get(key));
   }
 
-  /**
-   * Finds a file by its untagged id in any repeated mount, such as a bind mount. Handles from version 0.3.0 have no
-   * mount tag, even if the file is visible only in a repeated mount.
-   */
-  inRepeatedMount(id: bigint): Inode | undefined {
-    const tags = [...(this.repeatedMounts?.tags ?? [])];
-    return tags.map((tag) => this.inodeOf(id ^ tag)).find((inode) => inode !== undefined);
-  }
-
   /** Returns the known file that `stats` describe, and records that it is at `place`. */
   recognise(stats: PromisesStats, place: Place): Inode | undefined {
     const isElsewhere = ({ parent, name }: Place): boolean => parent !== place.parent || name !== place.name;

@@ -118,7 +118,7 @@ export class Inodes {
     const { rootKey, key } = fields;
     if (key === rootKey && fields.stamp === 0n) return await this.findRoot(key, handle);
     if (rootKey !== this.table.top.key) throw fileError("ESTALE");
-    const inode = this.table.inodeOf(key) ?? (await this.recall(key)) ?? this.table.inRepeatedMount(key);
+    const inode = this.table.inodeOf(key) ?? (await this.recall(key));
     if (inode === undefined || !this.table.matches(inode, fields)) throw fileError("ESTALE");
     return (await this.atKnownPlace(inode)) ?? (await this.relocate(inode));
   }

@@ -9,8 +9,6 @@ const MAX_AGE_MS = 100;
 
 /** Tracks the mounts in an export whose file system is already part of the export, such as bind mounts. */
 export class RepeatedMounts {
-  /** The identifying numbers that {@link tagOf} has assigned to mount points so far. */
-  readonly tags: Set<bigint> = new Set();
   private readonly root: string;
   private paths = new Set<string>();
   private readAtMs = -Infinity;
@@ -26,9 +24,7 @@ export class RepeatedMounts {
 
   /** Returns a number for a mount point that survives restarts, and renames of its parent directories. */
   tagOf(parentKey: bigint, name: string): bigint {
-    const tag = createHash("sha256").update(`${parentKey}/${name}`).digest().readBigUInt64BE();
-    this.tags.add(tag);
-    return tag;
+    return createHash("sha256").update(`${parentKey}/${name}`).digest().readBigUInt64BE();
   }
 
   refresh(): void {

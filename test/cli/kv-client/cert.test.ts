@@ -271,4 +271,16 @@ test("cert show escapes the control characters in a certificate's names", async 
   assert.equal(JSON.parse(await made(home, "show", "-o", "json"))[0].names, [user]);
 });
 
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "cert revoke notes that a CA's revocation covers its certificates, and advises nothing else",
+  async () => {
+    const file = join(scratchDirectory(), "issuer.crt");
+    writeFileSync(file, new Authority("Root").delegate("Issuer").cert);
+    const { exitCode, stderr } = await runKvClient(new FakeCluster(1), ["cert", "revoke", file]);
+    assert.is(exitCode, 0, stderr);
+    assert.match(stderr, /, a CA: the change applies to every certificate below it\n$/);
+  },
+);
+
 test.run();

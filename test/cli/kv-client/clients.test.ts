@@ -43,7 +43,7 @@ async function run(users: readonly string[]): Promise<CommandResult> {
   return result;
 }
 
-test("the table sums all members, escapes names, and reports an older server as unknown", async () => {
+test("the table sums all members, escapes names, and reports a server whose call fails as unknown", async () => {
   const { exitCode, stdout, stderr } = await run(["a\x1b\n", "a\x1b\n"]);
   assert.is(exitCode, 0, stderr);
   assert.equal(stdout.replace(/ +/g, " ").split("\n").slice(1), [

@@ -22,12 +22,12 @@ test("status prints a row a server, and one that is down has a row that says so"
   );
 });
 
-test("MEMORY leaves out mapped files, or has a note, and the JSON field includes them", async () => {
+test("MEMORY leaves out mapped files, or is a dash if unknown, and the JSON field includes them", async () => {
   const cluster = new FakeCluster(2);
   cluster.servers[1]!.ownMemoryBytes = undefined;
-  const [, current, older] = (await runKvClient(cluster, ["status"])).stdout.split("\n");
+  const [, current, unknown] = (await runKvClient(cluster, ["status"])).stdout.split("\n");
   assert.match(current!, / 10\.2 MB .* -$/);
-  assert.match(older!, / 12\.3 MB .* MEMORY includes mapped files$/);
+  assert.is(unknown!.split(/ +/)[9], "-");
   const [json] = JSON.parse((await runKvClient(cluster, ["status", "-o", "json"])).stdout);
   assert.equal([json.memoryBytes, json.resources[0].used], [12_345_678, 10_200_000]);
 });

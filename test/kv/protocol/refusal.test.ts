@@ -5,7 +5,6 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import {
-  CONDITION_PREFIX,
   ETCD_DENIED,
   HISTORY_COMPACTED,
   HOLD_MARK,
@@ -13,7 +12,6 @@ import {
   NOT_A_WHOLE_NUMBER,
   NOT_FORMED,
   OTHER_CALL,
-  settingText,
   USE_SAME_LIMIT,
 } from "../../../src/kv/protocol/frozen-texts.ts";
 import { statusText } from "../../../src/kv/protocol/refusal.ts";
@@ -25,8 +23,6 @@ test("the texts that released programs match on are unchanged", () => {
   assert.is(LOCK_HELD, "somebody else holds the lock");
   assert.is(USE_SAME_LIMIT, "; use the same limit");
   assert.is(HOLD_MARK, " with --compatible-with=");
-  assert.is(settingText(7), "setting 7");
-  assert.is(CONDITION_PREFIX, "version:");
   assert.is(NOT_A_WHOLE_NUMBER, "not a whole number");
   assert.is(NOT_FORMED, "the cluster is not formed yet: the servers have not all found each other");
   assert.is(

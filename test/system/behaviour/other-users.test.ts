@@ -211,7 +211,7 @@ if (isSelected("etcd")) {
 
   testThatNeeds(
     ETCD_LACK,
-    "etcd: bob's copy of ann's request does not pass for an attempt at an older gateway",
+    "etcd: bob's copy of ann's request does not pass for her earlier attempt",
     async () => {
       const { ann, bob } = atGateway!;
       await new Idempotency(bob.kv, '["ann","copy"]', undefined).claim(`grant ${ttlMs}`);

@@ -108,18 +108,16 @@ testThatNeeds(
         await page.route("**/cluster.json*", async (route) => {
           const response = await route.fetch();
           const data = await response.json();
-          const [current, , older] = data.servers;
+          const [current, , silent] = data.servers;
           if (current.ownMemoryBytes > 0) current.ownMemoryBytes = 7 << 20;
-          delete older.ownMemoryBytes;
+          delete silent.ownMemoryBytes;
           Object.assign(current, { isRefusing: true, health: { state: "fit", cause: "none" } });
           await route.fulfill({ response, json: data });
         });
         const cardOf = (id: number) => page.locator("#servers li", { hasText: `Server ${id}` });
         await cardOf(1).getByText("7 MiB", { exact: true }).waitFor();
         await cardOf(1).getByText("refusing requests at a limit").waitFor();
-        await cardOf(3)
-          .getByText(/MiB with mapped files$/)
-          .waitFor();
+        await cardOf(3).getByText("unknown", { exact: true }).waitFor();
         await page.route("**/clients.json", async (route) => {
           const response = await route.fetch();
           const list = await response.json();

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_ALARM_OUT_OF_FILES } from "../../../src/kv/gen/kv.ts";
+import { SHORTAGE_ALARMS } from "../../../src/kv/protocol/health.ts";
 import { eventually } from "../../support/eventually.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
@@ -26,7 +27,7 @@ testThatNeeds(lack, "an idle leader without file descriptors hands over, and rep
       if (!report?.up) return undefined;
       const { status } = report;
       const hasHandedOver = ![0, leader.id].includes(status.leader);
-      return (hasHandedOver && (status.alarms & KV_ALARM_OUT_OF_FILES) !== 0) || undefined;
+      return (hasHandedOver && (status.alarms & SHORTAGE_ALARMS) === KV_ALARM_OUT_OF_FILES) || undefined;
     });
     await eventually("status does not take the server for stopped", async () => {
       const { stderr } = await cluster.kvClient("status", "--check");

@@ -131,8 +131,8 @@ tests:
       - { series: 'up{job="sundial-b",cluster="moved"}', values: "1x130" }
       - { series: 'sundial_backup_timestamp_seconds{instance="old",cluster="moved"}', values: "0 stale" }
       - { series: 'sundial_backup_timestamp_seconds{instance="new",cluster="moved"}', values: "0x130" }
-      - { series: 'sundial_backup_timestamp_seconds{instance="gone"}', values: "0 stale" }
-      - { series: 'sundial_backup_timestamp_seconds{instance="good"}', values: "0x130" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="gone",directory="/b"}', values: "0 stale" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="good",directory="/b"}', values: "0x130" }
       - series: 'kube_cronjob_status_last_successful_time{instance="a",namespace="gone",cronjob="sundial-backup"}'
         values: "0 stale"
       - series: 'kube_cronjob_status_last_successful_time{instance="a",namespace="good",cronjob="sundial-backup"}'
@@ -283,10 +283,10 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialAlarm",alertstate="firing"})
         eval_time: 3m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
-  - name: a lack of descriptors pages once, and does not hide the full disk of another server
+  - name: a lack of descriptors and a full disk each page under their own name
     interval: 1m
     input_series:
-      - { series: 'sundial_alarm{instance="files",alarm="disk_full"}', values: "0 1x4" }
+      - { series: 'sundial_alarm{instance="files",alarm="disk_full"}', values: "0x5" }
       - { series: 'sundial_alarm{instance="files",alarm="out_of_files"}', values: "0 1x4" }
       - { series: 'sundial_alarm{instance="space",alarm="disk_full"}', values: "0 1x4" }
       - { series: 'sundial_alarm{instance="space",alarm="out_of_files"}', values: "0x5" }

@@ -80,4 +80,5 @@ def _is_healthy(attempt: Attempt) -> bool:
         status = read_result(attempt.reply(), kv.read_kv_status_res).status
     except RpcError:
         return False
-    return status.leader != 0 and not status.alarms & (kv.KV_ALARM_SNAPSHOT | kv.KV_ALARM_DISK_FULL)
+    obstacles = kv.KV_ALARM_SNAPSHOT | kv.KV_ALARM_DISK_FULL | kv.KV_ALARM_OUT_OF_FILES
+    return status.leader != 0 and not status.alarms & obstacles

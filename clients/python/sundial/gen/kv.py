@@ -13,7 +13,7 @@ created it and the one that last changed it, and the store can be read as it was
 
 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
 
-The procedures are listed below in the order of this file, and are numbered at its end. An older server returns
+The procedures are listed below in the order of this file, and are numbered at its end. A server returns
 PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
 
     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
@@ -811,15 +811,14 @@ KV_WITH_LEASE_NAMES: Final = 2
 # as KV_LIST_LEVELS
 KV_BY_LEVEL: Final = 4
 KV_BACKWARDS: Final = 8
-# release 0.3.0 returns KV_INVALID for this flag
+# report an unknown expiry as KV_TTL_UNKNOWN
 KV_MARK_UNKNOWN_TTL: Final = 16
 # ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
-# which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
+# which stands for any longer etcd lease
 KV_TIMES_IN_SECONDS: Final = 32
 # set KV_LOCK_MARK in the value_size of each lock entry
 KV_MARK_LOCKS: Final = 64
-# leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
-# KV_INVALID for this flag and for KV_MARK_LOCKS
+# leave out lock entries, as KV_LIST_DATA does
 KV_WITHOUT_LOCKS: Final = 128
 KV_TTL_UNKNOWN: Final = 1
 # a bit that no real size has
@@ -1231,7 +1230,7 @@ class KvOpKind(IntEnum):
     # KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
     KV_OP_PUT_NUMBERED = 7
     # a put that keeps the key's lease. A missing or expired key is created without a
-    # lease, so check that the key exists. An older server returns GARBAGE_ARGS
+    # lease, so check that the key exists
     KV_OP_PUT_KEEP_LEASE = 8
 
 
@@ -1247,8 +1246,7 @@ def write_kv_op_kind(w: xdr.Writer, v: KvOpKind) -> None:
 
 
 # If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor counts lock
-# entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It returns
-# KV_INVALID until all servers run release 0.5.0 or later.
+# entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them.
 KV_SPARE_LOCKS: Final = 1
 
 
@@ -1463,7 +1461,7 @@ KV_WATCH_NO_DELETES: Final = 2
 KV_WATCH_NO_VALUES: Final = 4
 # also return the pair as it was before the change
 KV_WATCH_PREVIOUS: Final = 8
-# leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID
+# leave out the changes of lock entries
 KV_WATCH_NO_LOCKS: Final = 16
 
 
@@ -1569,8 +1567,7 @@ def write_kv_watch_res(w: xdr.Writer, v: KvWatchRes) -> None:
 # revision have the same stamp, and a later revision never has an earlier time. Any client that may read a key may read
 # its stamps.
 #
-# Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on. Releases up
-# to 0.4.0 do not have these procedures.
+# Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on.
 #
 # bytes in a user name; the end of a longer name is replaced with "..."
 KV_USER_MAX: Final = 256
@@ -1788,8 +1785,7 @@ def write_kv_revision_at_res(w: xdr.Writer, v: KvRevisionAtRes) -> None:
 #
 # With KV_LOG_COMPLETE, the call fails instead of leaving out changes. It is denied unless the caller may
 # read all of the spans, and returns KV_COMPACTED if the revision `after` was compacted, or lost in a
-# restore. A gateway and release 0.5.0 have no indexed search, and return KV_INVALID for this flag. Use
-# KV_WATCH there.
+# restore. A gateway has no indexed search, and returns KV_INVALID for this flag. Use KV_WATCH there.
 #
 # return values and previous pairs; by default, values are empty
 KV_LOG_VALUES: Final = 1
@@ -2410,13 +2406,8 @@ def write_kv_lock_res(w: xdr.Writer, v: KvLockRes) -> None:
 # resource that rejects lower tickets would reject valid holders. The check for the key of the place still works.
 #
 # Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and below the limit
-# of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit. A gateway of
-# release 1.1.0, or a cluster that has such a server, also does so without only_if_free.
-# KV_LOCK_WITH_LIMIT also returns KV_INVALID until all servers of a cluster run release 1.1.0 or later, and
-# KV_TIME_AND_AUTHOR is on.
-#
-# A gateway before 1.1.0 adds a place with a limit of 1 to any queue. That place holds the lock alone, once it is first. Such
-# a gateway also answers KV_LOCK_WAIT as if every limit were 1.
+# of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
+# A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
 KV_LOCK_LIMIT_MAX: Final = 256
 
 
@@ -2578,7 +2569,7 @@ KV_LEADER_UNTOLD: Final = 1000000000
 KV_ALARM_DISK_FULL: Final = 1
 # the server is far behind and is receiving a snapshot from the leader
 KV_ALARM_SNAPSHOT: Final = 2
-# a server runs an older version: new features wait until it is upgraded
+# a member's version lacks a feature level, whose features wait for its upgrade
 KV_ALARM_OLDER_MEMBER: Final = 4
 # no new sessions: too many were started in the last KV_SESSION_MIN_MS
 KV_ALARM_SESSIONS_FULL: Final = 8
@@ -2612,7 +2603,7 @@ KV_ALARM_DISK_SLOW: Final = 65536
 KV_ALARM_BACKLOG: Final = 131072
 # entries that were committed an election timeout ago are not applied here yet
 KV_ALARM_BEHIND: Final = 262144
-# the server lacks file descriptors; KV_ALARM_DISK_FULL is set too
+# the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too
 KV_ALARM_OUT_OF_FILES: Final = 524288
 # a majority responds to this server, but cannot connect to it
 KV_ALARM_UNREACHABLE: Final = 1048576
@@ -3602,10 +3593,10 @@ KV_SETTINGS_MAX: Final = 64
 KV_PREFERRED_LEADER: Final = 5
 KV_PREFERRED_LEADERS_MAX: Final = 16
 # Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
-# 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
+# 0. It can be off only in a cluster of release 1.4. Once it is on, it cannot be turned off.
 KV_TIME_AND_AUTHOR: Final = 6
 # A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds from the earliest
-# time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and earlier.
+# time that can be read to the present. It is missing if that time is unknown.
 KV_HISTORY_REACH: Final = 7
 
 
@@ -4178,8 +4169,7 @@ class KvChangeAccessArgs:
     access control cannot be switched off again.
 
     If the first entry of revoked has the who "version:N", it is a condition: the call fails with KV_CONFLICT unless
-    rights_version is N (decimal). Without it, a resent or delayed copy of the call can undo a later change. Servers
-    before 0.4.0 reject the condition with KV_INVALID.
+    rights_version is N (decimal). Without it, a resent or delayed copy of the call can undo a later change.
     """
     granted: list[KvRight]
     revoked: list[KvRight]

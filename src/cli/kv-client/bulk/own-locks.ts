@@ -1,6 +1,6 @@
 /**
- * Keeps a job's range deletions away from the locks that the job runs under. The option `withoutLocks` is unsuitable:
- * older servers reject it, and it raises the cluster's feature level, which prevents a downgrade.
+ * Keeps a job's range deletions away from the locks that the job runs under. The option `withoutLocks` is unsuitable,
+ * because it would spare all other locks too.
  */
 
 import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";

@@ -45,7 +45,7 @@ export async function accessAdd(
   const rules = parseRules(prefix === undefined ? [who, rights] : [who, rights, prefix, ...more]);
   const added = rules.map((rule) => rightsOf(context, { ...rule, denied }));
   const kv = context.connect();
-  const isUriIgnored = rules.some(isForUri) && (await askIdentity(kv))?.uriUsers !== true;
+  const isUriIgnored = rules.some(isForUri) && !(await askIdentity(kv)).uriUsers;
   await kv.access.change({ granted: added.flat() });
   if (isUriIgnored)
     await context.note(

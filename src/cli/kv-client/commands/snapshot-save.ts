@@ -2,7 +2,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { KvSnapshot } from "../../../kv/client/admin/kv-snapshot.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { KV_ALARM_DISK_FULL } from "../../../kv/gen/kv.ts";
+import { SHORTAGE_ALARMS } from "../../../kv/protocol/health.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { download, downloadLatest } from "../backup/backup-file.ts";
@@ -54,9 +54,7 @@ export async function snapshotSave(
  */
 async function noteLeftOut(context: CommandContext, kv: KvClient, { revision }: KvSnapshot): Promise<void> {
   const up = (await kv.status()).filter((report) => report.up);
-  const full = up.find(
-    ({ header, status }) => status.alarms & KV_ALARM_DISK_FULL && header.revision > revision,
-  );
+  const full = up.find(({ header, status }) => status.alarms & SHORTAGE_ALARMS && header.revision > revision);
   if (full !== undefined)
     await context.note(
       `the snapshot ends at revision ${revision}, but server ${full.header.server} has revision ${full.header.revision} and a full disk; for a current backup, free some space or use another server`,

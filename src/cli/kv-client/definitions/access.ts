@@ -42,7 +42,7 @@ export function addAccess(program: Command, run: Runner): void {
     .command("uri-users [state]")
     .summary("Show whether the URI in a certificate names its user, or turn that on or off.")
     .description(
-      "Show whether the URI in a certificate, such as a SPIFFE ID, names its user. STATE is on or off. While it is on, a certificate with a URI is the user user:URI instead of its common name, whose denials still apply to it. Upgrade all servers and gateways first.",
+      "Show whether the URI in a certificate, such as a SPIFFE ID, names its user. STATE is on or off. While it is on, a certificate with a URI is the user user:URI instead of its common name, whose denials still apply to it.",
     )
     .action(run(() => import("../commands/access-uri-users.ts"), "accessUriUsers"));
 }

@@ -23,7 +23,7 @@ export function addExport(program: Command, run: Runner): void {
       "--dir <directory>",
       "write one file per key, named without the prefix, into this empty directory",
     )
-    .option("--plain", "omit the marks and newer fields, for grep and for kv_client 0.3.0")
+    .option("--plain", "omit the marks and the fields isLock and isExpiryUnknown, for grep")
     .addOption(
       new Option(
         "--from-backup <backup>",

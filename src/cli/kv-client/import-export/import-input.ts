@@ -120,11 +120,8 @@ export class ImportInput {
     return this.warnings.count - this.warnings.countOf(NUMBER_WITH_NEWLINE);
   }
 
-  /**
-   * @param onFirstKey  receives the first key to be imported, as soon as it is known
-   * @throws LineError
-   */
-  async validate(progress: Progress, onFirstKey: (key: Buffer) => void): Promise<void> {
+  /** @throws LineError */
+  async validate(progress: Progress): Promise<void> {
     const { rename, trimsNewline } = this.selection;
     for await (const pairs of this.source.read()) {
       this.isBlank = false;
@@ -140,7 +137,6 @@ export class ImportInput {
           this.skipped.add(reason, pair.key);
           continue;
         }
-        if (this.total === 0) onFirstKey(key);
         this.total += 1;
         this.leavesExport ||= !this.coverage.includes(pair.key);
         if (warning !== undefined && !(trimsNewline && warning === NUMBER_WITH_NEWLINE))

@@ -47,16 +47,15 @@ function shortened(text: string): string {
 /**
  * Formats the output of `get --metadata`. In a pipe, a key without a lease has exactly five lines, which scripts rely
  * on.
- * @param pair  a `KvEntry`, or a `KvPair` if the servers are too old to report leases
  */
 export function metadataText(
-  pair: KvPair | KvEntry,
+  pair: KvEntry,
   hex: boolean,
   isTerminal: boolean,
   stamp: KvChangeStamp | undefined,
 ): string {
   const [time, author] = stamp?.time === undefined ? [] : stampCells(stamp);
-  const lease = "lease" in pair ? pair.lease : undefined;
+  const { lease } = pair;
   return [
     `key:             ${formatData(pair.key, hex)}`,
     `value:           ${formatData(pair.value, hex)}`,
@@ -65,7 +64,7 @@ export function metadataText(
     `version:         ${pair.keyVersion}`,
     ...(isTerminal || lease !== undefined ? [`size:            ${pair.value.length}`] : []),
     ...(lease === undefined ? [] : [`expires in:      ${leftText({ lease })}`]),
-    ...(isTerminal && "isExpiryUnknown" in pair ? ["expires in:      unknown"] : []),
+    ...(isTerminal && pair.isExpiryUnknown ? ["expires in:      unknown"] : []),
     ...(lease?.id === undefined ? [] : [`lease:           ${lease.id}`]),
     ...(time === undefined ? [] : [`changed at:      ${time}`, `changed by:      ${author}`]),
     "",

@@ -128,11 +128,7 @@ function notesOf(report: UpReport): string[] {
 function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>): string[] {
   const { address, header, status } = report;
   const ownBytes = ownMemoryOf(report);
-  const notes = [
-    ...notesOf(report),
-    ...(comparisons.has(report) ? [comparisons.get(report)!] : []),
-    ...(ownBytes === undefined ? ["MEMORY includes mapped files"] : []),
-  ];
+  const notes = [...notesOf(report), ...(comparisons.has(report) ? [comparisons.get(report)!] : [])];
   return [
     isGateway(report) ? "-" : String(header.server),
     address,
@@ -143,7 +139,7 @@ function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>)
     String(status.appliedIndex),
     String(status.keys),
     isGateway(report) ? "-" : String(status.sessions),
-    megabytes(ownBytes ?? status.memoryBytes),
+    ownBytes === undefined ? "-" : megabytes(ownBytes),
     status.software.replace(/^sundial /, ""),
     report.storage === undefined ? "-" : `${report.storage.lastTerm}/${report.storage.lastIndex}`,
     roundTripsText(report),

@@ -29,10 +29,7 @@ import { historyReachOf, storeSizesOf } from "./settings.ts";
 
 /** The report of a server that responds. */
 export type UpReport = Extract<KvServerReport, { up: true }> & {
-  /**
-   * The state of the server's data directory. Undefined if it is not known, as with servers of release 0.3.0 and
-   * earlier.
-   */
+  /** The state of the server's data directory, or undefined if it is not known. */
   readonly storage?: KvStorage | undefined;
   readonly roundTrips?: readonly KvRoundTrip[] | undefined;
   /** How far back in time the server's store can be read, or undefined if that is not known. */
@@ -40,7 +37,7 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
   readonly storeSizes?: StoreSizes | undefined;
   /** How much longer a gateway grants no locks after a restore of etcd, or undefined if that is not known. */
   readonly lockPauseMs?: number | undefined;
-  /** Undefined if the use of resources is not known, as with servers of release 1.0.0 and earlier. */
+  /** Undefined if the use of resources is not known. */
   readonly resources?: readonly KvResource[] | undefined;
   /** The metrics, which show the feature level, what writes wait for, and what sets the limits of `resources`. */
   readonly metrics?: readonly KvMetric[] | undefined;
@@ -113,7 +110,7 @@ async function reportOf(
     const res = await callConnectingTwice(servers.world, endpoint, timeoutMs, (localMs) => {
       const timeout =
         extension !== undefined ? distantTimeout(endpoint.rpc, localMs) : { timeoutMs: localMs };
-      return endpoint.rpc.call(KV_STATUS, undefined, signal === undefined ? timeout : { ...timeout, signal });
+      return endpoint.rpc.call(KV_STATUS, undefined, { ...timeout, signal });
     });
     return { up: true, address, ...res };
   } catch (error) {

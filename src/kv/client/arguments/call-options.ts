@@ -80,7 +80,7 @@ export interface KvRangeOptions extends KvReadOptions {
   readonly limit?: number | undefined;
   /** If true, keys are returned in descending order. */
   readonly reverse?: boolean | undefined;
-  /** If true, the keys of lock holders and waiters are left out. Requires servers of release 0.5.0 or later. */
+  /** If true, the keys of lock holders and waiters are left out. */
   readonly withoutLocks?: boolean | undefined;
 }
 

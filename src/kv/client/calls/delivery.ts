@@ -365,8 +365,7 @@ export class Delivery implements TimeoutExtender {
   /** Returns the error for a server's final rejection of the call. */
   refusal({ status, message = "" }: { status: KvStatus; message?: string }): KvRefusedError {
     if (status === KvStatus.KV_OK) throw new TypeError("KV_OK is not a refusal");
-    // Recognize a compacted revision by the message, because KV_GET and KV_RANGE predate
-    // KV_COMPACTED and return KV_INVALID.
+    // Recognize a compacted revision by the message, because KV_GET and KV_RANGE return KV_INVALID for it.
     const isCompacted = status === KvStatus.KV_INVALID && message.startsWith(HISTORY_COMPACTED);
     const error = new KvRefusedError(
       this.endpoint.address,

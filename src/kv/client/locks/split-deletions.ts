@@ -35,7 +35,7 @@ export function sparing(deletion: KvOp, queues: readonly KeySpan[]): KvOp[] {
 }
 
 /** Returns the operations that delete the same range, apart from all keys in `gaps`. */
-export function skipping(deletion: KvOp, gaps: readonly KeySpan[]): KvOp[] {
+function skipping(deletion: KvOp, gaps: readonly KeySpan[]): KvOp[] {
   const parts: KvOp[] = [];
   let { key } = deletion;
   for (const gap of spansWithin(deletion, gaps)) {

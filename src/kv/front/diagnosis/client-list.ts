@@ -1,5 +1,5 @@
 /** Combines the servers' answers to KV_CLIENTS, for `kv_client clients` and the status page. */
-import { RpcAcceptedError, RpcDeniedError, RpcError } from "../../../oncrpc/errors.ts";
+import { RpcDeniedError, RpcError } from "../../../oncrpc/errors.ts";
 import { failureOfError } from "../../client/calls/try-failure.ts";
 import { type KvClientsOk, type KvClientsRes, type KvClientUse, KvStatus } from "../../gen/kv.ts";
 import { clientKey, sumByClient } from "../../protocol/client-use.ts";
@@ -58,9 +58,6 @@ async function answerOf({ seat, report }: MemberView, ask: Ask): Promise<Answer>
     if (!(error instanceof RpcError)) throw error;
     if (error instanceof RpcDeniedError)
       return unknown("listing clients requires the admin permission", true);
-    const isTooOld = error instanceof RpcAcceptedError && error.code === "PROC_UNAVAIL";
-    return unknown(
-      isTooOld ? "the server is too old to list them; upgrade it" : failureOfError(error).reason,
-    );
+    return unknown(failureOfError(error).reason);
   }
 }

@@ -91,10 +91,7 @@ export function isUnformed(report: UpReport): boolean {
   return report.header.cluster === 0 && !isGateway(report);
 }
 
-/**
- * Returns the server's memory without mapped files, or undefined if it is not known, as with servers of release 1.1.0
- * and earlier. `status.memoryBytes` includes mapped files.
- */
+/** Returns the server's memory without mapped files, which `status.memoryBytes` includes, or undefined if it is not known. */
 export function ownMemoryOf({ resources }: UpReport): number | undefined {
   return resources?.find(({ name }) => name === "memory")?.used;
 }

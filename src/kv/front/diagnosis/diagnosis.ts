@@ -5,7 +5,6 @@
  */
 import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
 import {
-  KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_OUT_OF_FILES,
   KV_ALARM_SNAPSHOT,
@@ -13,7 +12,7 @@ import {
   KvStanding,
 } from "../../gen/kv.ts";
 import { isRevokedError } from "../../platform/liveness/failure-reason.ts";
-import { healthOf } from "../../protocol/health.ts";
+import { healthOf, SHORTAGE_ALARMS } from "../../protocol/health.ts";
 import { alarmProblems } from "./alarm-problems.ts";
 import { clusterOf, haveOtherData, isUnformed, type MemberView, mainCluster } from "./cluster-view.ts";
 import { diagnoseGateways } from "./gateway-diagnosis.ts";
@@ -135,7 +134,7 @@ function withoutLeader(
 function withoutStoringQuorum(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
   const voters = votersOf(views);
   const active = seatedAmong(voters, members);
-  const failing = active.filter(({ status }) => status.alarms & (KV_ALARM_DISK_HUNG | KV_ALARM_DISK_FULL));
+  const failing = active.filter(({ status }) => status.alarms & (KV_ALARM_DISK_HUNG | SHORTAGE_ALARMS));
   const isQuorum = (count: number): boolean => 2 * count > voters.length;
   if (voters.length === 1 || !isQuorum(active.length) || isQuorum(active.length - failing.length)) return [];
   const names = failing.map(({ header, status }) => `server ${header.server} (${diskFault(status.alarms)})`);
@@ -245,7 +244,7 @@ function lagging(views: readonly MemberView[], members: readonly UpReport[]): Pr
     .sort((a, b) => a.matchIndex - b.matchIndex);
   if (slowest === undefined) return [];
   const { server } = slowest;
-  const causes = KV_ALARM_DISK_FULL | KV_ALARM_DISK_HUNG | KV_ALARM_SNAPSHOT;
+  const causes = SHORTAGE_ALARMS | KV_ALARM_DISK_HUNG | KV_ALARM_SNAPSHOT;
   if (members.some(({ header, status }) => header.server === server && status.alarms & causes)) return [];
   const advice =
     "check its disk and the bandwidth and MTU of the network to it, and do not stop any other server";

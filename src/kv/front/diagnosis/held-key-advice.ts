@@ -12,7 +12,7 @@ import { clusterOf } from "./cluster-view.ts";
 
 /**
  * Names the members that keep a server's key memory full, with advice. Returns undefined if the server reports no such
- * cause, as releases up to 1.1.0 never do.
+ * cause.
  * @param up  the reports of all servers that have responded
  */
 export function adviceOnHeldKeys(report: UpReport, up: readonly UpReport[]): string | undefined {

@@ -21,7 +21,7 @@ export function recoveryAdvice(survivors: readonly UpReport[]): string {
 
 function bestDirectory(survivors: readonly UpReport[]): string {
   if (survivors.length > 1 && survivors.some(({ storage }) => storage === undefined))
-    return 'the data directory whose last log entry has the highest term, and then the highest index. Not every server reports that term, so compare them with "kv_server --data-dir=DIRECTORY --inspect" of the current release';
+    return 'the data directory whose last log entry has the highest term, and then the highest index. Not every server has reported that term, so compare them with "kv_server --data-dir=DIRECTORY --inspect"';
   const { header, address, storage } = survivors.toSorted(byNewestLog)[0]!;
   const directory = `the data directory of server ${header.server} (${address})`;
   if (storage === undefined) return directory;

@@ -57,8 +57,8 @@ export async function answerOnce(
  * What the cluster remembers about one Idempotency-Key.
  *
  * The session of the request's write and the id of its lease are derived from the key, the user and the cluster's
- * secret. Every server therefore sends the same calls, and the store applies them once. Without a secret, these calls
- * must never change, because a retry can reach a server of release 0.3.0 or 0.4.0.
+ * secret. Every server therefore sends the same calls, and the store applies them once. These calls must not
+ * change, because a retry during a rolling upgrade can reach a server of another release.
  *
  * A fact that this session does not record is kept as a *mark*: a further derived session, which exists only if the
  * fact is true. Like any session, a mark is replicated, needs no permission, and expires by itself on both engines.

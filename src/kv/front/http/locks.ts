@@ -316,8 +316,7 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
 }
 
 /**
- * Describes a lock's queue as JSON: all holders, and the first waiters. A plain lock has neither `limit` nor `held`, so that
- * clients which validate it against an earlier release's schema keep working.
+ * Describes a lock's queue as JSON: all holders, and the first waiters. A plain lock has neither `limit` nor `held`.
  */
 async function queueJson(
   kv: Store,

@@ -77,6 +77,6 @@ async function whoami({ kv }: ApiRequest): Promise<Reply> {
     ...jsonData("start", Buffer.from(start)),
     ...jsonData("end", Buffer.from(end)),
   }));
-  const user = names.some(isShortenedWho) ? (await askIdentity(kv))?.user : undefined;
+  const user = names.some(isShortenedWho) ? (await askIdentity(kv)).user : undefined;
   return { json: { names, user, unrestricted, rights: json } };
 }

@@ -23,7 +23,7 @@ const debug = logFor("kv:monitor");
 
 /** A member as of the last poll. Its report can name the holders of resources, which only administrators may see. */
 export interface ObservedMember extends MemberView {
-  /** The member's metrics. The list is empty if the member does not respond, or runs release 0.1.0. */
+  /** The member's metrics. The list is empty if the member does not respond. */
   readonly metrics: readonly KvMetric[];
   /** The member's latest journal lines, which are kept when it stops answering. */
   readonly lines: readonly KvLine[];
@@ -137,7 +137,7 @@ export class ClusterWatch {
     const limits = () => distantTimeout(link, CLUSTER_POLL_TIMEOUT_MS);
     try {
       const status = await client.status(limits());
-      // Tolerate failures of the next four calls, because servers of earlier releases lack some of these procedures.
+      // A member that has reported its status is up, even if one of the next four calls fails.
       const storage = client.storage(limits()).catch(() => undefined);
       const resources = resourcesFrom((args) => client.resources(args, limits())).catch(() => undefined);
       const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);

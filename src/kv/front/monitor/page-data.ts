@@ -31,7 +31,7 @@ export interface PageData {
   /** The limits that are near, and other conditions that are no problems yet. */
   readonly warnings: readonly string[];
   /** The sentences on the feature level. */
-  readonly notes?: readonly string[];
+  readonly notes: readonly string[];
   readonly servers: readonly ServerData[];
   readonly resources: readonly ResourceData[];
   /** The times of `charts`, oldest first. */

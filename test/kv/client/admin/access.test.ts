@@ -3,7 +3,6 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { KvClient, KvUncertainError } from "../../../../src/kv/index.ts";
-import { PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { FakeKvServer } from "../../../support/fake-kv-server.ts";
 
@@ -53,18 +52,6 @@ test("concurrent changes all succeed", async () => {
   const users = ["user:a", "user:b", "user:c"];
   await Promise.all(users.map((who) => kv.access.change({ granted: [{ ...BOB, who }] })));
   assert.equal((await holders()).sort(), [...users, "user:root"]);
-});
-
-test("a server that does not know conditions receives the plain change", async () => {
-  const original = server.changeAccess.bind(server);
-  server.changeAccess = async (args) => {
-    const problem = PROCEDURES.changeAccess.problem!(args, { valueBytes: 0, rangeBytes: 0 });
-    return problem === undefined
-      ? original(args)
-      : { header: (await server.status()).header, result: problem };
-  };
-  await kv.access.change({ granted: [BOB] });
-  assert.equal(await holders(), ["user:root", "user:bob"]);
 });
 
 test("a change whose response is lost is uncertain if the permissions can no longer be listed", async () => {

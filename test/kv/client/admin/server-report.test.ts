@@ -5,7 +5,7 @@ import { KvClient } from "../../../../src/kv/index.ts";
 import { memoryTransport, RpcServer } from "../../../../src/oncrpc/index.ts";
 import { FakeKvServer } from "../../../support/fake-kv-server.ts";
 
-test("a server that is too old to report its storage, round trips and settings is still up", async () => {
+test("a server that fails to report its storage, round trips and settings is still up", async () => {
   const absent = { value: undefined };
   const handlers = Object.create(new FakeKvServer(), {
     storage: absent,

@@ -156,29 +156,18 @@ test("records of another history than those before are refused, not written down
   kv.close();
 });
 
-for (const isCompacted of [false, true]) {
-  const outcome = isCompacted ? "fails if history was compacted" : "continues if the history is complete";
-  test(`after a failover to a server that cannot describe its history, a download ${outcome}`, async () => {
-    const { cluster, kv, stores } = clusterWithStores();
-    if (isCompacted) {
-      const { store } = stores[0]!.machine;
-      store.compact(50);
-      await store.checkpoint({ logId: 1, appliedIndex: 8, appliedTerm: 4, logTimeMs: 99 }, []);
-      while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
-    }
-    const result = { status: KvStatus.KV_INVALID, message: "no history" };
-    for (const server of cluster.servers.slice(1))
-      server.snapshots = { ...server.snapshots, snapshotHistory: () => ({ header: HEADER, result }) };
-    const reading = read(kv, (pieces) => {
-      if (pieces !== 2) return;
-      cluster.servers[0]!.isDown = true;
-      cluster.servers[0]!.hangUp();
-    }).finally(() => kv.close());
-    if (isCompacted) assert.match((await failureOfClass(Error, reading)).message, "no history");
-    else assert.is((await reading).tally.keys, KEYS.length);
-    assert.ok(cluster.servers.slice(1).some(({ calls }) => calls.includes("KV_SNAPSHOT_HISTORY")));
-  });
-}
+test("after a failover to a server that cannot describe its history, a download fails", async () => {
+  const { cluster, kv } = clusterWithStores();
+  const result = { status: KvStatus.KV_INVALID, message: "no history" };
+  for (const server of cluster.servers.slice(1))
+    server.snapshots = { ...server.snapshots, snapshotHistory: () => ({ header: HEADER, result }) };
+  const reading = read(kv, (pieces) => {
+    if (pieces !== 2) return;
+    cluster.servers[0]!.isDown = true;
+    cluster.servers[0]!.hangUp();
+  }).finally(() => kv.close());
+  assert.match((await failureOfClass(Error, reading)).message, "no history");
+});
 
 test("a record that is damaged on its way to the client is refused", async () => {
   const { cluster, kv, stores } = clusterWithStores();

@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { chooseNearest } from "../../../../src/kv/client/calls/nearest-server.ts";
-import { KV_ALARM_DISK_FULL, KV_ALARM_SNAPSHOT } from "../../../../src/kv/gen/kv.ts";
+import { KV_ALARM_DISK_FULL, KV_ALARM_OUT_OF_FILES, KV_ALARM_SNAPSHOT } from "../../../../src/kv/gen/kv.ts";
 import { KvCancelledError, type KvClient } from "../../../../src/kv/index.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { FakeCluster } from "../../../support/fake-kv-server.ts";
@@ -97,14 +97,15 @@ test("a call that waits for the first survey can be aborted, and ends when the c
   assert.is((await closed).code, "CLOSED");
 });
 
-test("kv_client --prefer-nearest skips servers that have a full disk or are receiving a snapshot", async () => {
-  const cluster = new FakeCluster(3);
+test("kv_client --prefer-nearest skips servers that lack space or files, or are receiving a snapshot", async () => {
+  const cluster = new FakeCluster(4);
   cluster.servers[0]!.alarms = KV_ALARM_DISK_FULL;
   cluster.servers[1]!.alarms = KV_ALARM_SNAPSHOT;
+  cluster.servers[2]!.alarms = KV_ALARM_OUT_OF_FILES;
   assert.is((await runKvClient(cluster, ["--prefer-nearest", "put", "key", "value"])).exitCode, 0);
   assert.equal(
     cluster.servers.map(({ writes }) => writes.length),
-    [0, 0, 1],
+    [0, 0, 0, 1],
   );
 });
 

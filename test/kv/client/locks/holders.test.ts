@@ -1,14 +1,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvUnavailableError } from "../../../../src/kv/index.ts";
-import { RpcAcceptedError } from "../../../../src/oncrpc/index.ts";
 import { codeOf, simulated } from "../stage.ts";
 
-simulated("without KV_ENTRIES, a key is a lock's holder only if it has a lease", async ({ kv, other }) => {
-  const cause = Object.create(RpcAcceptedError.prototype, { code: { value: "PROC_UNAVAIL" } });
-  kv.entries = () => {
-    throw new KvUnavailableError("the servers are too old", [], undefined, cause);
-  };
+simulated("an ordinary key in a lock's queue is not its holder", async ({ kv, other }) => {
   const lock = await other.lock("job");
   assert.is((await kv.holders("job").next()).value?.ticket, lock.ticket);
   await lock.release();

@@ -2,15 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ServerLink } from "../../../../src/kv/client/client-world.ts";
-import {
-  KV_ENTRIES,
-  KV_MARK_LOCKS,
-  KV_PUT,
-  KV_TXN,
-  KV_WITHOUT_LOCKS,
-  type KvEntriesArgs,
-  KvStatus,
-} from "../../../../src/kv/gen/kv.ts";
+import { KV_PUT, KV_TXN, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import {
   type KvClient,
   KvConflictError,
@@ -18,7 +10,7 @@ import {
   KvRefusedError,
   KvUncertainError,
 } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL, SPARE_LOCKS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { Procedure } from "../../../../src/oncrpc/procedure.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
@@ -29,11 +21,9 @@ interface Stage {
   readonly sleep: (ms: number) => Promise<void>;
 }
 
-const OLD_LEVEL = SPARE_LOCKS_LEVEL - 1;
-
-function simulated(title: string, body: (stage: Stage) => Promise<void>, level = FEATURE_LEVEL): void {
+function simulated(title: string, body: (stage: Stage) => Promise<void>): void {
   test(title, async () => {
-    const cluster = await SimulatedCluster.start({ seed: 1, level });
+    const cluster = await SimulatedCluster.start({ seed: 1, level: FEATURE_LEVEL });
     await cluster.converge();
     const servers = [cluster.leader!.address];
     const kv = cluster.kvClient(cluster.random, { servers });
@@ -78,44 +68,35 @@ simulated("a lock that was lost is not spared", async ({ kv, other, sleep }) => 
   assert.is(await kv.deleteRange({ prefix: "a/" }), 1);
 });
 
-simulated(
-  "before an upgrade is complete, a deletion skips the range of the lock's entries",
-  async ({ kv, other, sleep }) => {
-    const lock = await kv.lock("a");
-    const waiter = other.lock("a");
-    while ((await kv.count()) < 2) await sleep(10);
-    await kv.txn().put("a/0", "").put("a/007", "").put("a/z", "").commit();
-    const { message } = await failureOfClass(
-      KvRefusedError,
-      kv.deleteRange({ prefix: "a/", withoutLocks: true }),
-    );
-    assert.match(message, "release 0.5.0");
-    assert.is(await kv.deleteRange({ prefix: "a/" }), 3);
-    assert.is(await kv.deleteRange({ prefix: lock.place }), 0);
-    assert.is(await kv.count(), 2);
-    await lock.release();
-    await waiter;
-  },
-  OLD_LEVEL,
-);
+simulated("a deletion around many locks is sent in small transactions", async ({ kv }) => {
+  for (let at = 0; at < 40; at++) await Promise.all([kv.lock(`a/${at}`), kv.put(`a/${at}`, "")]);
+  let mostOps = 0;
+  intercept(kv, KV_TXN, (send, { branches }) => {
+    mostOps = Math.max(mostOps, branches[0]!.ops.length);
+    return send();
+  });
+  assert.is(await kv.deleteRange({ prefix: "a/" }), 40);
+  assert.is(await kv.count(), 40);
+  assert.ok(mostOps <= 34, `a transaction had ${mostOps} operations`);
+});
 
-simulated(
-  "before an upgrade is complete, a deletion around many locks is sent in small transactions",
-  async ({ kv }) => {
-    for (let at = 0; at < 40; at++) await Promise.all([kv.lock(`a/${at}`), kv.put(`a/${at}`, "")]);
-    let mostOps = 0;
-    intercept(kv, KV_TXN, (send, { branches }) => {
-      mostOps = Math.max(mostOps, branches[0]!.ops.length);
-      return send();
-    });
-    assert.is(await kv.deleteRange({ prefix: "a/" }), 40);
-    assert.is(await kv.count(), 40);
-    assert.ok(mostOps <= 34, `a transaction had ${mostOps} operations`);
-  },
-  OLD_LEVEL,
-);
+simulated("an error of a transaction that spares locks has only the server's message", async ({ kv }) => {
+  await kv.put("n", "text");
+  const adding = kv.txn().deleteRange({ prefix: "a/", withoutLocks: true }).add("n", 1).commit();
+  const { message } = await failureOfClass(KvRefusedError, adding);
+  assert.match(message, /the value of "n" is not a whole number$/);
+});
 
-simulated("a deletion that may have been applied is not sent again in another form", async ({ kv }) => {
+simulated("a deletion that is rejected for the feature level fails, and spares the lock", async ({ kv }) => {
+  await kv.lock("a");
+  const statuses = [KvStatus.KV_INVALID];
+  intercept(kv, KV_TXN, (send) => (statuses.length > 0 ? rejection(statuses.shift()!) : send()));
+  const { message } = await failureOfClass(KvRefusedError, kv.deleteRange({ prefix: "a/" }));
+  assert.match(message, /rejected$/);
+  assert.is(await kv.count(), 1);
+});
+
+simulated("such a rejection after an attempt that may have been applied is uncertain", async ({ kv }) => {
   await kv.lock("a");
   const statuses = [KvStatus.KV_UNCERTAIN, KvStatus.KV_INVALID];
   intercept(kv, KV_TXN, (send) => (statuses.length > 0 ? rejection(statuses.shift()!) : send()));
@@ -169,21 +150,6 @@ simulated("deleting an entry that was already gone does not hide the loss", asyn
     await kv.delete(place);
   });
   await failureOfClass(KvLostError, work);
-});
-
-simulated("on an old server, isLock is inferred and withoutLocks fails", async ({ kv }) => {
-  intercept(kv, KV_ENTRIES, (send, { flags }: KvEntriesArgs) =>
-    flags & (KV_MARK_LOCKS | KV_WITHOUT_LOCKS) ? rejection(KvStatus.KV_INVALID) : send(),
-  );
-  await kv.lock("a");
-  await kv.txn().putNumbered("b/", "").commit();
-  const { entries } = (await kv.entries().next()).value!;
-  assert.equal(
-    entries.map(({ isLock }) => isLock),
-    [true, false],
-  );
-  const { message } = await failureOfClass(KvRefusedError, kv.entries({ withoutLocks: true }).next());
-  assert.match(message, "release 0.5.0");
 });
 
 simulated("withoutLocks is rejected where it would have no effect", async ({ kv }) => {

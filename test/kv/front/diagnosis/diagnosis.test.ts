@@ -64,7 +64,7 @@ test("Raft §5.4.1: the term of the last entry chooses the survivor, and the ind
   assert.match(await advice(5, server(2), longer), /directory of server 1 .*may lack acknowledged writes/);
 });
 
-test("no survivor is named if a server of an earlier release does not report its last term", async () => {
+test("no survivor is named if a server has not reported its last term", async () => {
   const text = await advice(5, server(1), { ...server(2), storage: undefined });
   assert.not.match(text, "directory of server");
   assert.match(text, "--inspect");
@@ -96,7 +96,7 @@ test("a hung disk that prevents an election is named as the cause", async () => 
   assert.match(text, /^No write can succeed.*disk of server 2/);
 });
 
-test("a lack of file descriptors is not called a full disk", () => {
+test("a lack of file descriptors is not called a full disk, although release 1.4 raises both alarms", () => {
   const problems = alarmProblems([server(1, { alarms: KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL })]);
   assert.equal(
     problems.map(({ text }) => text),

@@ -125,7 +125,7 @@ test("each alarm that a server can raise is a metric", async () => {
   const { samples } = families.find(({ name }) => name === "sundial_alarm")!;
   assert.is(samples.length, alarms.length);
   const inactive = samples.filter(({ value }) => value !== 1).map(({ labels }) => labels);
-  assert.equal(inactive, [], "the alert rules of 0.4.0 need disk_full for a lack of descriptors too");
+  assert.equal(inactive, []);
   const health = families.find(({ name }) => name === "sundial_health")!;
   assert.equal(health.samples[0]!.labels, { state: "blocked", cause: "disk_hung" });
   await bench.close();

@@ -193,8 +193,8 @@ export class ServerHealth {
   }
 
   /**
-   * Returns the KV_ALARM_ flags for faults such as a hung or full disk. A specific alarm is raised together with its
-   * general alarm, because older clients know only the general alarms.
+   * Returns the KV_ALARM_ flags for faults such as a hung or full disk. A hung disk also raises the general alarm
+   * KV_ALARM_STALLED.
    */
   private faultAlarms(): number {
     const { memory, disk, isFetchingSnapshot } = this.parts;
@@ -203,7 +203,7 @@ export class ServerHealth {
       (disk.isHung() ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
       (this.isUnreachable() ? KV_ALARM_UNREACHABLE : 0) |
       (shortage === "space" ? KV_ALARM_DISK_FULL : 0) |
-      (shortage === "files" ? KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL : 0) |
+      (shortage === "files" ? KV_ALARM_OUT_OF_FILES : 0) |
       (memory.isBlocked || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
       (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0)
     );
