@@ -29,7 +29,7 @@ const COMMANDS: Readonly<Record<string, Readonly<Record<string, readonly string[
     kubernetes: ["test/system/ops/kubernetes-main.ts"],
     machines: ["test/system/machines/main.ts"],
     "nfs-suites": ["test/nfs/kernel/main.ts"],
-    "previous-release": ["test/system/compatibility/main.ts"],
+    "previous-release": ["test/run.ts", "system/compatibility/", "released/clients", "released/http"],
   },
 };
 

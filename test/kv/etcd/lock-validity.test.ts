@@ -9,7 +9,6 @@ import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Gateway, type RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
 import { assertStatus, B, Caller, granted, T } from "../../system/behaviour/caller.ts";
-import { Release } from "../../system/released/release.ts";
 import { type InProcess, inProcess } from "./support.ts";
 
 const PATIENT = "--request-timeout-ms=60000";
@@ -193,42 +192,6 @@ testWithEtcd("no promise outlasts the record of a value, which only its gateways
     clock.skip(660_000);
     assert.is(await plain.graceMs(call()), 60_000);
   }),
-);
-
-testWithEtcd(
-  "a gateway of release 0.5.0 promises a minute, and follows a pause that it finds",
-  {},
-  async (etcd) => {
-    const program = await new Release("0.5.0").program("kv_server");
-    const older = (): Promise<Gateway> => etcd.gateway([PATIENT], {}, program);
-    const raised = await etcd.gateway(RAISED);
-    const before = await older();
-    const holder = granted(await new Caller(raised.stub).lock("held", { ttlMs: LONG_MS }));
-    assert.is(granted(await new Caller(before.stub).lockWait(holder.place, 0)).validMs, 60_000);
-    const snapshot = await backUp(etcd, before);
-    assert.not.match(etcd.said, "restored");
-
-    await kill(before);
-    await restore(etcd, snapshot);
-    await raised.says(/no lock is granted for 600 seconds/);
-    const after = await older();
-    await requireLongPause(etcd, after);
-    assertStatus(await new Caller(after.stub).lockWait(holder.place, 0), "KV_GONE", /restored/);
-
-    // If it comes first, it begins a short pause. Today's gateway extends the pause, and its advice works.
-    await kill(raised, after);
-    await restore(etcd, snapshot);
-    const early = await older();
-    await early.says(/no lock is granted for 60 seconds/);
-    const waiter = granted(await new Caller(early.stub).lock("waited for"));
-    const extending = await etcd.gateway([PATIENT]);
-    await extending.says(/restart any gateway of release 0\.5\.0/);
-    await kill(early);
-    const restarted = await older();
-    await etcd.ctl("lease", "revoke", (await leaseOf(etcd, T(waiter.behind))).id);
-    assertStatus(await new Caller(restarted.stub).lockWait(waiter.place, 0), "KV_GONE");
-    for (const gateway of [extending, restarted]) await requireLongPause(etcd, gateway);
-  },
 );
 
 test.run();

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
-import { start } from "../../support/child-programs.ts";
+import { ROOT, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
@@ -22,10 +22,11 @@ import {
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { BASELINE } from "../released/release.ts";
+import { changedRules, rulesWith } from "./alerts/changed-rules.ts";
 import { alarmFault, INJECTED_FAULTS, targetWith } from "./alerts/injected-faults.ts";
 import { ReleasedRules, type Target } from "./alerts/released-rules.ts";
 import { Scraper } from "./alerts/scraper.ts";
-import { BUILD, RELEASE } from "./compared.ts";
+import { changedNames } from "./changes.ts";
 
 const missing = isInstalled("promtool", ["--version"]) ? [] : ["prometheus"];
 const lack = BASELINE.enterNamespaces() ?? lackOf([...missing, ...CERTIFICATE_TOOLS_MISSING]);
@@ -33,17 +34,20 @@ const HOUR_S = 3_600;
 const DAY_MS = 86_400_000;
 const MIB = 2 ** 20;
 
-const rules = new ReleasedRules(join(await RELEASE.package(), "ops/prometheus-rules.yaml"));
+const RULES = "ops/prometheus-rules.yaml";
+const releasedText = readFileSync(join(await BASELINE.package(), RULES), "utf8");
+const todaysText = readFileSync(join(ROOT, RULES), "utf8");
+const rules = new ReleasedRules(rulesWith(changedNames("alert"), releasedText, todaysText));
 const covered = new Set<string>();
 
-/** Waits until these alerts fire. Those that the release does not have are left out. */
+/** Waits until these alerts fire. Those that were removed on purpose are left out. */
 async function expectAlerts(
   alerts: readonly string[],
   observe: () => Promise<readonly Target[]>,
 ): Promise<void> {
   const expected = alerts.filter((alert) => rules.alerts.includes(alert));
   for (const alert of expected) covered.add(alert);
-  await eventually(`${expected.join(" and ")} of ${RELEASE.version} fires`, async () => {
+  await eventually(`${expected.join(" and ")} of ${BASELINE.version} fires`, async () => {
     const firing = await rules.firing(await observe());
     return expected.every((alert) => firing.includes(alert)) || undefined;
   });
@@ -54,7 +58,7 @@ function servers(size: number, flags: readonly string[] = [], directory?: string
     ...seat,
     flags: [`--http=${seat.port + 100}`],
   }));
-  return { seats, flags, executable: join(BUILD, "bin/kv_server") };
+  return { seats, flags, executable: join(ROOT, "bin/kv_server") };
 }
 
 /** Returns a function that scrapes all servers, and compares their counters with the present ones. */
@@ -93,7 +97,7 @@ testThatNeeds(lack, "a server that is not a member, beside a working cluster", (
   withCluster(servers(1), async (cluster) => {
     const scrape = await scrapesOf(cluster);
     const flags = ["--id=1", "--port=9002", "--http=9102", "--peers=localhost:9003,localhost:9004"];
-    const waiting = start([process.execPath, join(BUILD, "bin/kv_server"), ...flags], {
+    const waiting = start([process.execPath, join(ROOT, "bin/kv_server"), ...flags], {
       cwd: scratchDirectory(),
     });
     const scraper = new Scraper(9102);
@@ -212,6 +216,25 @@ testThatNeeds(lack, "each alarm that the rules name, and the faults that must be
 
 testThatNeeds(lack, "each alert of the release has a fault above", () => {
   assert.equal([...covered].sort(), rules.alerts.toSorted());
+});
+
+test("no intended change of an alert is stale", () => {
+  const changed = changedRules(releasedText, todaysText);
+  assert.equal(
+    changedNames("alert").filter((alert) => !changed.includes(alert)),
+    [],
+  );
+});
+
+test("an intended change replaces or removes the released rule, and leaves the others", () => {
+  const fileOf = (expressions: Record<string, string>): string =>
+    JSON.stringify({
+      groups: [{ rules: Object.entries(expressions).map(([alert, expr]) => ({ alert, expr })) }],
+    });
+  const released = fileOf({ Same: "a", Listed: "b", Unlisted: "c", Removed: "d" });
+  const today = fileOf({ Same: "a", Listed: "B", Unlisted: "C" });
+  assert.equal(changedRules(released, today), ["Listed", "Unlisted", "Removed"]);
+  assert.equal(rulesWith(["Listed", "Removed"], released, today).match(/(?<=expr: ).*/g), ["a", "B", "c"]);
 });
 
 test.run();

@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { run } from "../../../src/cli/rpcgen-ts/program.ts";
-import { BUILD, RELEASE } from "./compared.ts";
+import { ROOT } from "../../support/child-programs.ts";
+import { BASELINE } from "../released/release.ts";
 
-const released = join(await RELEASE.package(), "idl");
+const released = join(await BASELINE.package(), "idl");
 const files = readdirSync(released).filter((file) => file.endsWith(".x"));
 
 test("the release has the store's interface", () => {
@@ -14,12 +15,12 @@ test("the release has the store's interface", () => {
 });
 
 for (const file of files)
-  test(`idl/${file} is compatible with that of ${RELEASE.version}`, async () => {
+  test(`idl/${file} is compatible with that of ${BASELINE.version}`, async () => {
     let printed = "";
     const print = (text: string) => {
       printed += text;
     };
-    const status = await run([join(BUILD, "idl", file), "--compatible-with", join(released, file)], {
+    const status = await run([join(ROOT, "idl", file), "--compatible-with", join(released, file)], {
       readInput: () => Promise.resolve(new Uint8Array(0)),
       writeOutput: print,
       writeError: print,

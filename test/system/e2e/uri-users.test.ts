@@ -1,6 +1,6 @@
 // test-budget-s: 25
 // test-limit-ms: 300000
-/** Users that are named by a URI, on both engines and beside the servers of release 1.0.0. */
+/** Users that are named by a URI, on both engines. */
 import { readFileSync, renameSync } from "node:fs";
 import { Agent } from "node:https";
 import { join } from "node:path";
@@ -8,7 +8,6 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { certificates, KvClient } from "../../../src/kv/index.ts";
 import { whoOfUri } from "../../../src/kv/protocol/long-uris.ts";
-import { URI_USERS } from "../../../src/kv/protocol/uri-users.ts";
 import {
   Authority,
   CERTIFICATE_TOOLS_MISSING,
@@ -20,11 +19,9 @@ import { freePorts } from "../../support/free-ports.ts";
 import { HttpCaller } from "../../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
-import { withServers } from "../../support/real-cluster.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { Release } from "../released/release.ts";
 
 const OPS = "spiffe://example.org/ops";
 const WEB = "spiffe://example.org/web";
@@ -47,7 +44,6 @@ const WISHES = {
 type User = keyof typeof WISHES;
 
 const LACK = lackOf(CERTIFICATE_TOOLS_MISSING);
-const OLD = new Release("1.0.0");
 const folders = new Map<User, string>();
 let authority: Authority | undefined;
 
@@ -195,55 +191,17 @@ testThatNeeds(LACK, "sundial: a URI is the user for grants, the audit log and th
   }
 });
 
-testWithEtcd("etcd: a URI is the user, and an older gateway serves no keys meanwhile", {}, async (etcd) => {
+testWithEtcd("etcd: a URI is the user, until the setting is turned off", {}, async (etcd) => {
   const audit = join(scratchDirectory(), "audit");
   const [httpPort] = (await freePorts(1)) as [number];
   const flags = [`--certs=${certsOf("server")}`, "--request-timeout-ms=60000"];
   const { address } = await etcd.gateway([...flags, `--audit=${audit}`, `--http=${httpPort}`, "--http-data"]);
-  const old = await etcd.gateway(flags, {}, await OLD.program("kv_server"));
-  assert.match(
-    await commandsAt(address, old.address)("ann", "access uri-users on", 4),
-    `upgrade ${old.address} first`,
-  );
-  const atOld = commandsAt(old.address);
-  assert.match(await atOld("web", "whoami"), /^nobody: .*common name/);
   await checkUriUsers(address, httpPort, audit);
-  for (const line of ["get web/rpc", "put web/rpc 2"]) await atOld("namesake", line, 4);
 
   const as = commandsAt(address);
   for (const uri of [OPS, WEB, LONG]) await as("ann", `access revoke user:${uri}`);
   await as("ann", "access uri-users off");
-  assert.is(await atOld("ann", "get web/rpc --raw"), "1");
-});
-
-testThatNeeds(LACK, "a member of release 1.0.0 prevents the setting until it is upgraded", async () => {
-  await withServers({ size: 2, flags: [...PATIENT, `--certs=${certsOf("server")}`] }, async (cluster) => {
-    const [current, old] = [cluster.server(1), cluster.server(2)];
-    old.executable = await OLD.program("kv_server");
-    for (const server of cluster.servers) {
-      server.certs = certsOf("ann");
-      server.start();
-    }
-    await cluster.leader();
-    const kv = cluster.client({
-      servers: [current.address],
-      transport: certificates(certsOf("ann")),
-      timeoutMs: 500,
-    });
-    await eventually("the cluster names the older member", () =>
-      kv.access.change({ granted: [URI_USERS] }).then(
-        () => assert.unreachable("the setting was accepted"),
-        (error: Error) => /server 2 .* upgrade all servers first/.test(error.message) || undefined,
-      ),
-    );
-    const as = commandsAt(current.address);
-    assert.is(await as("ann", "access uri-users"), "off\n");
-    await old.kill("SIGTERM");
-    old.executable = current.executable;
-    old.start();
-    await as("ann", "access uri-users on");
-    assert.match(await commandsAt(old.address)("web", "whoami"), `user:${WEB}\n`);
-  });
+  assert.is(await as("ann", "get web/rpc --raw"), "1");
 });
 
 testThatNeeds(

@@ -12,11 +12,11 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { clientAt, enterNetworkNamespaces, withLinkedCluster } from "../../support/network/linked-cluster.ts";
 import { VirtualNetwork } from "../../support/network/virtual-network.ts";
 import type { RealCluster } from "../../support/real-cluster.ts";
-import { Release } from "../released/release.ts";
+import { BASELINE } from "../released/release.ts";
 
 const WRITES_PER_PHASE = 40;
 
-const lack = enterNetworkNamespaces();
+const lack = BASELINE.enterNamespaces() ?? enterNetworkNamespaces();
 
 /** Has every server serve a write and a read without help from failover, and waits for more recorded writes. */
 async function requireProgress(cluster: RealCluster, load: Workload): Promise<void> {
@@ -66,7 +66,7 @@ testThatNeeds(
         load.giveUp();
       }
     };
-    await withLinkedCluster(network.hosts, upgrade, [await new Release("0.3.0").program("kv_server")]);
+    await withLinkedCluster(network.hosts, upgrade, [await BASELINE.program("kv_server")]);
   },
 );
 

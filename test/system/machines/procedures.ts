@@ -136,7 +136,7 @@ async function lateNetwork(): Promise<void> {
   await db2.logs("EADDRNOTAVAIL.*when the network is up");
   await db3.logs("when DNS resolves the name");
   await new Promise((resolve) => setTimeout(resolve, lateUntilMs - performance.now()));
-  // Release 0.4.0 gave up after ten starts.
+  // The unit must not give up after ten starts.
   for (const machine of [db2, db3])
     await machine.until("sleep 1; test $(systemctl show --value --property=NRestarts sundial) -gt 11");
   await onAll((machine) => machine.connect());
@@ -280,7 +280,7 @@ async function installAndGrow(): Promise<void> {
 }
 
 const PROCEDURES: Readonly<Record<string, () => Promise<void>>> = {
-  "release 0.4.0 is installed": installPrevious,
+  "the latest release is installed": installPrevious,
   "the package is upgraded during writes": upgrade,
   "the servers come back after a power cut with a late network": lateNetwork,
   "a failed renewal raises an alarm until it is repeated correctly": renewal,

@@ -6,41 +6,59 @@ import * as assert from "uvu/assert";
 import { KV_CLIENT, KV_SERVER } from "../../support/child-programs.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
-import { BASELINE, type Release, SAMPLED_RELEASES } from "./release.ts";
+import { ResultComparison, textChanges } from "../compatibility/changes.ts";
+import { BASELINE } from "./release.ts";
 import { converse, type Exchange, saysTheSame } from "./transcript.ts";
 
-/** Runs each command that the release ran against its own servers. */
-async function requireSame(release: Release, kvClient: string, executable: string): Promise<void> {
-  await withCluster({ executable, seats: seatsFrom9001() }, async (cluster) => {
-    const { transcript } = release;
-    const differencesIn = (exchange: Exchange, i: number): string[] =>
-      saysTheSame(transcript[i]!, exchange)
-        ? []
-        : [`expected ${JSON.stringify(transcript[i])}`, `     got ${JSON.stringify(exchange)}`];
-    const commands = transcript.map(({ command }) => command);
-    const said = await converse(cluster, kvClient, commands, (report, i) =>
-      requireNone(differencesIn(report, i)),
-    );
-    requireNone(said.flatMap(differencesIn));
-  });
+const lack = BASELINE.enterNamespaces();
+const comparison = new ResultComparison(textChanges("command"));
+
+/** The form in which an intended change quotes a result. */
+function resultOf({ stdout, code }: Exchange): string {
+  return `${stdout}\n[exit ${code}]`;
+}
+
+function exchangeOf(command: readonly string[], result: string): Exchange {
+  const [, stdout, code] = /^(.*)\n\[exit (\d+)\]$/s.exec(result)!;
+  return { command, code: Number(code), stdout: stdout! };
+}
+
+function differencesOf(released: Exchange, today: Exchange): string[] {
+  const line = released.command.join(" ");
+  const isToday = (expected: string): boolean => saysTheSame(exchangeOf(released.command, expected), today);
+  if (comparison.matches(line, resultOf(released), isToday)) return [];
+  return [`$ ${line}\n--- ${BASELINE.version}\n${resultOf(released)}\n--- today\n${resultOf(today)}`];
 }
 
 function requireNone(differences: readonly string[]): void {
-  assert.ok(differences.length === 0, differences.join("\n"));
+  assert.ok(differences.length === 0, differences.join("\n\n"));
 }
 
-const lack = BASELINE.enterNamespaces();
-
-for (const release of SAMPLED_RELEASES) {
-  testThatNeeds(lack, `kv_client ${release.version} does and says the same with today's servers`, async () =>
-    requireSame(release, await release.program("kv_client"), KV_SERVER),
-  );
-
-  testThatNeeds(
-    lack,
-    `today's kv_client does and says the same with servers of ${release.version}`,
-    async () => requireSame(release, KV_CLIENT, await release.program("kv_server")),
-  );
+/** Runs each command that the baseline ran against its own servers. */
+async function requireSame(kvClient: string, executable: string): Promise<void> {
+  await withCluster({ executable, seats: seatsFrom9001() }, async (cluster) => {
+    const { transcript } = BASELINE;
+    const differencesAt = (today: Exchange, at: number): string[] => differencesOf(transcript[at]!, today);
+    const commands = transcript.map(({ command }) => command);
+    const exchanges = await converse(cluster, kvClient, commands, (report, at) =>
+      requireNone(differencesAt(report, at)),
+    );
+    requireNone(exchanges.flatMap(differencesAt));
+  });
 }
+
+testThatNeeds(lack, `kv_client ${BASELINE.version} does and says the same with today's servers`, async () =>
+  requireSame(await BASELINE.program("kv_client"), KV_SERVER),
+);
+
+testThatNeeds(
+  lack,
+  `today's kv_client does and says the same with servers of ${BASELINE.version}`,
+  async () => requireSame(KV_CLIENT, await BASELINE.program("kv_server")),
+);
+
+testThatNeeds(lack, "no intended change of a command is stale", () => {
+  assert.equal(comparison.stale, []);
+});
 
 test.run();

@@ -1,6 +1,6 @@
 // test-limit-ms: 300000
 // test-budget-s: 25
-/** A server of this version and released servers hand over to each other. Before 0.5.0, they report no health. */
+/** A server of this version and the baseline's servers hand over to each other. */
 
 import { mkdtempSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +12,7 @@ import { moveLeader } from "../../support/move-leader.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
-import { BASELINE, SAMPLED_RELEASES } from "./release.ts";
+import { BASELINE } from "./release.ts";
 
 const lack = BASELINE.enterNamespaces();
 
@@ -34,7 +34,7 @@ async function handOverBothWays(cluster: RealCluster, disk: SmallDisk): Promise<
   await current.line(/: health: short, because/);
   await releasedLeads();
 
-  // A released leader knows nothing of the shortage. The move can fail, because the full server passes the lead on.
+  // The move can fail, because the full server passes the lead on.
   const before = handovers();
   await eventually("the full server hands over again", async () => {
     if (handovers() > before) return true;
@@ -46,26 +46,24 @@ async function handOverBothWays(cluster: RealCluster, disk: SmallDisk): Promise<
   assert.is(String((await kv.get("key"))?.value), "last");
 }
 
-for (const release of SAMPLED_RELEASES) {
-  testThatNeeds(
-    lack,
-    `a full leader hands over to ${release.version}, each time that it gets the lead`,
-    async () => {
-      const cluster = await RealCluster.prepare({ directory: mkdtempSync(join(tmpdir(), "sundial-")) });
-      const [current, ...others] = cluster.servers;
-      const disk = SmallDisk.mount(current!.dataDir, 64);
-      try {
-        for (const server of others) server.executable = await release.program("kv_server");
-        for (const server of cluster.servers) server.start();
-        await handOverBothWays(cluster, disk);
-      } catch (error) {
-        throw cluster.explained(error);
-      } finally {
-        disk.unmount();
-        await cluster.stop();
-      }
-    },
-  );
-}
+testThatNeeds(
+  lack,
+  `a full leader hands over to ${BASELINE.version}, each time that it gets the lead`,
+  async () => {
+    const cluster = await RealCluster.prepare({ directory: mkdtempSync(join(tmpdir(), "sundial-")) });
+    const [current, ...others] = cluster.servers;
+    const disk = SmallDisk.mount(current!.dataDir, 64);
+    try {
+      for (const server of others) server.executable = await BASELINE.program("kv_server");
+      for (const server of cluster.servers) server.start();
+      await handOverBothWays(cluster, disk);
+    } catch (error) {
+      throw cluster.explained(error);
+    } finally {
+      disk.unmount();
+      await cluster.stop();
+    }
+  },
+);
 
 test.run();

@@ -13,27 +13,28 @@ import { goCommand, lackOfGo, lackOfPython, PYTHON } from "../../support/languag
 import { testThatNeeds } from "../../support/needs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { Driver } from "../clients/driver.ts";
-import { type Release, SAMPLED_RELEASES } from "./release.ts";
+import { BASELINE } from "./release.ts";
+
+const DRIVERS = join(BASELINE.kept, "drivers");
 
 interface Language {
   readonly name: string;
   readonly lack: string | undefined;
   /** Returns the command that runs the release's driver with the client library of the package in `root`. */
-  readonly build: (release: Release, root: string) => Promise<string[]>;
+  readonly build: (root: string) => Promise<string[]>;
 }
 
 function python(name: string, style: "blocking" | "asyncio"): Language {
   return {
     name,
     lack: lackOfPython(),
-    build: async ({ kept, version }, root) => [
+    build: async (root) => [
       "env",
       `PYTHONPATH=${join(root, "clients", "python")}`,
       PYTHON,
       "-B",
-      join(kept, "drivers", "driver.py"),
-      // That release has only the blocking client, and its driver does not take this argument.
-      ...(version === "0.3.0" ? [] : [style]),
+      join(DRIVERS, "driver.py"),
+      style,
     ],
   };
 }
@@ -41,30 +42,25 @@ function python(name: string, style: "blocking" | "asyncio"): Language {
 const GO: Language = {
   name: "Go",
   lack: lackOfGo(),
-  build: ({ kept }, root) => goCommand(join(kept, "drivers", "driver.go"), join(root, "clients", "go")),
+  build: (root) => goCommand(join(DRIVERS, "driver.go"), join(root, "clients", "go")),
 };
 
-function languagesOf({ version }: Release): Language[] {
-  const asyncio = version === "0.3.0" ? [] : [python("Python asyncio", "asyncio")];
-  return [python("Python", "blocking"), ...asyncio, GO];
-}
+const LANGUAGES = [python("Python", "blocking"), python("Python asyncio", "asyncio"), GO];
 
-/** Uses the log, the recipes and the namespaces that 0.5.0 added. */
-async function requireRecipes(client: Driver, { version }: Release): Promise<void> {
+async function requireRecipes(client: Driver): Promise<void> {
   await client.says("put r/a 1 → #", "stamps r/a → #,?", "log r/ → #,#,?,put:r/a");
   await client.says("cache r/ → -", "cached r/a → 1", "contend count 3 → 3", "lead-add boss count → 4");
   await client.says("register web/1 me 600000 → -", "registered → true", "deregister → -", "get web/1 → -");
-  if (!version.startsWith("0.")) await requireSharedRegistration(client);
+  await requireSharedRegistration(client);
   await client.says("namespace r/ → -", "get a → 1");
 }
 
-/** Uses the options that 1.0.0 added. Without `shared`, the second registration would be refused. */
+/** Without `shared`, the second registration would be refused. */
 async function requireSharedRegistration(client: Driver): Promise<void> {
   await client.says("wait-for-cluster → -", "cache r/ → -", "cached r/a → 1", "shared → -");
   await client.says("register web/2 us 600000 → -", "register web/2 us 600000 → -", "get web/2 → us");
 }
 
-/** Uses the limit of a lock, `stopping` and the call hook, which 1.1.0 added. */
 async function requireLimitAndHook(client: Driver): Promise<void> {
   await client.says("report-calls → -", "put hooked v → #");
   assert.match(await client.ask("calls"), /\bput,OK,/);
@@ -72,18 +68,14 @@ async function requireLimitAndHook(client: Driver): Promise<void> {
   await client.says("stopping → false", "lock-with-limit pool 2 no-wait → error CONFLICT");
 }
 
-/** Uses the option that 1.2.0 added. Both places of the lock are taken. */
+/** Expects that both places of the lock are taken. */
 async function requireLockWaits(client: Driver): Promise<void> {
   await client.says("report-calls-and-lock-waits → -", "start lock pool 600000 me → -");
   await eventually("the wait is reported", async () => (await client.ask("waits-begun")) === "1");
   await client.says("cancel → -", "result → error ABORTED");
 }
 
-async function requireWorking(
-  release: Release,
-  command: readonly string[],
-  executable: string,
-): Promise<void> {
+async function requireWorking(command: readonly string[], executable: string): Promise<void> {
   await withCluster({ size: 1, executable }, async (cluster) => {
     const client = new Driver(command, cluster.addresses, { tryTimeoutMs: 60_000 });
     const nextBatch = async (): Promise<string> => (await client.ask("next")).replace(/@\S+/g, "");
@@ -101,27 +93,24 @@ async function requireWorking(
       await client.says("release → -", "held → false", "delete a → true");
       await cluster.client().compact(3);
       await client.says("get a 1 → error COMPACTED");
-      if (release.has(join("drivers", "call_recorder.py"))) await requireLimitAndHook(client);
-      if (release.version.localeCompare("1.2.0", "en", { numeric: true }) >= 0)
-        await requireLockWaits(client);
-      if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client, release);
+      await requireLimitAndHook(client);
+      await requireLockWaits(client);
+      await requireRecipes(client);
     } finally {
       client.signal("SIGKILL");
     }
   });
 }
 
-for (const release of SAMPLED_RELEASES.filter((one) => one.has("drivers"))) {
-  for (const { name, lack, build } of languagesOf(release)) {
-    testThatNeeds(lack, `the ${name} client of ${release.version} works with today's server`, async () =>
-      requireWorking(release, await build(release, await release.package()), KV_SERVER),
-    );
-    testThatNeeds(
-      lack,
-      `today's ${name} client works with a program and a server of ${release.version}`,
-      async () => requireWorking(release, await build(release, ROOT), await release.program("kv_server")),
-    );
-  }
+for (const { name, lack, build } of LANGUAGES) {
+  testThatNeeds(lack, `the ${name} client of ${BASELINE.version} works with today's server`, async () =>
+    requireWorking(await build(await BASELINE.package()), KV_SERVER),
+  );
+  testThatNeeds(
+    lack,
+    `today's ${name} client works with a program and a server of ${BASELINE.version}`,
+    async () => requireWorking(await build(ROOT), await BASELINE.program("kv_server")),
+  );
 }
 
 test.run();

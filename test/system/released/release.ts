@@ -1,4 +1,4 @@
-/** The versions that people have, as README.md says: their packages, and what they wrote. */
+/** The stored data of every release, and the programs of the latest release. See README.md. */
 import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -72,10 +72,8 @@ export class Release {
   }
 
   /** What a program can import of it, each with its folder in `dist/`. */
-  async entries(): Promise<[entry: EntryName, folder: string][]> {
-    const dist = join(await this.package(), "dist");
-    const all = Object.entries(ENTRIES) as [EntryName, string][];
-    return all.filter(([, folder]) => existsSync(join(dist, folder, "index.js")));
+  get entries(): [entry: EntryName, folder: string][] {
+    return Object.entries(ENTRIES) as [EntryName, string][];
   }
 
   /** What the package exports, to be used with the types of today. */
@@ -164,12 +162,6 @@ export const RELEASED: readonly Release[] = Object.keys(COMMITS).map((version) =
 
 /** The latest release, with which every change is compared. */
 export const BASELINE: Release = RELEASED.at(-1)!;
-
-/** The releases whose `program/` folders make up the program of a release, oldest first. */
-export function programsUpTo(release: Release): Release[] {
-  const earlier = RELEASED.includes(release) ? RELEASED.slice(0, RELEASED.indexOf(release)) : RELEASED;
-  return [...earlier, release].filter((one) => one.has("program"));
-}
 
 /** The releases that the slower tests use: the baseline, or with `--all` every release. */
 export const SAMPLED_RELEASES: readonly Release[] = variants(RELEASED.toReversed());

@@ -92,8 +92,7 @@ export function saysTheSame(released: Exchange, today: Exchange): boolean {
   if (!REPORTS.has(released.command[0]!)) return isSameOutput(released, today);
   const said = wordsOf(today.stdout);
   let at = 0;
-  // Releases named a file that exists neither in a clone nor after an installation.
-  return wordsOf(released.stdout.replace("./kv_server", "kv_server")).every((word) => {
+  return wordsOf(released.stdout).every((word) => {
     at = said.indexOf(word, at) + 1;
     return at > 0;
   });
@@ -112,16 +111,6 @@ function isSameOutput(released: Exchange, today: Exchange): boolean {
   return documentsOf(today).map(reduced).join("\n") === expected.join("\n");
 }
 
-/**
- * Removes the two differences from 0.4.0 that docs/reference/upgrade-notes.md lists: the escapes, and the added field
- * `keys`.
- */
-function comparableExportLine(line: string): string {
-  const pair = JSON.parse(line);
-  delete pair.export?.keys;
-  return JSON.stringify(pair);
-}
-
 function wordsOf(text: string): string[] {
   return withoutMeasurements(text).match(/\w+|[^\w\s]/g) ?? [];
 }
@@ -134,7 +123,6 @@ function comparable([command]: readonly string[], printed: string): string {
       .replace(/backup-\w+-\w+/, "backup-<date>")
       .replace(/\b[0-9a-f]{64}\b/g, "<hash>")
       .replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
-  if (command === "export") return text.replace(/^\{.*$/gm, comparableExportLine);
   if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
   if (!REPORTS.has(command!)) return text;
   // A client's address is that of `localhost`, which depends on the machine.

@@ -1,5 +1,5 @@
 /** Evaluates a release's alert rules with promtool, on metrics that were scraped from today's build. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../../support/child-programs.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
@@ -25,9 +25,10 @@ export class ReleasedRules {
   private readonly path: string;
   private readonly text: string;
 
-  constructor(path: string) {
-    this.path = path;
-    this.text = readFileSync(path, "utf8");
+  constructor(text: string) {
+    this.text = text;
+    this.path = join(scratchDirectory(), "rules.yaml");
+    writeFileSync(this.path, text);
     this.alerts = Array.from(this.text.matchAll(/- alert: (\w+)/g), ([, name]) => name!);
   }
 

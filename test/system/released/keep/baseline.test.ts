@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -34,22 +34,26 @@ test("every HTTP route of the baseline is covered, and a missing one is named", 
   ]);
 });
 
-test("moving the baseline lists the release, closes all exceptions, and starts one section of the changelog", () => {
+test("moving the baseline keeps only the previous release's data, and starts a new list of changes", () => {
   const root = scratchDirectory();
   const read = (file: string) => readFileSync(join(root, file), "utf8");
   const releases = "test/system/released/releases.json";
-  const lists = ["test/system/compatibility/allowed-changes.ts", "test/system/compatibility/differences.ts"];
-  for (const file of [releases, ...lists]) cpSync(join(ROOT, file), join(root, file));
+  const previous = `test/system/released/${BASELINE.version}`;
+  const list = "test/system/compatibility/intended-changes.ts";
+  for (const path of [releases, previous, list])
+    cpSync(join(ROOT, path), join(root, path), { recursive: true });
+  writeFileSync(
+    join(root, list),
+    read(list).replace(/(?<=INTENDED_CHANGES.* = \[)/, '\n  { kind: "go" },\n'),
+  );
   writeFileSync(join(root, "CHANGELOG.md"), "# Changelog\n\n## 9.0.0\n");
   for (const version of ["9.0.0", "9.0.1"]) {
     moveBaseline(root, version, "abc");
     assert.equal(Object.entries(JSON.parse(read(releases))).at(-1), [version, "abc"]);
-    assert.equal(
-      lists.flatMap((file) => read(file).match(/(?<=^export const .* = ).*/gm)),
-      ["{};", "[];", "[];", "{};"],
-    );
+    assert.match(read(list), /^export const INTENDED_CHANGES.* = \[\];\n$/m);
     assert.is(read("CHANGELOG.md"), "# Changelog\n\n## Unreleased\n\n## 9.0.0\n");
   }
+  assert.equal(readdirSync(join(root, previous)).sort(), ["backups", "data", "files", "gateway"]);
 });
 
 test.run();

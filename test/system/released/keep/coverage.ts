@@ -1,11 +1,10 @@
-/** Finds the commands, HTTP routes and exported names of a release that no recording covers. */
-import { readdirSync, readFileSync } from "node:fs";
+/** Finds the commands and HTTP routes of a release that no recording covers. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { ROOT } from "../../../support/child-programs.ts";
-import { exportsOf } from "../declarations.ts";
 import type { HttpRequest } from "../http-transcript.ts";
-import { programsUpTo, type Release } from "../release.ts";
+import type { Release } from "../release.ts";
 
 const TASKS = join(ROOT, "test/system/compatibility/tasks/tasks.sh");
 const METHODS: readonly string[] = ["get", "head", "put", "post", "patch", "delete"];
@@ -51,19 +50,4 @@ export async function uncoveredRoutes(release: Release, recorded: readonly HttpR
     const pattern = new RegExp(`^${route.replace(/\{\w+\}/g, ".+")}$`);
     return !requests.some((request) => pattern.test(request));
   });
-}
-
-/** Returns the exported names that neither the release's program nor an earlier one uses. */
-export async function uncoveredNames(release: Release): Promise<string[]> {
-  const texts = programsUpTo(release)
-    .map(({ kept }) => join(kept, "program"))
-    .flatMap((program) => readdirSync(program).map((name) => readFileSync(join(program, name), "utf8")));
-  const used = new Set(texts.join("\n").match(/\w+/g));
-  const dist = join(await release.package(), "dist");
-  const exported = (await release.entries()).flatMap(([, folder]) => [
-    ...exportsOf(join(dist, folder, "index.d.ts")).keys(),
-  ]);
-  if (exported.length <= 100)
-    throw new Error(`only ${exported.length} exports of ${release.version} were found`);
-  return exported.filter((name) => !used.has(name));
 }

@@ -5,18 +5,23 @@ import { fileURLToPath } from "node:url";
 import { ROOT } from "../../../support/child-programs.ts";
 import { succeed } from "../../../support/languages.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
-import { extract } from "../../compatibility/own-tests/git.ts";
 import { pack } from "../archive.ts";
 import { recordDependencies } from "../dependencies.ts";
 import { BASELINE, Release } from "../release.ts";
 import { COMMANDS } from "./commands.ts";
-import { uncoveredCommands, uncoveredNames, uncoveredRoutes } from "./coverage.ts";
+import { uncoveredCommands, uncoveredRoutes } from "./coverage.ts";
 import { moveBaseline } from "./move-baseline.ts";
 import { REQUESTS } from "./record-http.ts";
 
 /** The parts of a package that no test runs. */
 const NOT_KEPT = ["./docs", "./examples", "./README.md", "./CHANGELOG.md"];
 const BIOME = join(ROOT, "node_modules", ".bin", "biome");
+
+async function extract(commit: string, directory: string): Promise<void> {
+  const archive = join(scratchDirectory(), "source.tar");
+  await succeed(["git", "archive", `--output=${archive}`, commit], { cwd: ROOT });
+  await succeed(["tar", "-xf", archive], { cwd: directory });
+}
 
 async function keepPackage(release: Release, source: string): Promise<void> {
   const packed = scratchDirectory();
@@ -37,7 +42,6 @@ async function requireCoverage(release: Release): Promise<void> {
   const gaps = {
     "keep/commands.ts": await uncoveredCommands(release, COMMANDS),
     "keep/record-http.ts": await uncoveredRoutes(release, REQUESTS),
-    [`${release.version}/program/main.ts`]: await uncoveredNames(release),
   };
   const lines = Object.entries(gaps)
     .filter(([, names]) => names.length > 0)
@@ -53,7 +57,7 @@ async function main([revision, ...rest]: readonly string[]): Promise<void> {
     await succeed(["git", "rev-parse", "--verify", `${revision}^{commit}`], { cwd: ROOT })
   ).trim();
   const source = scratchDirectory();
-  extract(commit, [], source);
+  await extract(commit, source);
   const version: string = JSON.parse(readFileSync(join(source, "package.json"), "utf8")).version;
   if (version.localeCompare(BASELINE.version, "en", { numeric: true }) <= 0)
     throw new Error(

@@ -1,0 +1,40 @@
+/** Where today's build differs from the baseline on purpose. README.md has an example of each kind. */
+
+interface Announced {
+  /** Text from the change's line in CHANGELOG.md, under "Unreleased". */
+  readonly changelog: string;
+}
+
+/** A change that replaces a text in the baseline's result or declaration. */
+export interface TextChange extends Announced {
+  readonly kind: "task" | "command" | "http" | "typescript";
+  /** The step's first line, the command's arguments, the request's method and path, or the file in `dist/`. */
+  readonly at: string;
+  readonly released: string;
+  readonly today: string;
+}
+
+/** A name in a client that was removed or changed incompatibly, or an alert whose released rule no longer works. */
+export interface NameChange extends Announced {
+  readonly kind: "python" | "go" | "alert";
+  readonly name: string;
+}
+
+export type IntendedChange = TextChange | NameChange;
+
+export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  {
+    changelog: "It requires Node.js 26.15",
+    kind: "task",
+    at: "jq -c '{engines, bin}' node_modules/sundial-kv/package.json",
+    released: ">=20.15",
+    today: ">=26.15",
+  },
+  {
+    changelog: "Keepalive stays on, and the kernel sends the slow probes",
+    kind: "task",
+    at: "node toolkit.mjs",
+    released: "probed within a minute: false",
+    today: "probed within a minute: true",
+  },
+];
