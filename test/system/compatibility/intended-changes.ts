@@ -28,7 +28,7 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     kind: "task",
     at: "jq -c '{engines, bin}' node_modules/sundial-kv/package.json",
     released: ">=20.15",
-    today: ">=26.15",
+    today: ">=26",
   },
   {
     changelog: "Keepalive stays on, and the kernel sends the slow probes",
