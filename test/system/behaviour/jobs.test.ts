@@ -122,6 +122,30 @@ onBothEngines({
     assert.equal([code, stdout], [0, "OK 1 key is gone\n"]);
   },
 
+  async "a job's range deletion keeps the other holders of a lock with a limit"(site) {
+    const kv = site.client();
+    const { place } = await kv.lock("pooled/lock", { ttlMs: 600_000, limit: 2 });
+    await kv.put("pooled/data", "");
+    // An inner lock must pass the protection on.
+    const inner = [process.execPath, KV_CLIENT, "lock", "pooled-inner", "--ttl=10m", "--"];
+    const deletion = [
+      process.execPath,
+      KV_CLIENT,
+      "del",
+      "--prefix=pooled/",
+      "--with-locks",
+      "--timeout=60s",
+    ];
+    const job = site.command("lock", "pooled/lock", "--limit=2", "--ttl=10m", "--", ...inner, ...deletion);
+    const { code, stdout } = await job.ended;
+    assert.equal([code, stdout], [0, "OK 1 key is gone\n"]);
+    const { pairs } = await kv.range({ prefix: "pooled/" });
+    assert.equal(
+      pairs.map(({ key }) => key),
+      [place],
+    );
+  },
+
   async "one Ctrl-C lets a job under two locks clean up"(site) {
     const script = "trap 'trap : TERM; sleep 1; echo cleaned; exit' TERM; echo pid $PPID; sleep 600 & wait";
     const inner = [process.execPath, KV_CLIENT, "lock", "inner", "--", "sh", "-c", script];
