@@ -1,4 +1,5 @@
 /** `npm start`. It builds a clone first if necessary, because npm may have been told to skip its hooks. */
+import "./require-node.mjs";
 import { hasBuild, isClone, warnOfOldBuild } from "./require-build.mjs";
 
 if (isClone) {

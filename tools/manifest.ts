@@ -9,6 +9,7 @@ interface Manifest {
   /** The repository's web page. It is absent until a release is made with `--repository`. */
   readonly homepage?: string;
   readonly files: readonly string[];
+  readonly engines: { readonly node: string };
   readonly bin: Readonly<Record<string, string>>;
   readonly man: readonly string[];
   readonly exports: Readonly<Record<string, string | { readonly default: string }>>;

@@ -114,7 +114,7 @@ export function pack(part: PartialPackage, destination: string): string {
     .map((path) => path.replace("dist/", "dist/cjs/"))
     .filter((path) => existsSync(join(ROOT, path)));
   const launchers = part.programs.map((name) => `bin/${name}`);
-  if (launchers.length > 0) launchers.push("bin/launch.js", "bin/package.json", "bin/require-build.mjs");
+  if (launchers.length > 0) launchers.push("bin/require-build.mjs", "bin/require-node.mjs");
   const directory = mkdtempSync(join(tmpdir(), `${part.name}-`));
   try {
     const contents = listedFilesAt([...files, ...commonJs, ...launchers, ...part.copied]);

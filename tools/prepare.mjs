@@ -3,6 +3,7 @@
  * untouched. This file is plain JavaScript because a global installation runs it without
  * installing the development dependencies first.
  */
+import "../bin/require-node.mjs";
 import { execSync, spawnSync } from "node:child_process";
 import {
   copyFileSync,
