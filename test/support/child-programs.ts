@@ -6,8 +6,8 @@ export const ROOT: string = join(dirname(fileURLToPath(import.meta.url)), "..", 
 export const KV_SERVER: string = join(ROOT, "bin", "kv_server");
 export const KV_CLIENT: string = join(ROOT, "bin", "kv_client");
 
-/** Programs do not inherit NODE_OPTIONS, except for the startup snapshot that `.ci/run` makes. */
-export const NODE_OPTIONS: string = /--snapshot-blob=\S+/.exec(process.env["NODE_OPTIONS"] ?? "")?.[0] ?? "";
+/** A warning with a type, as Node.js prints it. Sundial's own warnings have none. */
+const RUNTIME_WARNING = /^\(node:\d+\) (?:\[\w+\] )?\w+Warning: .*/m;
 
 export interface ProgramOptions {
   readonly cwd?: string;
@@ -51,10 +51,15 @@ export function start(command: readonly string[], options: ProgramOptions = {}):
   const [file, ...args] = hasSetpriv ? ["setpriv", "--pdeathsig", "KILL", "--", ...command] : command;
   const child = spawn(file!, args, {
     cwd: options.cwd,
-    env: { ...process.env, NODE_OPTIONS, ...options.env },
+    env: { ...process.env, NODE_OPTIONS: "", ...options.env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   if (child.pid === undefined) throw new Error(`${command.join(" ")} does not start`);
+  // Repeat the program's warning in this process, where the runner sees it.
+  child.stderr.on("data", (chunk: Buffer | string) => {
+    const warning = RUNTIME_WARNING.exec(String(chunk));
+    if (warning !== null) process.emitWarning(`${command.join(" ")}: ${warning[0]}`, "ChildProcessWarning");
+  });
   running.add(child);
   let stdout = "";
   let stderr = "";

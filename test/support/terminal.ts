@@ -1,6 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { NODE_OPTIONS } from "./child-programs.ts";
 import { eventually } from "./eventually.ts";
 
 /** A program on a terminal of its own, by script(1). */
@@ -13,7 +12,7 @@ export class Terminal {
 
   constructor(command: string, env: Readonly<Record<string, string>> = {}) {
     this.child = spawn("script", ["-qfec", `stty cols 200 rows 50; exec ${command}`, "/dev/null"], {
-      env: { ...process.env, NODE_OPTIONS, NO_COLOR: "", SHELL: "/bin/sh", TERM: "xterm", ...env },
+      env: { ...process.env, NODE_OPTIONS: "", NO_COLOR: "", SHELL: "/bin/sh", TERM: "xterm", ...env },
     });
     this.exit = once(this.child, "close");
     this.child.stdout!.setEncoding("utf8").on("data", (text: string) => {

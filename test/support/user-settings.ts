@@ -3,7 +3,7 @@
  * change what a program prints. So only the variables that are listed here stay.
  */
 import { join } from "node:path";
-import { NODE_OPTIONS, ROOT } from "./child-programs.ts";
+import { ROOT } from "./child-programs.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 const KEPT: readonly RegExp[] = [
@@ -27,7 +27,6 @@ export function isolateEnvironment(environment: NodeJS.ProcessEnv = process.env)
     if (![...KEPT, FOR_REGISTRIES].some((pattern) => pattern.test(name))) delete environment[name];
   const noProxy = environment["no_proxy"] ?? environment["NO_PROXY"];
   Object.assign(environment, {
-    NODE_OPTIONS,
     LANG: process.platform === "darwin" ? "en_US.UTF-8" : "C.UTF-8",
     TZ: "UTC",
     no_proxy: ["localhost", "127.0.0.1", "::1", noProxy].filter(Boolean).join(),

@@ -1,17 +1,17 @@
 /**
  * The files that would qualify for the quick suite, but take too much of its time. `npm test -- --times` shows the
- * candidates. `.ci/run` runs them on the same versions of Node.js as the quick suite.
+ * candidates. CI runs them with `--rest`.
  */
 export const COSTLY_FILES: ReadonlySet<string> = new Set([
   "test/cli/kv-client/backup-jobs.test.ts",
   "test/cli/kv-client/clusters.test.ts",
-  "test/cli/kv-client/exit-codes.test.ts",
   "test/cli/kv-client/export-from-backup.test.ts",
   "test/cli/kv-client/import-formats.test.ts",
   "test/cli/kv-client/snapshot-backup.test.ts",
   "test/cli/kv-client/ttl.test.ts",
   "test/embedded/embedded.test.ts",
   "test/embedded/lifetime.test.ts",
+  "test/erasable-syntax.test.ts",
   "test/kv/client/calls/call-queue.test.ts",
   "test/kv/client/calls/outages.test.ts",
   "test/kv/client/calls/shutdown.test.ts",
@@ -25,7 +25,6 @@ export const COSTLY_FILES: ReadonlySet<string> = new Set([
   "test/kv/native/cluster/cold-reads.test.ts",
   "test/kv/native/cluster/damaged-store.test.ts",
   "test/kv/native/cluster/distant-servers.test.ts",
-  "test/kv/native/cluster/failover.test.ts",
   "test/kv/native/cluster/failure-detector.test.ts",
   "test/kv/native/cluster/health.test.ts",
   "test/kv/native/cluster/held-keys.test.ts",

@@ -1,5 +1,6 @@
 /** The part of the runner that is inside a process with several test files. */
 import { existsSync, readFileSync } from "node:fs";
+import { collectGarbage } from "./collect-garbage.mjs";
 
 /** What the process says between two files: the exit code of the first, and the seconds of processor time so far. */
 export const BETWEEN_FILES: RegExp = /\0next (\d+) ([\d.]+)\n/;
@@ -12,14 +13,18 @@ const TICKS_PER_SECOND = 100;
  */
 export function runInOneProcess(files: readonly (() => Promise<unknown>)[]): void {
   let next = Number(process.argv[2]);
-  const begin = (): void => void files[next++]!();
-  process.on("beforeExit", (code) => {
+  const begin = (): void => {
+    process.once("beforeExit", end);
+    void files[next++]!();
+  };
+  const end = async (code: number): Promise<void> => {
+    await collectGarbage();
     if (next === files.length) return;
     process.stdout.write(`\0next ${code} ${cpuSeconds().toFixed(2)}\n`);
     process.exitCode = undefined;
     forgetSuites();
     setImmediate(begin);
-  });
+  };
   begin();
 }
 

@@ -20,6 +20,9 @@ export interface Outcome extends Ending {
   readonly problem: string | undefined;
 }
 
+/** The line that `preload.mjs` writes. */
+const RUNTIME_WARNING = /^runtime warning: .*/m;
+
 function count(output: string, label: string): number | undefined {
   const found = new RegExp(`^\\s*${label}:\\s+(\\d+)\\s*$`, "m").exec(output);
   return found === null ? undefined : Number(found[1]);
@@ -37,6 +40,7 @@ export function judge(file: TestFile, ending: Ending): Outcome {
   if (total === undefined) problem = `no summary (${exit}): does the file call test.run()?`;
   else if (total + skipped === 0) problem = "ran no test";
   else if (exit !== "exit 0" && failed === 0) problem = exit;
+  else problem = RUNTIME_WARNING.exec(output)?.[0];
   return { ...ending, file, passed, failed: problem === undefined ? failed : failed + 1, skipped, problem };
 }
 

@@ -10,6 +10,10 @@ import type { TestFile } from "./test-file.ts";
 const PASSES = `test("a", () => {}); test.run();`;
 const HANGS = "leaves a timer";
 
+const testThat = (code: string): string => `test("a", async () => { ${code} }); test.run();`;
+const OVERFLOWS = "clearTimeout(setTimeout(() => {}, 2 ** 31));";
+const DROPS_HANDLE = testThat(`await process.getBuiltinModule("fs/promises").open(process.execPath);`);
+
 /** What a file does, and how many of its tests pass and fail, with the problem of the whole. */
 const FILES: readonly (readonly [
   name: string,
@@ -38,6 +42,24 @@ const FILES: readonly (readonly [
     1,
     /^exit 3$/,
   ],
+  ["causes a warning", testThat(OVERFLOWS), 1, 1, /^runtime warning: TimeoutOverflowWarning/],
+  [
+    "causes a warning without a type",
+    testThat(`console.timeEnd("never started");`),
+    1,
+    1,
+    /^runtime warning: Warning: No such label/,
+  ],
+  [
+    "starts a program that causes a warning",
+    testThat(`await run([process.execPath, "-e", "${OVERFLOWS}"]);`),
+    1,
+    1,
+    /^runtime warning: .*TimeoutOverflowWarning/,
+  ],
+  ["expects a warning", testThat(`process.once("warning", () => {}); ${OVERFLOWS}`), 1, 0],
+  ["makes the product warn", testThat(`process.emitWarning("a call was dropped");`), 1, 0],
+  ["drops a file handle", DROPS_HANDLE, 1, 1, /^exit 1$/],
   [HANGS, "setInterval(() => {}, 1000);", 0, 1, /not done after 300 ms/],
   ["forgets to run its test", `test("a", () => {});`, 0, 1, /^no summary \(exit 0\)/],
   [
@@ -53,6 +75,7 @@ const FILES: readonly (readonly [
 test("files that share a process are judged each by itself, whatever the one before did", async () => {
   const bundle = await Bundles.ofScript(
     `import { test } from "uvu";
+    import { run } from "./test/support/child-programs.ts";
     import { runInOneProcess } from "./test/support/runner/one-process.ts";
     runInOneProcess([${FILES.map(([, code]) => `async () => { ${code} }`).join()}]);`,
     ROOT,
@@ -68,6 +91,15 @@ test("files that share a process are judged each by itself, whatever the one bef
     assert.match(outcomes[at]!.problem ?? "", problem, name);
   assert.match(outcomes[1]!.output, "wrong");
   assert.not.match(outcomes[2]!.output, "wrong");
+});
+
+test("a file with its own process fails if it drops a file handle", async () => {
+  const bundle = await Bundles.ofScript(`import { test } from "uvu"; ${DROPS_HANDLE}`, ROOT);
+  const outcomes: Outcome[] = [];
+  const files = [{ path: "alone", limitMs: 60_000 } as TestFile];
+  await runJob({ files, command: () => [bundle] }, (outcome) => outcomes.push(outcome));
+  assert.is(outcomes[0]!.failed, 1);
+  assert.match(outcomes[0]!.output, "closed during garbage collection");
 });
 
 test("the files of a folder are one group, but for those that need a process of their own", () => {

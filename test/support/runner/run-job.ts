@@ -1,4 +1,6 @@
 import { spawn } from "node:child_process";
+import { join } from "node:path";
+import { ROOT } from "../child-programs.ts";
 import type { Job } from "./jobs.ts";
 import { BETWEEN_FILES } from "./one-process.ts";
 import { judge, type Outcome } from "./outcome.ts";
@@ -12,6 +14,8 @@ const SIGNALLED = 128;
 
 /** The default on macOS is behind a symbolic link, and leaves too little of the 103 bytes of a socket's path. */
 const TEMPORARY_DIRECTORY = process.platform === "darwin" ? { TMPDIR: "/private/tmp" } : {};
+
+const PRELOAD = join(ROOT, "test/support/runner/preload.mjs");
 
 const running = new Set<number>();
 
@@ -43,7 +47,7 @@ async function runProcess(
   command: readonly string[],
   onOutcome: (outcome: Outcome) => void,
 ): Promise<void> {
-  const child = spawn("sh", ["-c", WITH_TIMES, "sh", process.execPath, ...command], {
+  const child = spawn("sh", ["-c", WITH_TIMES, "sh", process.execPath, `--require=${PRELOAD}`, ...command], {
     detached: true,
     // No test calls the outside world, and with extra authorities each start of Node takes three times as long.
     env: {

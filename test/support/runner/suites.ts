@@ -9,16 +9,12 @@ export const QUICK_SUITE_BYTES: number = 2 * 2 ** 30;
 
 /**
  * Whether a file belongs to the quick suite, which `npm test` runs. That suite needs only Node.js, skips nothing, and takes
- * under two minutes on two cores. It consists of the unit tests that are not costly, and of a few other files that are marked as quick.
+ * about a minute on two cores. It consists of the unit tests that are not costly, and of a few other files that are marked as quick.
  */
 export function isQuick(file: TestFile, reach: Reach): boolean {
-  if (isCostly(file)) return false;
+  if (COSTLY_FILES.has(file.path)) return false;
   if (file.isMarkedQuick) return true;
   return !SYSTEM_OR_FAULT_TEST.test(file.path) && !file.isSlow && !reach.needsMoreThanNode(file.path);
-}
-
-export function isCostly({ path }: TestFile): boolean {
-  return COSTLY_FILES.has(path);
 }
 
 /**
@@ -30,7 +26,6 @@ export const VARIANT_FILES: ReadonlyMap<string, string> = new Map([
   ["test/faults/fuzz/planted-defects.test.ts", "test/faults/fuzz/oracle.test.ts"],
   ["test/faults/memory/cgroup-v2.test.ts", "test/faults/memory/memory.test.ts"],
   ["test/nfs/kernel/kernel.test.ts", "test/nfs/libnfs.test.ts"],
-  ["test/system/clients/python.test.ts", "test/system/clients/python-asyncio.test.ts"],
   ["test/system/clients/services.test.ts", "test/system/clients/applications.test.ts"],
   ["test/system/e2e/job-examples.test.ts", "test/system/clients/applications.test.ts"],
   ["test/system/e2e/keys-page-tasks.test.ts", "test/system/e2e/keys-page.test.ts"],

@@ -24,14 +24,11 @@ writeSync(1, JSON.stringify(new Counter().pair(1)(2)));
 process.kill(process.pid, "SIGKILL");
 `;
 
-// `npm run coverage` needs a newer Node.js than the product does.
-const PRELUDE = 'import * as files from "node:fs"; process.getBuiltinModule ??= () => files;\n';
-
 test("the report lists the functions that have not run, even if the process was killed", async () => {
   const directory = scratchDirectory();
   const [program, marksFile] = [join(directory, "program.mjs"), join(directory, "marks")];
   const { text, functions } = instrument(SOURCE, 0, marksFile);
-  writeFileSync(program, PRELUDE + transformSync(text, { loader: "ts" }).code);
+  writeFileSync(program, transformSync(text, { loader: "ts" }).code);
   writeFileSync(marksFile, new Uint8Array(functions.length));
 
   const { stdout, signal } = await run([process.execPath, program]);
