@@ -21,25 +21,33 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [checks, quick, rest, released]
+        stage: [checks, quick, rest]
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
     container:
-      # .ci/run installs Debian 12's packages. The fault tests create namespaces and mount small file systems.
-      image: node:26-bookworm
+      # .ci/install installs Debian 12's packages. The fault tests create namespaces and mount small file systems.
+      image: node:26.15-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6
         with:
-          # The compatibility check takes the latest release's tests from the history.
+          # The compatibility check builds releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - name: Trust the checkout, which belongs to the runner's user
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      # Debian's Python is too old. .ci/run gets a later one with micromamba.
+      # .ci/run installs no runtimes, and Debian's Go and Python are too old.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.27"
+          cache: false
       - uses: mamba-org/setup-micromamba@v3
+        id: python
         with:
           init-shell: none
+          environment-name: python
+          create-args: python=3.15
+      - run: ln -s "${{ steps.python.outputs.environment-path }}/bin/python3" /usr/local/bin/python3
       - run: .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }} ${{ matrix.stage }}
       - name: Keep the time of each test file
         if: ${{ !cancelled() }}
@@ -59,7 +67,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 26
+          node-version: "^26.15"
       - run: .ci/audit
 
   count:
@@ -73,7 +81,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 26
+          node-version: "^26.15"
       - run: npm ci
       - name: Compare the work per call with the last release
         run: npm run compare -- --count "$(jq --raw-output '[.[]] | last' test/system/released/releases.json)"
@@ -87,7 +95,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 26
+          node-version: "^26.15"
       - run: npm ci
       - run: npm test
 
@@ -101,7 +109,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 26
+          node-version: "^26.15"
       - run: npm ci
       - run: node bin/kv_client cert ca
       - run: node bin/rpcgen-ts examples/calculator/calc.x -o calc.mts
