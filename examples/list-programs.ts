@@ -1,4 +1,4 @@
-/** Lists the programs of a host, as `rpcinfo` does: `npx tsx examples/list-programs.ts [HOST [PORT]]`. */
+/** Lists the programs of a host, as `rpcinfo` does: `node examples/list-programs.ts [HOST [PORT]]`. */
 import { connectRpcbind, RpcError } from "sundial-kv/oncrpc";
 
 const [host = "localhost", port = "111"] = process.argv.slice(2);

@@ -1,4 +1,4 @@
-/** Mounts a file system that is in memory, until Ctrl-C: `npx tsx examples/nfs-memory.ts DIRECTORY` */
+/** Mounts a file system that is in memory, until Ctrl-C: `node examples/nfs-memory.ts DIRECTORY` */
 import { memfs } from "memfs";
 import { fromPromises, mountNfs } from "sundial-kv/nfs";
 

@@ -15,9 +15,6 @@ let built: Promise<void> | undefined;
 
 /**
  * Compiles what is measured, once a run, the way the package is compiled for publication.
- *
- * Only the harness itself runs under tsx. tsx calls a helper for each function that code creates, to keep its
- * name; code that creates functions while it is measured would be measured with that helper.
  */
 export function buildWorkers(workspace: Workspace): Promise<void> {
   built ??= build(workspace);

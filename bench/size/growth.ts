@@ -125,7 +125,7 @@ async function load(kv: KvClient, keys: number): Promise<void> {
 
 /** Runs a step beside 1,000 calls a second, which alternately put and get a random key. */
 async function underSteadyLoad(kv: KvClient, keys: number, step: () => Promise<void>): Promise<Step> {
-  // Use the compiled module, because it starts itself in a thread, where tsx does not run.
+  // Use the compiled module, as the other benchmarks do.
   const { runOpenLoop }: typeof OpenLoop = await import(
     pathToFileURL(compiledPath("workers/open-loop")).href
   );

@@ -1,4 +1,4 @@
-/** The calculator's client: `npx tsx examples/calculator/client.ts LEFT + RIGHT [PORT]`, or with `/`. */
+/** The calculator's client: `node examples/calculator/client.ts LEFT + RIGHT [PORT]`, or with `/`. */
 import { RpcClient, RpcError, tcpTransport } from "sundial-kv/oncrpc";
 import { CalcV1Client } from "./calc.ts";
 

@@ -1,4 +1,4 @@
-/** The calculator's server: `npx tsx examples/calculator/server.ts [PORT]`. */
+/** The calculator's server: `node examples/calculator/server.ts [PORT]`. */
 import { RpcServer } from "sundial-kv/oncrpc";
 import { type CalcResult, calcV1Service } from "./calc.ts";
 

@@ -1,4 +1,4 @@
-/** Runs a job every second on only one of several instances: `npx tsx examples/jobs/cron.ts`. */
+/** Runs a job every second on only one of several instances: `node examples/jobs/cron.ts`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KvLock } from "sundial-kv";
 import { kv } from "./client.ts";

@@ -1,4 +1,4 @@
-/** Registers an instance of a service, and lists all instances: `npx tsx examples/jobs/discovery.ts NAME ADDRESS`. */
+/** Registers an instance of a service, and lists all instances: `node examples/jobs/discovery.ts NAME ADDRESS`. */
 import { text } from "sundial-kv";
 import { kv } from "./client.ts";
 

@@ -1,4 +1,4 @@
-/** Keeps feature flags in memory: `npx tsx examples/jobs/flags.ts`. Try `kv_client put flags/theme dark`. */
+/** Keeps feature flags in memory: `node examples/jobs/flags.ts`. Try `kv_client put flags/theme dark`. */
 import { text } from "sundial-kv";
 import { kv } from "./client.ts";
 

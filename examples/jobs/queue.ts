@@ -1,4 +1,4 @@
-/** A work queue that counts words. `npx tsx examples/jobs/queue.ts` is a worker. With a text, it adds a job. */
+/** A work queue that counts words. `node examples/jobs/queue.ts` is a worker. With a text, it adds a job. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvError, type KvLock } from "sundial-kv";
 import { kv, stopping } from "./client.ts";

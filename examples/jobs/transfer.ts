@@ -1,4 +1,4 @@
-/** Moves one coin between two accounts twice a second: `npx tsx examples/jobs/transfer.ts FROM TO`. */
+/** Moves one coin between two accounts twice a second: `node examples/jobs/transfer.ts FROM TO`. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { json, KvUnavailableError, KvUncertainError } from "sundial-kv";

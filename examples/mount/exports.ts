@@ -1,4 +1,4 @@
-/** Says what a host exports by NFS, and to whom: `npx tsx examples/mount/exports.ts HOST [RPCBIND-PORT]`. */
+/** Says what a host exports by NFS, and to whom: `node examples/mount/exports.ts HOST [RPCBIND-PORT]`. */
 import { boundTransport, RpcClient, RpcError } from "sundial-kv/oncrpc";
 import { MOUNT_PROGRAM, MOUNT_V3, MountV3Client } from "./mount.ts";
 

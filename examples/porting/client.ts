@@ -1,4 +1,4 @@
-/** The port of client.c. Run it with `npx tsx examples/porting/client.ts HOST tcp|udp COMMAND`. */
+/** The port of client.c. Run it with `node examples/porting/client.ts HOST tcp|udp COMMAND`. */
 import { authSys, boundTransport, boundUdp, RpcClient, RpcError, RpcUdpClient } from "sundial-kv/oncrpc";
 import { TALLY, TALLY_POST, TALLY_V1, TallyV1Client } from "./tally.ts";
 

@@ -1,4 +1,4 @@
-/** The port of server.c. Run it with `npx tsx examples/porting/server.ts [--no-cache]`. */
+/** The port of server.c. Run it with `node examples/porting/server.ts [--no-cache]`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Authenticate, AuthStat, serveRpc } from "sundial-kv/oncrpc";
 import { TALLY_WHOAMI, type TallyV1Handlers, tallyV1Service } from "./tally.ts";

@@ -1,4 +1,4 @@
-/** Adds one to a counter, right however many do so at a time: `npx tsx examples/store/counter.ts NAME`. */
+/** Adds one to a counter, right however many do so at a time: `node examples/store/counter.ts NAME`. */
 import { KvClient, KvConflictError } from "sundial-kv";
 import { servers } from "./servers.ts";
 

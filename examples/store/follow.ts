@@ -1,4 +1,4 @@
-/** Shows a configuration, and again whenever it changes, until Ctrl-C: `npx tsx examples/store/follow.ts [PREFIX]`. */
+/** Shows a configuration, and again whenever it changes, until Ctrl-C: `node examples/store/follow.ts [PREFIX]`. */
 import { KvCancelledError, KvClient } from "sundial-kv";
 import { servers } from "./servers.ts";
 

@@ -1,4 +1,4 @@
-/** Notes that all machines see: `npx tsx examples/store/notes.ts add NAME TEXT`, `show NAME`, `list` or `remove NAME`. */
+/** Notes that all machines see: `node examples/store/notes.ts add NAME TEXT`, `show NAME`, `list` or `remove NAME`. */
 import { KvClient, KvConflictError, KvError } from "sundial-kv";
 import { servers } from "./servers.ts";
 

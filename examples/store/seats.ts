@@ -1,4 +1,4 @@
-/** Sells each seat once, however many want it at a time: `npx tsx examples/store/seats.ts SEAT NAME`. */
+/** Sells each seat once, however many want it at a time: `node examples/store/seats.ts SEAT NAME`. */
 import { KvClient } from "sundial-kv";
 import { servers } from "./servers.ts";
 

@@ -36,8 +36,8 @@ const listener = Object.assign((signal: NodeJS.Signals) => void onSignal(signal)
 /**
  * Calls `close` on SIGINT, SIGTERM and SIGHUP, and then ends the process unless the program has its own listener.
  *
- * @returns a function that cancels this, which `close` must call as its last step. Other listeners, such as those of
- *   tsx and signal-exit, end the process if they find themselves alone.
+ * @returns a function that cancels this, which `close` must call as its last step. Other listeners, such as that of
+ *   signal-exit, end the process if they find themselves alone.
  */
 export function closeOnSignals(stoppable: Stoppable): () => void {
   // This must be detected now, while the terminal and the parent process exist.

@@ -28,27 +28,27 @@ interface Route {
 
 const MANAGERS: Readonly<Record<string, Route>> = {
   npm: {
-    add: (files) => ["npm", "install", "--prefer-offline", "--no-audit", "tsx", ...Object.values(files)],
+    add: (files) => ["npm", "install", "--prefer-offline", "--no-audit", ...Object.values(files)],
     exec: ["npx"],
-    script: ["npx", "tsx"],
+    script: ["node"],
   },
   pnpm: {
-    add: (files) => ["pnpm", "add", "--ignore-scripts", "tsx", ...Object.values(files)],
+    add: (files) => ["pnpm", "add", "--ignore-scripts", ...Object.values(files)],
     exec: ["pnpm", "exec"],
-    script: ["pnpm", "exec", "tsx"],
+    script: ["node"],
   },
   yarn: {
-    add: (files) => ["yarn", "add", "tsx", ...Object.entries(files).map(([name, file]) => `${name}@${file}`)],
+    add: (files) => ["yarn", "add", ...Object.entries(files).map(([name, file]) => `${name}@${file}`)],
     // Yarn's loader takes a .mts file for CommonJS otherwise.
     manifest: { type: "module" },
     exec: ["yarn"],
-    script: ["yarn", "tsx"],
+    script: ["yarn", "node"],
   },
 };
 
 const RUNTIMES: Readonly<Record<string, readonly string[]>> = {
   Bun: ["bun"],
-  Deno: ["deno", "run", "--allow-all", "--sloppy-imports"],
+  Deno: ["deno", "run", "--allow-all"],
 };
 
 const smallPackages = {
@@ -123,7 +123,7 @@ for (const [manager, route] of Object.entries(MANAGERS)) {
 
 const UDP_PROGRAM = `
   import { RpcServer, RpcUdpClient } from "sundial-rpc/oncrpc";
-  import { CalcV1Client, calcV1Service } from "./calc.mjs";
+  import { CalcV1Client, calcV1Service } from "./calc.mts";
   const server = new RpcServer({ services: [calcV1Service({ add: ({ left, right }) => left + right })] });
   const rpc = new RpcUdpClient(await server.listenUdp());
   console.log(await new CalcV1Client(rpc).add({ left: 40, right: 2 }));

@@ -15,10 +15,10 @@ const RELEASE = join(ROOT, "release");
 const { version } = MANIFEST;
 
 async function installedPackage(name: string) {
-  const cwd = await npmInstall([join(RELEASE, `${name}-${version}.tgz`), "tsx"]);
+  const cwd = await npmInstall([join(RELEASE, `${name}-${version}.tgz`)]);
   const bin = join(cwd, "node_modules/.bin");
   const run = (program: string, ...args: string[]) => outputOf([join(bin, program), ...args], { cwd });
-  const runScript = (file: string) => run("tsx", file);
+  const runScript = (file: string) => outputOf([process.execPath, file], { cwd });
   return {
     bin,
     run,
