@@ -14,14 +14,15 @@ function section(title: string, text: string): string {
 /** Returns the licence of the running Node.js, which also covers the libraries that are linked into it. */
 function nodeLicence(): string {
   const prefix = dirname(dirname(process.execPath));
-  const paths = ["share/doc/nodejs/LICENSE", "share/doc/nodejs/copyright", "LICENSE"].map((path) =>
-    join(prefix, path),
-  );
+  const named = process.env["SUNDIAL_NODE_LICENCE"];
+  const paths = named
+    ? [named]
+    : ["share/doc/nodejs/LICENSE", "share/doc/nodejs/copyright", "LICENSE"].map((path) => join(prefix, path));
   const texts = paths.filter(existsSync).map((path) => readFileSync(path, "utf8"));
   const licence = texts.find((text) => text.includes("Node.js"));
   if (licence === undefined)
     throw new Error(
-      `the licence of Node.js is not in ${paths.join(" or ")}; use an official build of Node.js`,
+      `the licence of Node.js is not in ${paths.join(" or ")}; set SUNDIAL_NODE_LICENCE to the LICENSE file of Node.js ${process.versions.node}`,
     );
   return licence;
 }
