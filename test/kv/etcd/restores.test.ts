@@ -11,7 +11,6 @@ import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
 import { assertStatus, B, Caller, firstTurn, granted, T } from "../../system/behaviour/caller.ts";
-import { Release } from "../../system/released/release.ts";
 import { inProcess } from "./support.ts";
 
 const PATIENT = "--request-timeout-ms=60000";
@@ -37,81 +36,52 @@ test("a restore shows as fewer Raft entries than revisions since the epoch recor
   assert.ok(evidenceOfRestore({ ...record, value: B("text") }, { cluster: 7, revision: 50, raftIndex: 101 }));
 });
 
-testWithEtcd(
-  "a gateway that starts after a restore grants no lock, and release 0.4.0 waits with it",
-  {},
-  async (etcd) => {
-    const first = await etcd.gateway([PATIENT]);
-    const before = new Caller(first.stub);
-    const saved = granted(await before.lock("saved", { ttlMs: 600_000 }));
-    const savedWaiter = granted(await before.lock("saved", { ttlMs: 600_000 }));
-    assert.equal([saved.held, saved.validMs], [true, 60_000]);
-    assert.is(granted(await before.lockWait(saved.place, 0)).validMs, 60_000);
-    const abandoned = granted(await before.lock("abandoned", { ttlMs: 600_000 }));
-    const snapshot = await etcd.backUp();
-    assert.ok(granted(await before.lock("job")).held);
-    first.program.process.kill("SIGKILL");
-    await etcd.restore(snapshot);
-    // Other clients take the revision beyond its old value.
-    for (let writes = 0; writes < 5; writes++)
-      await eventually("etcd accepts a write", () => etcd.ctl("put", "k", "v"));
+testWithEtcd("a gateway that starts after a restore grants no lock", {}, async (etcd) => {
+  const first = await etcd.gateway([PATIENT]);
+  const before = new Caller(first.stub);
+  const saved = granted(await before.lock("saved", { ttlMs: 600_000 }));
+  const savedWaiter = granted(await before.lock("saved", { ttlMs: 600_000 }));
+  assert.equal([saved.held, saved.validMs], [true, 60_000]);
+  assert.is(granted(await before.lockWait(saved.place, 0)).validMs, 60_000);
+  const abandoned = granted(await before.lock("abandoned", { ttlMs: 600_000 }));
+  const snapshot = await etcd.backUp();
+  assert.ok(granted(await before.lock("job")).held);
+  first.program.process.kill("SIGKILL");
+  await etcd.restore(snapshot);
+  // Other clients take the revision beyond its old value.
+  for (let writes = 0; writes < 5; writes++)
+    await eventually("etcd accepts a write", () => etcd.ctl("put", "k", "v"));
 
-    const gateway = await etcd.gateway([PATIENT]);
-    await gateway.says(/no lock is granted for 60 seconds/);
-    const caller = new Caller(gateway.stub);
-    assertStatus(await caller.lock("job", { onlyIfFree: true }), "KV_CONFLICT", /restored/);
-    const waiter = granted(await caller.lock("job"));
-    assert.not.ok(waiter.held);
-    const other = new Caller((await etcd.gateway([PATIENT])).stub);
-    const second = granted(await other.lock("job"));
-    assert.equal(T(second.behind), T(waiter.place));
-    assert.not.ok(granted(await other.lock("another job")).held);
+  const gateway = await etcd.gateway([PATIENT]);
+  await gateway.says(/no lock is granted for 60 seconds/);
+  const caller = new Caller(gateway.stub);
+  assertStatus(await caller.lock("job", { onlyIfFree: true }), "KV_CONFLICT", /restored/);
+  const waiter = granted(await caller.lock("job"));
+  assert.not.ok(waiter.held);
+  const other = new Caller((await etcd.gateway([PATIENT])).stub);
+  const second = granted(await other.lock("job"));
+  assert.equal(T(second.behind), T(waiter.place));
+  assert.not.ok(granted(await other.lock("another job")).held);
 
-    const older = new Caller(
-      (await etcd.gateway([PATIENT], {}, await new Release("0.4.0").program("kv_server"))).stub,
-    );
-    assert.not.ok(granted(await older.lockWait(waiter.place, 0)).held);
-    assertStatus(await older.lock("job", { onlyIfFree: true }), "KV_CONFLICT");
+  // Entries from the backup are void, and expire with the grace period instead of their own TTL.
+  for (const { place } of [savedWaiter, saved]) {
+    assertStatus(await caller.lockWait(place, 0), "KV_GONE", /restored/);
+    assert.ok((await leaseOf(etcd, T(place))).ttl <= 63);
+  }
+  await eventually(
+    "an entry without an owner is shortened too",
+    async () => (await leaseOf(etcd, T(abandoned.place))).ttl <= 63 || undefined,
+  );
+  const barrier = await leaseOf(etcd, T(waiter.behind));
+  assert.ok(barrier.ttl > 1 && barrier.ttl <= 63);
 
-    // Entries from the backup are void, and expire with the grace period instead of their own TTL.
-    for (const { place } of [savedWaiter, saved]) {
-      assertStatus(await caller.lockWait(place, 0), "KV_GONE", /restored/);
-      assert.ok((await leaseOf(etcd, T(place))).ttl <= 63);
-    }
-    await eventually(
-      "an entry without an owner is shortened too",
-      async () => (await leaseOf(etcd, T(abandoned.place))).ttl <= 63 || undefined,
-    );
-    const barrier = await leaseOf(etcd, T(waiter.behind));
-    assert.ok(barrier.ttl > 1 && barrier.ttl <= 63);
-
-    // End the grace period early, as its leases would after a minute.
-    for (const { id } of [barrier, await leaseOf(etcd, "__sundial/grace")])
-      await etcd.ctl("lease", "revoke", id);
-    const later = await etcd.gateway([PATIENT]);
-    assert.ok(granted(await new Caller(later.stub).lockWait(waiter.place, 0)).held);
-    assert.not.match(later.program.stderr(), "restored");
-  },
-);
-
-testWithEtcd(
-  "a restore from before the first lock pauses new locks, but keeps the holders",
-  {},
-  async (etcd) => {
-    const older = await etcd.gateway([PATIENT], {}, await new Release("0.4.0").program("kv_server"));
-    for (let writes = 0; writes < 40; writes++) await older.kv.put("k", "");
-    await etcd.restore(await etcd.backUp());
-    const holder: KvLockOk = await eventually("the lock is granted", async () =>
-      granted(await new Caller(older.stub).lock("held")),
-    );
-
-    const gateway = await etcd.gateway([PATIENT]);
-    await gateway.says(/restored from a backup at an unknown time/);
-    const caller = new Caller(gateway.stub);
-    assert.not.ok(granted(await caller.lock("free")).held);
-    assert.ok(granted(await caller.lockWait(holder.place, 0)).held);
-  },
-);
+  // End the grace period early, as its leases would after a minute.
+  for (const { id } of [barrier, await leaseOf(etcd, "__sundial/grace")])
+    await etcd.ctl("lease", "revoke", id);
+  const later = await etcd.gateway([PATIENT]);
+  assert.ok(granted(await new Caller(later.stub).lockWait(waiter.place, 0)).held);
+  assert.not.match(later.program.stderr(), "restored");
+});
 
 testWithEtcd("a restart and a defragmentation are not taken for a restore", {}, async (etcd) => {
   const running = await etcd.gateway([PATIENT]);

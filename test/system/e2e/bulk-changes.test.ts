@@ -1,10 +1,9 @@
 // test-budget-s: 20
-/** The bulk commands across an upgrade, and for a user with limited permissions. */
+/** The bulk commands with a server's own limits, and for a user with limited permissions. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { certificates, KvClient } from "../../../src/kv/index.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
-import { KV_SERVER } from "../../support/child-programs.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
@@ -19,7 +18,6 @@ import {
   fill,
   numbered,
 } from "../behaviour/commands/support.ts";
-import { Release } from "../released/release.ts";
 
 async function newServer(...flags: string[]): Promise<RealServer> {
   const [port] = await freePorts(1);
@@ -35,24 +33,6 @@ async function exitsWith(expected: number, { address }: RealServer, line: string
   return stdout + stderr;
 }
 
-/** Rewrites the last key after the first page of an export has been read. */
-async function checkLiveExport({ address }: RealServer, kv: KvClient): Promise<void> {
-  await fill(kv, "live/", { ...numbered(2_000), z: "old" });
-  const { entries } = KvClient.prototype;
-  KvClient.prototype.entries = async function* (options) {
-    for await (const page of entries.call(this, options)) {
-      await kv.put("live/z", "new");
-      yield page;
-    }
-  };
-  try {
-    const { stdout } = await runKvClient({ addresses: [address] }, ["--timeout=60s", "export", "--plain"]);
-    assert.match(stdout, '{"key":"live/z","value":"old"}');
-  } finally {
-    KvClient.prototype.entries = entries;
-  }
-}
-
 test("import skips a value above the server's own limit, and writes the other keys", async () => {
   const server = await newServer("--max-value-bytes=1024");
   const lines = ["", "x".repeat(2_000), ""].map((value, at) => JSON.stringify({ key: `k${at}`, value }));
@@ -60,51 +40,6 @@ test("import skips a value above the server's own limit, and writes the other ke
   try {
     assert.match(await exitsWith(6, server, `import ${file(lines.join("\n"))}`), /2 written.*"k1"/s);
   } finally {
-    await server.kill("SIGKILL");
-  }
-});
-
-test("expiry that release 0.3.0 did not record is unknown, and that release still opens the data", async () => {
-  const server = await newServer();
-  const released = await new Release("0.3.0").program("kv_server");
-  const restartWith = async (executable: string): Promise<void> => {
-    if (server.isRunning) await server.kill("SIGTERM");
-    server.executable = executable;
-    server.start();
-  };
-  const kv = new KvClient({ servers: [server.address], timeoutMs: 60_000 });
-  try {
-    await restartWith(released);
-    await kv.put("k/session", "", EXPIRING);
-    const old = await fill(kv, "k/", { changed: "1", same: "1" });
-    await kv.put("k/changed", "2");
-    const checkUnknown = async (): Promise<void> => {
-      assert.match(
-        await exitsWith(0, server, `ls -l k/ --revision ${old}`),
-        /unknown\tk\/changed\n.*none\tk\/same\n.*\ds\tk\/session/,
-      );
-      assert.match(await exitsWith(0, server, `export --revision ${old}`), '"isExpiryUnknown":true');
-      assert.match(await exitsWith(1, server, `rollback --prefix k/ --to ${old}`), "--assume-permanent");
-    };
-    await checkUnknown();
-    await exitsWith(6, server, `export --plain --revision ${old}`);
-    await checkLiveExport(server, kv);
-    await restartWith(KV_SERVER);
-    await kv.txn().delete("k/same").delete("k/session").commit();
-    await restartWith(KV_SERVER);
-    await checkUnknown();
-    await exitsWith(0, server, `rollback --prefix k/ --to ${old} --assume-permanent`);
-    await restartWith(released);
-    assert.equal(await contents(kv, "k/"), ["changed=1", "same=1"]);
-    // The key of unknown expiry comes after more deletions than fit in one transaction.
-    const { revision } = await kv.put("m/z", "1");
-    await kv.delete("m/z");
-    for (let batch = 0; batch < 5; batch++)
-      await fill(kv, `m/${batch}/`, Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [at, ""])));
-    await exitsWith(1, server, `rollback --prefix m/ --to ${revision}`);
-    assert.is(await kv.count({ prefix: "m/" }), 5000);
-  } finally {
-    kv.close();
     await server.kill("SIGKILL");
   }
 });

@@ -1,5 +1,5 @@
 // test-limit-ms: 900000
-// test-budget-s: 100
+// test-budget-s: 120
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
  * leases, locks, rights, settings, stamps and secret.
@@ -24,9 +24,10 @@ import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, type Seat, withServers } from "../../support/real-cluster.ts";
 import { entriesOf } from "../../support/revision-log.ts";
+import { variants } from "../../support/variants.ts";
 import { certify, certsOf, clientOf } from "./certified.ts";
 import { requireLimit } from "./limited-lock.ts";
-import { RELEASED, SAMPLED_RELEASES } from "./release.ts";
+import { RELEASED } from "./release.ts";
 import { HTTP_FLAGS, requireSecret } from "./secret-grant.ts";
 import {
   type Holdings,
@@ -157,16 +158,25 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
   leader.close();
 }
 
-/** The old changes have no time, and new ones get a time once that is turned on. */
-async function requireStampsFromNowOn(kv: KvClient): Promise<void> {
-  assert.is(await kv.cluster.recordsStamps(), false);
-  const old = await entriesOf(kv.log());
-  assert.ok(old.length > 1 && old.every(({ time }) => time === undefined));
+/** The old changes have no time, and new changes get a time. */
+async function requireStampsFromNowOn(kv: KvClient, truth: Truth): Promise<void> {
+  const old = await entriesOf(kv.log({ revision: truth.revision }));
+  assert.ok(old.length > 0 && old.every(({ time }) => time === undefined));
   await kv.cluster.recordStamps();
   const { revision } = await kv.put("stamped", "value");
-  const [latest, ...earlier] = await entriesOf(kv.log());
+  const [latest] = await entriesOf(kv.log());
   assert.is(await kv.revisionAt(latest!.time!), revision);
-  assert.equal(earlier, old);
+  assert.equal(await entriesOf(kv.log({ revision: truth.revision })), old);
+}
+
+/** Each member accepts a write, and all of them then have the same store. */
+async function requireWritesEverywhere(cluster: RealCluster): Promise<void> {
+  let revision = 0;
+  for (const server of cluster.servers)
+    ({ revision } = await clientOf(cluster, server).put(`through/${server.id}`, "value"));
+  const members = await cluster.settled();
+  for (const { header, status } of members)
+    assert.equal([header.revision, status.storeHash], [revision, members[0]!.status.storeHash]);
 }
 
 async function requireStampsContinue(kv: KvClient, [latest]: readonly Stamp[]): Promise<void> {
@@ -194,6 +204,7 @@ function imagesOf(seats: readonly Seat[]): Buffer[] {
 
 const lack = enterNamespaces();
 
+// This is the upgrade from any release: all of its servers were stopped, and this version starts on their directories.
 for (const release of RELEASED) {
   for (const dataSet of release.dataSets) {
     testThatNeeds(lack, `data of ${release.version} open whole: ${dataSet}`, async () => {
@@ -210,14 +221,15 @@ for (const release of RELEASED) {
           images.every((image, i) => now[i]?.equals(image)),
           "the key image is used",
         );
-        if (truth.stamps === undefined) await requireStampsFromNowOn(clientOf(cluster));
+        if (truth.stamps === undefined) await requireStampsFromNowOn(clientOf(cluster), truth);
         else await requireStampsContinue(clientOf(cluster), truth.stamps);
+        await requireWritesEverywhere(cluster);
       });
     });
   }
 }
 
-for (const release of SAMPLED_RELEASES) {
+for (const release of RELEASED) {
   for (const { file, truth } of release.snapshots) {
     testThatNeeds(
       lack,
@@ -228,9 +240,15 @@ for (const release of SAMPLED_RELEASES) {
           await requireSameStore(cluster, truth);
         }),
     );
+  }
+}
+
+// An ordinary run has the latest release and the first, whose snapshots are below the feature level that a leap needs.
+for (const release of variants(RELEASED.toReversed(), RELEASED.length - 1)) {
+  for (const { file, truth } of release.snapshots) {
     testThatNeeds(
       lack,
-      `a restore skips ahead in revisions by default, and keeps all history: ${basename(file)}`,
+      `a restore skips ahead in revisions by default, and keeps all history: ${release.version}, ${basename(file)}`,
       () =>
         withServers({ size: 1, flags: [`--restore=${file}`] }, async (cluster) => {
           await startAll(cluster, truth);

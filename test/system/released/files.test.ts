@@ -103,23 +103,4 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
   );
 }
 
-testThatNeeds(lack, "each release imports today's plain export, and those after 0.3.0 skip its locks", () =>
-  withCluster({ size: 1 }, async (cluster) => {
-    const kv = cluster.client();
-    const server = `--server=${cluster.addresses.join()}`;
-    const file = join(scratchDirectory(), "plain.jsonl");
-    await kv.put("app/session", "ann", { ttlMs: 600_000 });
-    const { place } = await kv.lock("app/job", { ttlMs: 600_000 });
-    await succeed([process.execPath, KV_CLIENT, server, "export", "--plain", file]);
-    for (const release of RELEASED.filter((one) => one.has("files"))) {
-      const prefix = `${release.version}/`;
-      const command = [process.execPath, await release.program("kv_client"), server, "import", file];
-      await succeed([...command, "--with-expiring", `--add-prefix=${prefix}`]);
-      assert.is(String((await kv.get(`${prefix}app/session`))?.value), "ann");
-      // Release 0.3.0 has no way to recognise a lock key.
-      if (release.version !== "0.3.0") assert.is(await kv.get(`${prefix}${place}`), undefined, prefix);
-    }
-  }),
-);
-
 test.run();

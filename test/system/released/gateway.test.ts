@@ -12,12 +12,14 @@ import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { Caller, granted } from "../behaviour/caller.ts";
 import { unpack } from "./archive.ts";
 import { epochRecordOf, useDataDirectory, withGateway } from "./gateway-data.ts";
 import { requireLimit } from "./limited-lock.ts";
 import { RELEASED } from "./release.ts";
 import { requireSecret } from "./secret-grant.ts";
-import { type GatewayTruth, pairsOf, rightsOf } from "./truth.ts";
+import { expectedOf, unpackState } from "./states/states.ts";
+import { type GatewayTruth, pairsOf, rightsOf, toBytes } from "./truth.ts";
 
 function requireSameData(etcd: RealEtcd, truth: GatewayTruth): Promise<void> {
   return withGateway(etcd, KV_SERVER, async (kv) => {
@@ -65,5 +67,24 @@ for (const release of RELEASED.filter((one) => one.has("gateway"))) {
     }
   });
 }
+
+testThatNeeds(
+  lack,
+  "a restore of an etcd without an epoch record pauses new locks, but keeps the holders",
+  async () => {
+    const { holder } = expectedOf<{ readonly holder: string }>("restored-etcd");
+    const etcd = await RealEtcd.start();
+    try {
+      await useDataDirectory(etcd, await unpackState("restored-etcd"));
+      const gateway = await etcd.gateway(["--request-timeout-ms=60000"]);
+      await gateway.says(/restored from a backup at an unknown time/);
+      const caller = new Caller(gateway.stub);
+      assert.not.ok(granted(await caller.lock("free")).held);
+      assert.ok(granted(await caller.lockWait(toBytes(holder), 0)).held);
+    } finally {
+      await etcd.stop();
+    }
+  },
+);
 
 test.run();

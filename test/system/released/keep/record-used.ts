@@ -4,7 +4,7 @@
  * - `used`: a server with transactions, leases, a lock, permissions, revocations and settings. Some of each are in its key
  *   image, some only in its checkpoint, and some only in its log. Its disk was nearly full, so a record is split.
  * - `restored`: a server that was restored from `used.sundial`, so that its revisions have leaped, and was then used again.
- * - `upgraded`: a server that release 0.4.0 created. It has a secret but records no stamps, so it is at feature level 11.
+ * - `upgraded`: a server that release 0.4.0 created (`states/before-stamps`), so its first change has no time or author.
  */
 
 import { mkdirSync } from "node:fs";
@@ -19,7 +19,7 @@ import {
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
-import { MIXED_LIMITS_LEVEL, SECRET_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { MIXED_LIMITS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
@@ -30,8 +30,9 @@ import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { SmallDisk } from "../../../support/small-disk.ts";
 import { certify, clientOf } from "../certified.ts";
 import { holdLimitedLock } from "../limited-lock.ts";
-import { Release } from "../release.ts";
+import type { Release } from "../release.ts";
 import { GRANT_TTL_MS, grantWithSecret, HTTP_FLAGS } from "../secret-grant.ts";
+import { unpackState } from "../states/states.ts";
 import {
   type Holdings,
   type Lease,
@@ -98,15 +99,9 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
 }
 
 export async function recordUpgraded(release: Release, into: string): Promise<void> {
-  await withServer(new Release("0.4.0"), [], async (cluster, server, kv) => {
-    await kv.access.change({ granted: [ADMIN] });
+  const record: Recording = async (cluster, server, kv) => {
     await kv.changeSettings({ ...SAVED_SETTINGS, ...LOGGED_SETTINGS });
     await kv.cluster.preferLeaders(PREFERRED_LEADERS);
-    await kv.put("created", "by 0.4.0");
-    await server.kill("SIGTERM");
-    server.executable = await release.program("kv_server");
-    server.start();
-    await cluster.leader();
     const user = new User();
     user.connect(kv, server);
     await user.createSecret();
@@ -117,8 +112,9 @@ export async function recordUpgraded(release: Release, into: string): Promise<vo
     const holdings = { ...truth.holdings!, hasImage: false };
     await keep(join(into, "upgraded"), cluster, { ...truth, holdings }, "SIGKILL");
     server.start();
-  });
-  const features = { level: SECRET_LEVEL, hasSecret: true, hasStamps: false, isSplit: false };
+  };
+  await withServer(release, [], record, "before-stamps");
+  const features = { level: MIXED_LIMITS_LEVEL, hasSecret: true, hasStamps: true, isSplit: false };
   await requireStored(release, "upgraded", features);
 }
 
@@ -129,16 +125,23 @@ async function leaveGaps(cluster: RealCluster, server: RealServer, kv: KvClient)
   await kv.deleteRange({ prefix: "gap/" });
 }
 
-/** Runs `record` with a new single server of the release, which requires certificates and has a disk of its own. */
+type Recording = (cluster: RealCluster, server: RealServer, kv: KvClient, disk: SmallDisk) => Promise<void>;
+
+/**
+ * Runs `record` with a single server of the release, which requires certificates and has a disk of its own.
+ * @param state  the recorded state that the server starts with. Default: the server is new.
+ */
 async function withServer(
   release: Release,
   flags: readonly string[],
-  record: (cluster: RealCluster, server: RealServer, kv: KvClient, disk: SmallDisk) => Promise<void>,
+  record: Recording,
+  state?: string,
 ): Promise<void> {
   const executable = await release.program("kv_server");
   const disk = SmallDisk.mount(scratchDirectory(), DISK_MIB);
   const directory = join(disk.path, "cluster");
   mkdirSync(directory);
+  if (state !== undefined) await unpackState(state, directory);
   const seats = seatsFrom9001(1, directory);
   await withServers({ executable, directory, flags: [...flags, ...HTTP_FLAGS], seats }, async (cluster) => {
     const server = cluster.server(1);
