@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { createInterface } from "node:readline";
+import { readLines } from "../base/read-lines.ts";
 import { resolverFlags } from "../base/resolver-flags.ts";
 import { describeSystemError } from "../base/system-error.ts";
 import type { StartMessage } from "../cli/embedded-server.ts";
@@ -74,7 +74,7 @@ export class ServerProcess {
       child.once("close", () => reject(this.error ?? stoppedWhileStarting()));
     });
     if (child.pid === undefined) return;
-    createInterface({ input: child.stderr! }).on("line", (line) => onLog(this.readLine(line)));
+    readLines(child.stderr!, (line) => onLog(this.readLine(line)));
     const message: StartMessage = { args: [...args, "--log-format=json"], temporaryDirectory };
     // Ignore a failure to send. It means that the child process has ended, which the "close" event reports.
     child.send(message, () => {});

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
-import { createInterface } from "node:readline";
+import { readLines } from "../../base/read-lines.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import { fileError } from "../file-system.ts";
 
@@ -77,7 +77,7 @@ export class HelperProcess {
       this.running = undefined;
       child.stdin!.end();
     }, IDLE_MS).unref();
-    createInterface({ input: (child.stdout as Socket).unref() }).on("line", (line) => {
+    readLines((child.stdout as Socket).unref(), (line) => {
       waiting.shift()?.resolve(line);
       idleTimer.refresh();
       if (waiting.length === 0) child.unref();

@@ -2,8 +2,9 @@
  * A separate process, in its own session, that kills a job if `kv_client` exits or stays stopped until its lock
  * expires. Each line of standard input is a `GuardedJob`. The input ends when `kv_client` exits.
  */
-import { createInterface } from "node:readline";
+import { once } from "node:events";
 import { type JobIdentity, JobProcesses } from "../../../base/os/job-processes.ts";
+import { readLines } from "../../../base/read-lines.ts";
 import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 
 export interface GuardedJob {
@@ -26,12 +27,12 @@ for (const name of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR
   process.on(name, () => {});
 
 let timer: NodeJS.Timeout | undefined;
-for await (const line of createInterface({ input: process.stdin })) {
+readLines(process.stdin, (line) => {
   try {
     guarded = JSON.parse(line) as GuardedJob;
   } catch {
-    // An incomplete line means that kv_client was killed while writing it. Treat that as the end of the input.
-    break;
+    // An incomplete line means that kv_client was killed while writing it. The end of the input follows.
+    return;
   }
   clearTimeout(timer);
   if (guarded.deadlineMs !== undefined)
@@ -39,7 +40,8 @@ for await (const line of createInterface({ input: process.stdin })) {
       kill,
       Math.min(TIMER_MAX_MS, Math.max(POLL_MS, guarded.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
     );
-}
+});
+await once(process.stdin, "end");
 clearTimeout(timer);
 kill();
 // If the command's pid is still unknown, repeat the kill shortly. A process that is being spawned does not yet have the

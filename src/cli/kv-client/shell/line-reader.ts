@@ -1,8 +1,8 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type AsyncCompleter, createInterface } from "node:readline";
-import { PassThrough } from "node:stream";
 import { userFile } from "../arguments/contexts.ts";
+import { hideSeparators, restoreSeparators, separatorHider } from "./separators.ts";
 
 /** Completes a line for readline. Returns the candidates, and the end of the line that they would replace. */
 export type Completer = (line: string) => Promise<[string[], string]>;
@@ -31,23 +31,26 @@ export class LineReader {
     if (this.waiting.length > 0) return this.waiting.shift();
     // Give each readline interface a new stream. On a reused stream, readline would treat a pasted tab as the
     // completion key.
-    const input = Object.assign(process.stdin.pipe(new PassThrough()), {
+    const input = Object.assign(process.stdin.pipe(separatorHider()), {
       setRawMode: (isRaw: boolean) => process.stdin.setRawMode(isRaw),
     });
     const reader = createInterface({
       input,
       output: process.stdout,
       prompt,
-      history: [...this.history],
+      history: this.history.map(hideSeparators),
       historySize: HISTORY_LINES,
       completer:
         completer &&
         ((line: string, done: Parameters<AsyncCompleter>[1]) =>
-          void completer(line).then((found) => done(null, found), done)),
+          void completer(restoreSeparators(line)).then(
+            ([candidates, end]) => done(null, [candidates.map(hideSeparators), hideSeparators(end)]),
+            done,
+          )),
     });
     const ended = new Promise<string | null | undefined>((resolve) => {
       reader.on("line", (line) => {
-        this.waiting.push(line);
+        this.waiting.push(restoreSeparators(line));
         resolve(line);
       });
       reader.on("SIGINT", () => resolve(null)).on("close", () => resolve(undefined));

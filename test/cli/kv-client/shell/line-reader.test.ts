@@ -43,4 +43,20 @@ test("a history file of more than 2,000 lines is cut to the latest 1,000", async
   assert.is(readFileSync(file, "utf8"), `${lines.slice(-1_000).join("")}status\n`);
 });
 
+test("U+2028 and U+2029 stay in a line that is pasted, continued or recalled", () =>
+  withTerminal(async (keyboard) => {
+    const reader = new LineReader();
+    const typed = (keys: string) => {
+      const reading = reader.read("> ");
+      keyboard.write(keys);
+      return reading;
+    };
+    // In UTF-16, this emoji ends with the code unit that stands in for U+2028.
+    const line = "a\u2028b\u2029c\u{1f428}";
+    assert.is(await typed(`${line}\rd\u2028`), line);
+    assert.is(await typed("e\r"), "d\u2028e");
+    reader.remember(line);
+    assert.is(await typed("\x1b[A\r"), line);
+  }));
+
 test.run();
