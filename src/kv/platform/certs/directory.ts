@@ -130,7 +130,7 @@ export class CertificateDirectory {
       cert: [certificate, ...signers.filter((one) => !isRoot(one))].join(""),
       key: key.export({ type: "pkcs8", format: "pem" }).toString(),
     };
-    if (role === "server") requireUsable(tls, file);
+    requireUsable(tls, role, file, keyPath);
     return { tls, certificate, authorities, chain, endingFirst: firstToExpire(chain)! };
   }
 
@@ -193,13 +193,15 @@ function lacksIssuer(authority: X509Certificate, all: readonly X509Certificate[]
   return !isRoot(authority) && signersOf(authority, [], all) === undefined;
 }
 
-/** Checks OpenSSL's own requirements, such as key length, so that a running server never reloads unusable files. */
-function requireUsable(identity: TlsIdentity, file: string): void {
+/** Checks OpenSSL's own requirements, such as key length, so that unusable files are neither tried nor reloaded. */
+function requireUsable(identity: TlsIdentity, role: CertificateRole, file: string, keyPath: string): void {
   try {
     tlsContext(identity);
   } catch (error) {
+    const { message, cause } = error as Error;
+    const refused = errnoOf(cause) === "ERR_SSL_EE_KEY_TOO_SMALL" ? keyPath : file;
     throw new CertificateError(
-      `${file} is refused by OpenSSL (${(error as Error).message}): create a new one with kv_client cert server`,
+      `${refused} is refused by OpenSSL (${message}): create a new one with kv_client cert ${role}`,
     );
   }
 }

@@ -1,4 +1,5 @@
 /** Certificates as people get them: each form works, or is refused with its cause. */
+
 import { execFileSync } from "node:child_process";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
@@ -7,6 +8,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../../src/cli/kv-client/certs/make-certificate.ts";
 import { CertificateDirectory } from "../../../../src/kv/platform/certs/directory.ts";
+import { certificates } from "../../../../src/kv/platform/certs/transport.ts";
 import { refusalInTrial } from "../../../../src/kv/platform/certs/trial.ts";
 import { endsSoon } from "../../../../src/kv/platform/certs/validity.ts";
 import {
@@ -165,11 +167,13 @@ testThatNeeds(LACK, "of two certificates for the same key, the one that expires 
   }
 });
 
-testThatNeeds(LACK, "a trial explains a client's key that OpenSSL does not even load", async () => {
+testThatNeeds(LACK, "a key that OpenSSL finds too short is refused at once, by its file's name", async () => {
   const root = new Authority("Root");
-  const path = certificateFolder("client", root.issue({ keyKind: "rsa:512" }), root.cert);
-  const directory = new CertificateDirectory(path, "client");
-  assert.match((await refusalInTrial(directory, directory.read()))!, /refused by OpenSSL .*key too small/);
+  const path = certificateFolder("client", root.issue({ keyKind: "rsa:1024" }), root.cert);
+  const advice = /client\.key is refused by OpenSSL .*key too small.*kv_client cert client/;
+  assert.throws(() => certificates(path), advice);
+  const own = root.issue({ ...SERVER, keyKind: "rsa:1024" });
+  assert.match(await verdict(own, own.cert, root.cert), /server\.key is refused by OpenSSL .*key too small/);
 });
 
 test.run();
