@@ -32,9 +32,15 @@ const MEANINGS: Readonly<Record<string, string>> = {
   ETIMEDOUT: "timed out",
 };
 
+/** Returns the error that began a failure, if the disposal of a resource has then failed too. */
+export function firstError(error: unknown): unknown {
+  return error instanceof SuppressedError ? firstError(error.suppressed) : error;
+}
+
 /** The errno code of an error from Node, e.g. `ECONNREFUSED`; undefined when it carries none. */
 export function errnoOf(error: unknown): string | undefined {
   if (!Error.isError(error)) return undefined;
+  if (error instanceof SuppressedError) return errnoOf(firstError(error));
   // Recognise EDQUOT by its number, because Node.js has no name for it.
   if ("errno" in error && error.errno === -EDQUOT) return "EDQUOT";
   const code: unknown = "code" in error ? error.code : undefined;
@@ -50,7 +56,8 @@ export function isReaderGone(error: unknown): boolean {
 }
 
 /** One line about an error from Node: its meaning and its code, e.g. `connection refused (ECONNREFUSED)`. */
-export function describeSystemError(error: unknown): string {
+export function describeSystemError(failure: unknown): string {
+  const error = firstError(failure);
   const errno = errnoOf(error);
   if (errno !== undefined && Object.hasOwn(MEANINGS, errno)) return `${MEANINGS[errno]} (${errno})`;
   return Error.isError(error) && error.message !== "" ? error.message : String(errno ?? error);

@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { closing } from "../base/closing.ts";
 import { HAS_LOCK_SOCKETS } from "../base/os/lock-sockets.ts";
 import { KvV1Client } from "../kv/gen/kv.ts";
 import { processClock } from "../kv/platform/process-clock.ts";
@@ -83,14 +84,12 @@ function reportEnd(id: number, how: string, args: readonly string[]): void {
 
 /** Returns the leader's id according to one server, or 0 if that server knows no leader or does not respond yet. */
 async function askForLeader(port: number): Promise<number> {
-  const rpc = new RpcClient(tcpTransport({ host: "localhost", port }), { timeoutMs: 1_000 });
+  await using rpc = closing(new RpcClient(tcpTransport({ host: "localhost", port }), { timeoutMs: 1_000 }));
   try {
     return (await new KvV1Client(rpc).status()).status.leader;
   } catch (error) {
     if (error instanceof RpcError) return 0;
     throw error;
-  } finally {
-    rpc.close();
   }
 }
 

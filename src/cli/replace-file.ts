@@ -1,8 +1,9 @@
 import { type Stats, writeFileSync } from "node:fs";
 import { type FileHandle, open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
+import { closing } from "../base/closing.ts";
 import { syncDirectory } from "../base/os/sync.ts";
-import { describeSystemError, errnoOf } from "../base/system-error.ts";
+import { describeSystemError, errnoOf, firstError } from "../base/system-error.ts";
 import { DurableWriter, writeAll } from "./durable-writer.ts";
 import { CommandFailure, ExitCode } from "./exit-codes.ts";
 import { withTemporaryName } from "./temporary-file.ts";
@@ -33,17 +34,13 @@ export async function replaceFile<T>(
   const place = await resolveLinks(path);
   return writingTo(path, place, async (unfinished) => {
     const file = await open(unfinished, "wx", mode === "keep" ? OWNER_ONLY : mode);
-    const writer = new DurableWriter(file);
-    try {
-      if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
-      const result = await fill((bytes) => writer.write(bytes));
-      await writer.finish();
-      await rename(unfinished, place);
-      await syncDirectory(dirname(place));
-      return result;
-    } finally {
-      await writer.close();
-    }
+    await using writer = closing(new DurableWriter(file));
+    if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
+    const result = await fill((bytes) => writer.write(bytes));
+    await writer.finish();
+    await rename(unfinished, place);
+    await syncDirectory(dirname(place));
+    return result;
   });
 }
 
@@ -59,20 +56,16 @@ export function createFile<T>(
 ): Promise<{ readonly path: string; readonly result: T }> {
   return writingTo(dirname(prefix), prefix, async (unfinished) => {
     const file = await open(unfinished, "wx", OWNER_ONLY);
-    const writer = new DurableWriter(file);
-    try {
-      const result = await fill((bytes) => writer.write(bytes));
-      await writer.finish();
-      const path = await pathFor(unfinished, result);
-      await rename(unfinished, path);
-      await syncDirectory(dirname(path)).catch(async (error: unknown) => {
-        await rm(path, { force: true });
-        throw error;
-      });
-      return { path, result };
-    } finally {
-      await writer.close();
-    }
+    await using writer = closing(new DurableWriter(file));
+    const result = await fill((bytes) => writer.write(bytes));
+    await writer.finish();
+    const path = await pathFor(unfinished, result);
+    await rename(unfinished, path);
+    await syncDirectory(dirname(path)).catch(async (error: unknown) => {
+      await rm(path, { force: true });
+      throw error;
+    });
+    return { path, result };
   });
 }
 
@@ -83,8 +76,10 @@ export function withScratchFile<T>(
   use: (scratch: string) => Promise<T>,
 ): Promise<T> {
   return writingTo(path, `${path}.scratch`, async (scratch) => {
-    const file = await open(scratch, "wx", OWNER_ONLY);
-    await fill((bytes) => writeAll(file, bytes)).finally(() => file.close());
+    {
+      await using file = closing(await open(scratch, "wx", OWNER_ONLY));
+      await fill((bytes) => writeAll(file, bytes));
+    }
     const result = await use(scratch);
     await rm(scratch);
     return result;
@@ -95,7 +90,8 @@ export function withScratchFile<T>(
 async function writingTo<T>(path: string, prefix: string, use: (name: string) => Promise<T>): Promise<T> {
   try {
     return await withTemporaryName(prefix, use);
-  } catch (error) {
+  } catch (failure) {
+    const error = firstError(failure);
     throw isFileError(error) ? unwritable(path, error) : error;
   }
 }

@@ -44,4 +44,11 @@ test("a shortage is recognized by its number if the error does not name it", () 
   assert.is(shortageOf(Object.assign(new Error("LMDB"), { code: EIO })), undefined);
 });
 
+test("a failure keeps its code and text if closing the file fails too", () => {
+  const full = Object.assign(new Error("write"), { code: "ENOSPC" });
+  const both = new SuppressedError(Object.assign(new Error("close"), { code: "EIO" }), full);
+  assert.is(errnoOf(both), "ENOSPC");
+  assert.is(describeSystemError(both), describeSystemError(full));
+});
+
 test.run();

@@ -1,5 +1,6 @@
 import { fsync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { closing } from "../closing.ts";
 import { IS_WINDOWS } from "./platform.ts";
 
 /**
@@ -18,6 +19,6 @@ export async function syncOpenDirectory(directory: FileHandle): Promise<void> {
 
 /** Like `syncOpenDirectory`, for a directory that is not open. */
 export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  await syncOpenDirectory(directory).finally(() => directory.close());
+  await using directory = closing(await open(path, "r"));
+  await syncOpenDirectory(directory);
 }

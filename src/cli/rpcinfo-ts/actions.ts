@@ -1,3 +1,4 @@
+import { closing } from "../../base/closing.ts";
 import { connectRpcbind, type Registration, RpcbindClient } from "../../oncrpc/index.ts";
 import { type Transport, transportOf } from "../../oncrpc/rpcbind/netid.ts";
 import { type ServiceClient, serviceClient } from "../../oncrpc/rpcbind/service-client.ts";
@@ -71,12 +72,8 @@ async function unregister(request: RpcinfoRequest): Promise<boolean> {
   const { netid } = request;
   if (netid !== undefined) requireTransport(netid);
   const bound = { prog: programOf(request, program!), vers: versionOf(version!) };
-  const rpcbind = await connectRpcbind(request.place, { timeoutMs: RPCBIND_TIMEOUT_MS });
-  try {
-    if (await rpcbind.unset(netid === undefined ? bound : { ...bound, netid })) return true;
-  } finally {
-    rpcbind.close();
-  }
+  await using rpcbind = closing(await connectRpcbind(request.place, { timeoutMs: RPCBIND_TIMEOUT_MS }));
+  if (await rpcbind.unset(netid === undefined ? bound : { ...bound, netid })) return true;
   throw new RpcinfoFailure(
     `could not delete the registration of program ${bound.prog} version ${bound.vers}: only its owner or the superuser can delete it`,
   );

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
+import { closing } from "../../base/closing.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { type Json, type JsonCodec, JsonPathError, Schema } from "../../json/index.ts";
 import { beginRecord, endRecord } from "../../oncrpc/message/record-writer.ts";
@@ -138,15 +139,11 @@ export async function call(
 ): Promise<void> {
   const procedure = (await schemaOf(file, flags)).procedure(name);
   const input = json === "-" || json.startsWith("@") ? inputAt(json.replace(/^@/, "")) : [Buffer.from(json)];
-  const { caller, close } = await connect(server, procedure, flags, readerOptions(flags));
+  await using connection = closing(await connect(server, procedure, flags, readerOptions(flags)));
   let calls = 0;
-  try {
-    for await (const { value } of jsonIn(input, JSON_GROWTH * flags.limitMib * 2 ** 20)) {
-      await write(lineOf(await caller.call(procedure, value), flags.pretty));
-      calls += 1;
-    }
-  } finally {
-    await close();
+  for await (const { value } of jsonIn(input, JSON_GROWTH * flags.limitMib * 2 ** 20)) {
+    await write(lineOf(await connection.caller.call(procedure, value), flags.pretty));
+    calls += 1;
   }
   if (calls === 0) throw new Failure(Exit.MISFIT, "the arguments are empty, so nothing was called");
 }

@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
 import { open } from "node:fs/promises";
+import { closing } from "../../base/closing.ts";
 import type { StoredSnapshotFile } from "./reader.ts";
 
 const CHUNK_BYTES = 1 << 20;
@@ -14,12 +15,8 @@ export function snapshotFileAt(path: string): StoredSnapshotFile {
 }
 
 async function endOf(path: string, count: number): Promise<Uint8Array> {
-  const file = await open(path);
-  try {
-    const { size } = await file.stat();
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(count), 0, count, Math.max(0, size - count));
-    return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  await using file = closing(await open(path));
+  const { size } = await file.stat();
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(count), 0, count, Math.max(0, size - count));
+  return buffer.subarray(0, bytesRead);
 }

@@ -100,21 +100,19 @@ export class Identities {
   ): Promise<Result> {
     const { inode } = file;
     const pin = await this.open(file.path);
+    await using opened = new AsyncDisposableStack();
+    opened.defer(() => pin?.close());
     const statAt = (path: string): Promise<PromisesStats | undefined> =>
       (pin?.stat(BIGINT) ?? this.fs.lstat(nativeOf(path), BIGINT)).catch(ifGone);
+    const before = await statAt(file.path);
+    if (before === undefined || !this.confirm(inode, before, true)) throw fileError("ESTALE");
+    inode.pins += 1;
     try {
-      const before = await statAt(file.path);
-      if (before === undefined || !this.confirm(inode, before, true)) throw fileError("ESTALE");
-      inode.pins += 1;
-      try {
-        return await operation();
-      } finally {
-        const after = await statAt(newPath).catch(() => undefined);
-        if (after !== undefined) this.confirm(inode, after, true);
-        inode.pins -= 1;
-      }
+      return await operation();
     } finally {
-      await pin?.close();
+      const after = await statAt(newPath).catch(() => undefined);
+      if (after !== undefined) this.confirm(inode, after, true);
+      inode.pins -= 1;
     }
   }
 

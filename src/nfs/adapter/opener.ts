@@ -51,6 +51,8 @@ export class Opener {
   ): Promise<Result> {
     const flags = (purpose === "read" ? O_RDONLY : O_WRONLY) | O_NOFOLLOW | O_NONBLOCK;
     const open = await this.fs.open(nativeOf(file.path), flags).catch(ifGone);
+    await using opened = new AsyncDisposableStack();
+    opened.defer(() => open?.close());
     try {
       if (open === undefined || !this.identities.confirm(file.inode, await open.stat(BIGINT), true))
         throw fileError("ESTALE");
@@ -59,8 +61,6 @@ export class Opener {
     } catch (error) {
       // memfs throws ERR_OUT_OF_RANGE for a file that is too large for a buffer. Report that as EFBIG.
       throw errnoOf(error) === "ERR_OUT_OF_RANGE" ? fileError("EFBIG") : error;
-    } finally {
-      await open?.close();
     }
   }
 

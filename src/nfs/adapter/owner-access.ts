@@ -3,7 +3,7 @@ import { errnoOf } from "../../base/system-error.ts";
 import { SET_GID } from "../checks.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { O_PATH } from "./identities.ts";
-import { BIGINT, nativeOf, type Path, type PromisesFs, textOf } from "./promises-fs.ts";
+import { BIGINT, nativeOf, type Path, type PromisesFile, type PromisesFs, textOf } from "./promises-fs.ts";
 import { typeOf } from "./stats.ts";
 
 const { O_CREAT, O_WRONLY, S_IRUSR, S_IWUSR, S_IXUSR } = constants;
@@ -35,7 +35,7 @@ export class OwnerAccess {
       lstat: (path, options) => this.run([path], () => fs.lstat(path, options)),
       readdir: (path, options) => this.run([path], () => fs.readdir(path, options), S_IRUSR),
       readlink: (path, options) => this.run([path], () => fs.readlink(path, options)),
-      open: (path, flags, mode) => this.run([path], () => fs.open(path, flags, mode), ownerBitFor(flags)),
+      open: (path, flags, mode) => this.open(path, flags, mode),
       mkdir: (path, mode) => this.run([path], () => fs.mkdir(path, mode)),
       symlink: (target, path) => this.run([path], () => fs.symlink(target, path)),
       unlink: (path) => this.run([path], () => fs.unlink(path)),
@@ -47,6 +47,16 @@ export class OwnerAccess {
       ...(fs.access && { access: (path, mode) => this.run([path], () => fs.access!(path, mode)) }),
       ...(fs.link && { link: (from, to) => this.run([from, to], () => fs.link!(from, to)) }),
     };
+  }
+
+  /** Opens a file, and closes it again if the modes cannot be restored afterwards. */
+  private async open(path: Path, flags: number, mode?: number): Promise<PromisesFile> {
+    await using undo = new AsyncDisposableStack();
+    const open = async (): Promise<PromisesFile> =>
+      undo.adopt(await this.plainFs.open(path, flags, mode), (opened) => opened.close());
+    const file = await this.run([path], open, ownerBitFor(flags));
+    undo.move();
+    return file;
   }
 
   /** @param ownerBit  the permission that the operation needs on the files themselves */

@@ -1,4 +1,5 @@
 import { createServer } from "node:net";
+import { closing } from "../../base/closing.ts";
 import { voidCodec } from "../../xdr/index.ts";
 import { RpcAcceptedError, RpcError, RpcTransportError } from "../errors.ts";
 import type { Procedure } from "../procedure.ts";
@@ -18,7 +19,7 @@ export async function probeServer(
 ): Promise<"running" | "silent" | "gone"> {
   const name = `program ${prog} version ${vers}`;
   const ping: Procedure<void, void> = { name, prog, vers, proc: 0, args: voidCodec, result: voidCodec };
-  const client = serviceClient(netid, at, { timeoutMs: PING_TIMEOUT_MS });
+  await using client = closing(serviceClient(netid, at, { timeoutMs: PING_TIMEOUT_MS }));
   try {
     await client.call(ping, undefined);
     return "running";
@@ -29,8 +30,6 @@ export async function probeServer(
     if (error instanceof RpcTransportError && error.code === "CONNECT_FAILED") return "gone";
     if (error.code !== "CALL_TIMEOUT") return "running";
     return "host" in at && (await isForeign(at.host)) ? "gone" : "silent";
-  } finally {
-    client.close();
   }
 }
 

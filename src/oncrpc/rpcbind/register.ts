@@ -1,3 +1,4 @@
+import { closing } from "../../base/closing.ts";
 import { TaskChain } from "../../base/task-chain.ts";
 import { RpcAddressError, RpcBindingError } from "../errors.ts";
 import { REGISTRATION_TIMEOUT_MS } from "../policy.ts";
@@ -169,12 +170,8 @@ async function withRpcbind<T>(
   address: RpcbindAddress,
   run: (client: RpcbindClient) => Promise<T>,
 ): Promise<T> {
-  const client = await connectRpcbind(address, { timeoutMs: REGISTRATION_TIMEOUT_MS });
-  try {
-    return await run(client);
-  } finally {
-    client.close();
-  }
+  await using client = closing(await connectRpcbind(address, { timeoutMs: REGISTRATION_TIMEOUT_MS }));
+  return await run(client);
 }
 
 async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise<void> {

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { open, realpath, stat } from "node:fs/promises";
+import { closing } from "../../../base/closing.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -101,9 +102,9 @@ async function rejectExpandedPattern(file: string, patterns: readonly string[]):
 
 /** Returns true if the file is readable, and is neither empty nor an export. */
 async function hasOtherContent(path: string): Promise<boolean> {
-  const file = await open(path).catch(() => undefined);
+  await using file = await open(path).then(closing, () => undefined);
   if (file === undefined) return false;
-  const { buffer, bytesRead } = await file.read().finally(() => file.close());
+  const { buffer, bytesRead } = await file.read();
   return bytesRead > 0 && !buffer.includes('{"key');
 }
 

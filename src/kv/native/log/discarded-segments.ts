@@ -73,18 +73,14 @@ export class DiscardedSegments {
   }
 
   private async renameOldest(name: string, sizeBytes: number): Promise<DiskFile | undefined> {
-    const file = await this.disk.open(this.names[0]!);
-    let reused: DiskFile | undefined;
-    try {
-      if ((await file.size()) !== sizeBytes) return undefined;
-      await this.disk.rename(this.names[0]!, name);
-      if (this.pollsLeft > 0) this.pollsLeft = KEPT_SEGMENT_POLLS;
-      await this.forgetOldest();
-      reused = file;
-      return reused;
-    } finally {
-      if (reused === undefined) await file.close();
-    }
+    await using undo = new AsyncDisposableStack();
+    const file = undo.adopt(await this.disk.open(this.names[0]!), (opened) => opened.close());
+    if ((await file.size()) !== sizeBytes) return undefined;
+    await this.disk.rename(this.names[0]!, name);
+    if (this.pollsLeft > 0) this.pollsLeft = KEPT_SEGMENT_POLLS;
+    await this.forgetOldest();
+    undo.move();
+    return file;
   }
 
   private async deleteOldest(): Promise<void> {

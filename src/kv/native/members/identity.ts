@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { closing } from "../../../base/closing.ts";
 import type { RaftCommittedConfiguration, RaftVersionOk } from "../../gen/raft.ts";
 import type { Disk, Random } from "../../platform/ports.ts";
 import { DAMAGE_ADVICE, KvServerError } from "../../platform/server-error.ts";
@@ -146,14 +147,12 @@ export function removedError(): KvServerError {
 export async function saveIdentity(disk: Disk, identity: DirectoryIdentity): Promise<void> {
   const temporary = `${FILE}.new`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
-  const file = await disk.create(temporary);
-  try {
+  {
+    await using file = closing(await disk.create(temporary));
     const content = { format: FORMAT, ...identity };
     const sealed = { ...content, checksum: checksumOf(content) };
     await file.write(0, new TextEncoder().encode(`${JSON.stringify(sealed, null, 2)}\n`));
     await file.sync();
-  } finally {
-    await file.close();
   }
   await disk.rename(temporary, FILE);
   await disk.syncDirectory();
@@ -161,13 +160,9 @@ export async function saveIdentity(disk: Disk, identity: DirectoryIdentity): Pro
 
 export async function readIdentity(disk: Disk): Promise<DirectoryIdentity | undefined> {
   if (!(await disk.list()).includes(FILE)) return undefined;
-  const file = await disk.open(FILE);
-  try {
-    const text = new TextDecoder().decode(await file.read(0, await file.size()));
-    return parseIdentity(text, disk);
-  } finally {
-    await file.close();
-  }
+  await using file = closing(await disk.open(FILE));
+  const text = new TextDecoder().decode(await file.read(0, await file.size()));
+  return parseIdentity(text, disk);
 }
 
 /** Returns the identity file's checksum. Without it, one corrupt digit could change the cluster id or an address. */

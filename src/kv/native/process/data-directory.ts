@@ -1,5 +1,4 @@
-import { existsSync, lstatSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { memoryLimit } from "../../../base/memory-limit.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { OnEvent } from "../../events/events.ts";
@@ -31,7 +30,7 @@ import { disableCopyOnWrite, type FileSystem, fileSystemAt, networkRefused } fro
 import { proposalOf } from "./leaping.ts";
 import { memoryLimits } from "./memory-limits.ts";
 import { type OpenState, openState } from "./open-state.ts";
-import { RealDisk, type RequireHeld } from "./real-disk.ts";
+import { hasDanglingLink, RealDisk, type RequireHeld } from "./real-disk.ts";
 import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource } from "./restore.ts";
 import { survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
@@ -96,19 +95,19 @@ export async function openDataDirectory(
   const { bytes, ownBytes } = memoryLimit.latest;
   const { dataDir, acceptLoss = false, keyMemoryBytes = memoryLimits(ownBytes).keyBytes } = options;
   const { watch } = options.watchdog;
-  const undo: (() => Promise<void>)[] = [];
   try {
+    await using undo = new AsyncDisposableStack();
     const lock = new DirectoryLock(dataDir);
     const requireHeld = (withinMs?: number): void => lock.requireHeld(withinMs);
     const disk = await watch(openDirectory(dataDir, requireHeld));
-    undo.push(() => disk.close());
+    undo.defer(() => disk.close());
     const fileSystem = await requireLocalDisk(options);
     await lock.acquire();
-    undo.push(() => lock.release());
+    undo.defer(() => lock.release());
     await requireStart();
     lock.take((error) => options.onEvent({ kind: "failed", error }));
     const logDisk = await watch(RealDisk.open(join(dataDir, LOG_DIRECTORY), requireHeld));
-    undo.push(() => logDisk.close());
+    undo.defer(() => logDisk.close());
     if (fileSystem.kind === "copyOnWrite") await prepareCopyOnWrite(options, disk, logDisk);
     const watched = options.watchdog.watchDisk(disk);
     const found = await identityFor(options, watched, logDisk);
@@ -147,12 +146,12 @@ export async function openDataDirectory(
       limits,
       pause: nextTurn,
     });
-    undo.push(() => closeState(state));
+    undo.defer(() => closeState(state));
     if (acceptLoss && !state.hasLostEnd && identity === restored) throw nothingLost(dataDir);
     if (acceptLoss) await enterUnusedTerm(state.log);
+    undo.move();
     return { lock, disk, logDisk, ...state };
   } catch (error) {
-    for (const close of undo.reverse()) await close();
     throw toServerError(error, options.dataDir);
   }
 }
@@ -212,12 +211,6 @@ async function openDirectory(dataDir: string, requireHeld: RequireHeld): Promise
   }
 }
 
-/** Whether the path or one of its parents is a symbolic link without a target, as to a disk that is not mounted. */
-function hasDanglingLink(path: string): boolean {
-  if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) return !existsSync(path);
-  return dirname(path) !== path && hasDanglingLink(dirname(path));
-}
-
 /** @throws KvServerError `USAGE` on a network file system */
 async function requireLocalDisk(options: DataDirectoryOptions): Promise<FileSystem> {
   const { dataDir, acceptNetworkDisk = false, onEvent } = options;
@@ -256,8 +249,7 @@ export async function closeDataDirectory({
 }
 
 async function closeState({ records, log }: Pick<OpenState, "records" | "log">): Promise<void> {
-  await records.close();
-  await log.close();
+  await records.close().finally(() => log.close());
 }
 
 /** Restores the previous incarnation of a server that is waiting for readmission, so that it starts without it. */

@@ -1,7 +1,9 @@
 /** Copies a data directory whose server may be running. */
+
 import { readdirSync, statSync } from "node:fs";
 import { copyFile, cp, mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { closing } from "../../../base/closing.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import { realRandom } from "../../front/real-ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
@@ -61,7 +63,7 @@ async function copyLog(from: string, to: string): Promise<"unchanged" | "changed
 }
 
 async function isLogIntact(directory: string): Promise<boolean> {
-  const disk = await RealDisk.open(directory);
+  await using disk = closing(await RealDisk.open(directory));
   try {
     const log = await Log.open(disk, { random: realRandom, reach: null });
     await log.close();
@@ -69,8 +71,6 @@ async function isLogIntact(directory: string): Promise<boolean> {
   } catch (error) {
     if (error instanceof LogDamagedError) return false;
     throw error;
-  } finally {
-    await disk.close();
   }
 }
 

@@ -1,5 +1,4 @@
 import * as fs from "node:fs";
-import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { syncDirectory, syncOpenDirectory } from "../../../base/os/sync.ts";
 import type { Disk, DiskFile, DiskSpace } from "../../platform/ports.ts";
@@ -43,7 +42,7 @@ export class RealDisk implements Disk {
    */
   static async open(path: string, requireHeld: RequireHeld = () => {}): Promise<RealDisk> {
     const absolute = resolve(path);
-    const made = mkdirSync(absolute, { recursive: true, mode: OWNER_ONLY });
+    const made = fs.mkdirSync(absolute, { recursive: true, mode: OWNER_ONLY });
     if (made !== undefined) await syncParents(absolute, made);
     return new RealDisk(absolute, await fs.promises.open(absolute, "r"), requireHeld);
   }
@@ -194,4 +193,10 @@ function settle<T>(start: (done: (error: Error | null, result?: T) => void) => v
 /** Makes the new directories from `made` down to `path` durable, by syncing the parent of each. */
 async function syncParents(path: string, made: string): Promise<void> {
   for (let at = path; at.length >= made.length; at = dirname(at)) await syncDirectory(dirname(at));
+}
+
+/** Whether the path or one of its parents is a symbolic link without a target, as to a disk that is not mounted. */
+export function hasDanglingLink(path: string): boolean {
+  if (fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined) return !fs.existsSync(path);
+  return dirname(path) !== path && hasDanglingLink(dirname(path));
 }

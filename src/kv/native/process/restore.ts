@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { closing } from "../../../base/closing.ts";
 import { stepByStep } from "../../../base/steps.ts";
 import type { OnEvent } from "../../events/events.ts";
 import { nextTurn } from "../../front/real-ports.ts";
@@ -216,21 +217,17 @@ async function fill(
   const log = await openLog();
   const { id: logId, durableSequence: logSequence } = log;
   await log.close();
-  const records = await openRecords();
-  try {
-    // Mark the backup's compacted history as free of obsolete records, because a server removes
-    // them before it sends a backup.
-    const missing = { ...reader.about.missing, cleaned: reader.about.missing.gapsUntil };
-    const incoming = MvccStore.open(records).receiveSnapshot(missing);
-    for await (const piece of reader.pieces()) {
-      incoming.addStateItems(piece.stateItems.map((item) => restoredStateItem(item, reader.about.logTimeMs)));
-      if (piece.records.length > 0) await incoming.addRecords(piece.records);
-    }
-    const { appliedIndex, appliedTerm, logTimeMs } = reader.about;
-    const origin = { term: appliedTerm, logSequence };
-    await incoming.switchTo({ logId, appliedIndex, appliedTerm, logTimeMs }, origin, nextTurn);
-    return reader.about.revision;
-  } finally {
-    await records.close();
+  await using records = closing(await openRecords());
+  // Mark the backup's compacted history as free of obsolete records, because a server removes
+  // them before it sends a backup.
+  const missing = { ...reader.about.missing, cleaned: reader.about.missing.gapsUntil };
+  const incoming = MvccStore.open(records).receiveSnapshot(missing);
+  for await (const piece of reader.pieces()) {
+    incoming.addStateItems(piece.stateItems.map((item) => restoredStateItem(item, reader.about.logTimeMs)));
+    if (piece.records.length > 0) await incoming.addRecords(piece.records);
   }
+  const { appliedIndex, appliedTerm, logTimeMs } = reader.about;
+  const origin = { term: appliedTerm, logSequence };
+  await incoming.switchTo({ logId, appliedIndex, appliedTerm, logTimeMs }, origin, nextTurn);
+  return reader.about.revision;
 }

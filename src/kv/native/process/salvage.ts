@@ -5,6 +5,7 @@
 
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { closing } from "../../../base/closing.ts";
 import { stepByStep } from "../../../base/steps.ts";
 import type { LogIndex } from "../../../raft/index.ts";
 import { nextTurn, realRandom } from "../../front/real-ports.ts";
@@ -67,9 +68,6 @@ interface FailedEntry {
   readonly error: Error;
 }
 
-/** Cleanup steps, which run in reverse order. */
-type Undo = (() => Promise<void>)[];
-
 /** Receives the content of a snapshot file, which is produced as it is read. */
 type Save = (chunks: Iterable<Uint8Array>) => Promise<void>;
 
@@ -94,8 +92,8 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
   return {
     path,
     async name(): Promise<string> {
-      const disk = await RealDisk.open(path);
-      const identity = await readIdentity(disk).finally(() => disk.close());
+      await using disk = closing(await RealDisk.open(path));
+      const identity = await readIdentity(disk);
       return `${identity?.cluster?.id}/${identity?.server}`;
     },
     salvage: (use) =>
@@ -154,37 +152,33 @@ async function salvageCopy(
   save: Save | undefined,
   acceptLoss: boolean,
 ): Promise<SurvivorSummary> {
-  const undo: Undo = [];
-  try {
-    const identity = await recoverIdentity(directory, scratch, acceptLoss);
-    const { machine, warnings } = await recoverAll(directory, scratch, identity, acceptLoss, undo).catch(
-      (error: unknown) => {
-        if (acceptLoss && isLogUnusable(error)) return recoverStore(directory, scratch, undo);
-        throw error;
-      },
+  await using opened = new AsyncDisposableStack();
+  const identity = await recoverIdentity(directory, scratch, acceptLoss);
+  const { machine, warnings } = await recoverAll(directory, scratch, identity, acceptLoss, opened).catch(
+    (error: unknown) => {
+      if (acceptLoss && isLogUnusable(error)) return recoverStore(directory, scratch, opened);
+      throw error;
+    },
+  );
+  if (machine.appliedIndex === 0 || identity.cluster === null)
+    throw new KvServerError(
+      "USAGE",
+      `${directory} has no data: its server ${identity.cluster === null ? "has never been part of a cluster" : "has not received its cluster's data yet"}`,
     );
-    if (machine.appliedIndex === 0 || identity.cluster === null)
-      throw new KvServerError(
-        "USAGE",
-        `${directory} has no data: its server ${identity.cluster === null ? "has never been part of a cluster" : "has not received its cluster's data yet"}`,
-      );
-    const { store, compatibility } = machine;
-    // Remove all compacted history first, so that all copies of one data directory produce the same snapshot file.
-    while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
-    if (save !== undefined) await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
-    return {
-      server: identity.server,
-      cluster: identity.cluster.id,
-      lastTerm: machine.appliedTerm,
-      lastIndex: machine.appliedIndex,
-      revision: machine.revision,
-      keys: store.keyCount,
-      compatibility,
-      warnings: identity === UNKNOWN_IDENTITY ? [unknownIdentityWarning(directory), ...warnings] : warnings,
-    };
-  } finally {
-    for (const step of undo.reverse()) await step();
-  }
+  const { store, compatibility } = machine;
+  // Remove all compacted history first, so that all copies of one data directory produce the same snapshot file.
+  while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+  if (save !== undefined) await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
+  return {
+    server: identity.server,
+    cluster: identity.cluster.id,
+    lastTerm: machine.appliedTerm,
+    lastIndex: machine.appliedIndex,
+    revision: machine.revision,
+    keys: store.keyCount,
+    compatibility,
+    warnings: identity === UNKNOWN_IDENTITY ? [unknownIdentityWarning(directory), ...warnings] : warnings,
+  };
 }
 
 async function recoverIdentity(
@@ -192,14 +186,12 @@ async function recoverIdentity(
   scratch: string,
   acceptLoss: boolean,
 ): Promise<DirectoryIdentity> {
-  const disk = await RealDisk.open(scratch);
+  await using disk = closing(await RealDisk.open(scratch));
   try {
     const identity = await readIdentity(disk);
     if (identity !== undefined) return identity;
   } catch (error) {
     if (!(error instanceof KvServerError && error.code === "DAMAGED")) throw error;
-  } finally {
-    await disk.close();
   }
   if (acceptLoss) return UNKNOWN_IDENTITY;
   throw new KvServerError(
@@ -218,10 +210,10 @@ async function recoverAll(
   scratch: string,
   identity: DirectoryIdentity,
   acceptLoss: boolean,
-  undo: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Recovered> {
   const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));
-  undo.push(() => logDisk.close());
+  opened.defer(() => logDisk.close());
   const state = await openState({
     identity,
     renew: async () => identity,
@@ -230,10 +222,8 @@ async function recoverAll(
     dataDir: directory,
     pause: nextTurn,
   });
-  undo.push(
-    () => state.log.close(),
-    () => state.records.close(),
-  );
+  opened.defer(() => state.log.close());
+  opened.defer(() => state.records.close());
   const { machine, warnings } = await applyLog(state, acceptLoss);
   const { tornBytes } = state.log.recovered;
   if (state.hasLostEnd || identity.former !== undefined)
@@ -264,9 +254,13 @@ async function applyLog({ log, records, machine }: OpenState, acceptLoss: boolea
   return { machine: earlier, warnings: [warning] };
 }
 
-async function recoverStore(directory: string, scratch: string, undo: Undo): Promise<Recovered> {
+async function recoverStore(
+  directory: string,
+  scratch: string,
+  opened: AsyncDisposableStack,
+): Promise<Recovered> {
   const records = await LmdbRecordStore.open(join(scratch, STORE_FILE));
-  undo.push(() => records.close());
+  opened.defer(() => records.close());
   const machine = await stepByStep(openingStateMachine(records), nextTurn);
   requireKnownLevel(machine);
   if (machine.appliedIndex === 0)

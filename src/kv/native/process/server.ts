@@ -6,6 +6,7 @@
  * Tested in `test/kv/native/process/server-stop.test.ts` and `test/system/e2e/start-refusals.test.ts`.
  */
 
+import { closing } from "../../../base/closing.ts";
 import { RpcServer } from "../../../oncrpc/index.ts";
 import type { RpcService } from "../../../oncrpc/procedure.ts";
 import type { OnEvent } from "../../events/events.ts";
@@ -376,10 +377,6 @@ export class KvServer {
 
 /** @throws RpcTransportError `LISTEN_FAILED` when the server will not be able to listen */
 async function requirePort({ host, port }: KvServerOptions): Promise<void> {
-  const probe = new RpcServer({ services: [] });
-  try {
-    await probe.listen({ host, port });
-  } finally {
-    await probe.close();
-  }
+  await using probe = closing(new RpcServer({ services: [] }));
+  await probe.listen({ host, port });
 }

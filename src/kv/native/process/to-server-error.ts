@@ -1,5 +1,5 @@
 import { shortageOf } from "../../../base/shortage.ts";
-import { errnoOf } from "../../../base/system-error.ts";
+import { errnoOf, firstError } from "../../../base/system-error.ts";
 import { RpcBindingError, RpcTransportError } from "../../../oncrpc/errors.ts";
 import { LostCommitError } from "../../../raft/index.ts";
 import { CertificateError, EarlyCertificateError } from "../../platform/certs/errors.ts";
@@ -24,7 +24,8 @@ const DISK_ADVICE: Readonly<Record<string, string>> = {
  * Converts any error from a server's components to a KvServerError, with advice for the operator.
  * @param dataDir the data directory, for use in messages
  */
-export function toServerError(error: unknown, dataDir: string): KvServerError {
+export function toServerError(failure: unknown, dataDir: string): KvServerError {
+  const error = firstError(failure);
   if (error instanceof KvServerError) return error;
   // After a power cut, the clock can be wrong until the network is up. A service manager must keep trying.
   if (error instanceof EarlyCertificateError) return new KvServerError("CANNOT_LISTEN", error.message, error);

@@ -1,6 +1,7 @@
 import { readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { setImmediate } from "node:timers/promises";
+import { closing } from "../../../../base/closing.ts";
 import { stepByStep } from "../../../../base/steps.ts";
 import { StoreDamagedError } from "../format/errors.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
@@ -42,14 +43,10 @@ interface MetaPage {
  * @throws StoreDamagedError; a missing or empty file is not an error
  */
 export async function requireLmdbFile(path: string): Promise<void> {
-  const file = await openIfThere(path);
+  await using file = await openIfThere(path);
   if (file === undefined) return;
-  try {
-    const { size } = await file.stat();
-    if (size > 0) await new LmdbFile(path, file, size).check();
-  } finally {
-    await file.close();
-  }
+  const { size } = await file.stat();
+  if (size > 0) await new LmdbFile(path, file, size).check();
 }
 
 /**
@@ -57,13 +54,12 @@ export async function requireLmdbFile(path: string): Promise<void> {
  * operating system's error.
  */
 export async function requireLockFile(path: string): Promise<void> {
-  const file = await openIfThere(path);
-  await file?.close();
+  await using _file = await openIfThere(path);
 }
 
-async function openIfThere(path: string): Promise<FileHandle | undefined> {
+async function openIfThere(path: string): Promise<(FileHandle & AsyncDisposable) | undefined> {
   try {
-    const file = await open(path, "r+");
+    const file = closing(await open(path, "r+"));
     // Earlier releases left the file readable by everyone, which matters if the server did not create the directory.
     // Failure is ignored, because only the file's owner can change its mode.
     await file.chmod(0o600).catch(() => {});

@@ -2,9 +2,11 @@
  * This folder implements `RecordStore` on LMDB, and guards against damaged files and full disks. Start reading at
  * `LmdbRecordStore.commit`, which writes a checkpoint.
  */
+
 import { type FileHandle, open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { closing } from "../../../../base/closing.ts";
 import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
 import { viewOfPart } from "../../../record-format/byte-views.ts";
@@ -93,9 +95,12 @@ export class LmdbRecordStore implements RecordStore {
     const create = (handle: FileHandle): LmdbRecordStore =>
       new LmdbRecordStore(lmdb, path, handle, freeBytes, requireHeld, onTransaction);
     const store = await withHandle(path, (handle) => orDamaged(path, null, () => create(handle)));
+    await using undo = new AsyncDisposableStack();
+    undo.defer(() => store.close());
     // LMDB does not sync the directory after creating its file.
     await syncDirectory(dirname(path));
     if (store.hasStagedStateItems()) await store.applyStagedStateItems();
+    undo.move();
     return store;
   }
 
@@ -336,15 +341,11 @@ export class LmdbRecordStore implements RecordStore {
     let last: FileHandle | undefined;
     try {
       // Open the directory first, because a lack of file descriptors after the rename would be fatal.
-      const directory = await openFile(dirname(this.path), "r");
-      try {
-        await rename(copy.path, this.path);
-        this.file = copy.file;
-        last = this.loader.takeFileOf(copy.loader);
-        await syncOpenDirectory(directory);
-      } finally {
-        await directory.close();
-      }
+      await using directory = closing(await openFile(dirname(this.path), "r"));
+      await rename(copy.path, this.path);
+      this.file = copy.file;
+      last = this.loader.takeFileOf(copy.loader);
+      await syncOpenDirectory(directory);
       await before.root.close();
     } finally {
       void last?.close().catch(() => {});
@@ -475,11 +476,8 @@ async function withHandle(
   path: string,
   create: (handle: FileHandle) => LmdbRecordStore,
 ): Promise<LmdbRecordStore> {
-  const handle = await openFile(path, "r");
-  try {
-    return create(handle);
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
+  await using undo = new AsyncDisposableStack();
+  const store = create(undo.use(closing(await openFile(path, "r"))));
+  undo.move();
+  return store;
 }

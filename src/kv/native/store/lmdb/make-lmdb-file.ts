@@ -1,5 +1,6 @@
 import { open, rename, rm, stat } from "node:fs/promises";
 import type { RootDatabaseOptionsWithPath } from "lmdb";
+import { closing } from "../../../../base/closing.ts";
 import { syncFile } from "../../../../base/os/sync.ts";
 import type { LmdbLibrary } from "./lmdb-library.ts";
 
@@ -19,8 +20,8 @@ export async function makeLmdbFile(
   const lock = `${made}-lock`;
   for (const left of [made, lock]) await rm(left, { force: true });
   await openLmdb({ ...options, path: made }).close();
-  const file = await open(made, "r");
-  await syncFile(file).finally(() => file.close());
+  await using file = closing(await open(made, "r"));
+  await syncFile(file);
   await rm(lock, { force: true });
   await rename(made, path);
 }

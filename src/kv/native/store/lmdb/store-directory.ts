@@ -1,7 +1,9 @@
 /** File system operations in the directory that holds the store's file. */
+
 import { randomBytes } from "node:crypto";
 import { open, rm, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
+import { closing } from "../../../../base/closing.ts";
 import { errnoOf } from "../../../../base/system-error.ts";
 
 const PROBE_PIECE_BYTES = 1 << 20;
@@ -26,15 +28,11 @@ export async function freeBytesAt(path: string): Promise<number> {
 export async function exceedsQuota(path: string, bytes: number): Promise<boolean> {
   const probe = `${path}.probe`;
   try {
-    const file = await open(probe, "w", 0o600);
-    try {
-      await rm(probe, { force: true });
-      // Write random bytes, because zeros would take no space on a file system with compression.
-      const piece = randomBytes(PROBE_PIECE_BYTES);
-      for (let written = 0; written < bytes; written += piece.length) await file.appendFile(piece);
-    } finally {
-      await file.close();
-    }
+    await using file = closing(await open(probe, "w", 0o600));
+    await rm(probe, { force: true });
+    // Write random bytes, because zeros would take no space on a file system with compression.
+    const piece = randomBytes(PROBE_PIECE_BYTES);
+    for (let written = 0; written < bytes; written += piece.length) await file.appendFile(piece);
     return false;
   } catch (error) {
     return errnoOf(error) === "EDQUOT";
