@@ -182,7 +182,7 @@ tests:
           - exp_labels: { severity: look, job: s, user: ann }
             exp_annotations:
               summary: The certificate of the user ann, or its CA, is valid only until 1970-01-02 00:00:00 +0000 UTC
-              action: If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and replace the files that its programs use. Restart programs whose client library is older than 1.1. Then run kv_client status with the new certificate, so that all servers see it.
+              action: If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and replace the files that its programs use. Then run kv_client status with the new certificate, so that all servers see it.
   - name: a voter that lags for minutes raises an alert, and a short lag does not
     interval: 1m
     input_series:
