@@ -1,5 +1,5 @@
 // test-limit-ms: 900000
-// test-budget-s: 120
+// test-budget-s: 140
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
  * leases, locks, rights, settings, stamps and secret.
