@@ -676,7 +676,7 @@ struct kv_stamps_res {
  *
  *     KV_FUTURE_REVISION   the time is more than two seconds in the future
  *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
- *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+ *     KV_NO_STAMPS         the server is a gateway, or is of release 1.4 with KV_TIME_AND_AUTHOR off
  */
 struct kv_revision_at_args {
     unsigned hyper time_ms;         /* UTC, in milliseconds since 1970 */
@@ -1000,7 +1000,7 @@ const KV_ALARM_SESSIONS_FULL = 8;   /* no new sessions: too many were started in
 const KV_ALARM_MEMORY_FULL = 16;    /* no writes except deletes: keys and their history fill the memory */
 const KV_ALARM_QUOTA_FULL = 32;     /* no writes except deletes: keys and values have reached KV_QUOTA_BYTES */
 const KV_ALARM_HISTORY_KEPT = 64;   /* all history is kept: release 0.1.0 created the data, and no limit has been set */
-const KV_ALARM_HISTORY_WAITS = 128; /* there is too much history, but it is kept until all servers are upgraded */
+const KV_ALARM_HISTORY_WAITS = 128; /* only between servers: the history must be compacted to free memory */
 const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or will soon: replace it */
 const KV_ALARM_STALLED = 512;       /* a background task is not making progress; see the server's log */
 const KV_ALARM_DIFFERS = 1024;      /* this server's data differs from another server's */

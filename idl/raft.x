@@ -173,14 +173,9 @@ default:
     raft_refusal refusal;
 };
 
-/* Asks how far a server must have applied the log before it may answer a read that starts now. */
-struct raft_read_index_args {
-    raft_header header;
-};
-
 /*
- * The same question, from level 10. If the sender is a voter in the leader's term, the request confirms the leadership
- * for the reads that reached the sender before it was sent.
+ * Asks how far a server must have applied the log before it may answer a read that starts now. If the sender is a voter in
+ * the leader's term, the request confirms the leadership for the reads that reached the sender before it was sent.
  */
 struct raft_read_index_in_term_args {
     raft_header header;
@@ -215,7 +210,7 @@ struct raft_forward_checked_args {
     opaque args<RAFT_ENTRY_MAX>;
 };
 
-/* The same, from level 12, for a write whose client has a certificate. */
+/* The same, with the user of the client's certificate. Servers send only this form, but those of 1.4 send all three. */
 const RAFT_USER_MAX = 256;
 
 struct raft_forward_authored_args {
@@ -345,7 +340,7 @@ default:
 /*
  * RAFT_VERSION, called on each new connection, asks which level the receiver supports. Levels are numbered, and each
  * includes the lower ones. The features of a level are used only after a RAFT_LEVEL entry, which the leader appends
- * once all members support that level. A server without this procedure is release 0.1.0, which supports level 1.
+ * before its first write. A server that would raise the level beyond what a peer reports exits instead.
  */
 struct raft_version_args {
     raft_header header;
@@ -365,8 +360,7 @@ default:
 
 /*
  * RAFT_STORE_HASH: servers at the same revision have equal stores, and so equal hashes, which they compare
- * periodically. A server whose hash differs from that of a majority has a damaged store. Release 0.1.0 does not have
- * this procedure.
+ * periodically. A server whose hash differs from that of a majority has a damaged store.
  */
 struct raft_store_hash_args {
     raft_header header;
@@ -389,7 +383,7 @@ default:
 
 /*
  * Equal histories do not prove equal data: a server may have kept, or lost, something of its own accord. So servers
- * also compare what clients would read. Releases 0.1.0 and 0.2.0 do not have these two procedures.
+ * also compare what clients would read.
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their records; one
  * of the leases; one of rights, settings and stamps (src/kv/native/state/recent-states.ts). Later versions may append more.
@@ -423,10 +417,10 @@ default:
 };
 
 /*
- * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor. Releases up to 0.4.0 do not
- * have this procedure. KV_ALARM_MEMORY_FULL together with KV_ALARM_AT_LIMIT means that the receiver is at the measured
- * limit of its memory, so the leader should refuse writes that add data. Releases up to 1.1.0 neither send nor heed that.
- * Together with KV_ALARM_HISTORY_WAITS, it asks the leader for a compaction. Releases up to 1.2.0 ignore that.
+ * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor.
+ * KV_ALARM_MEMORY_FULL together with KV_ALARM_AT_LIMIT means that the receiver is at the measured
+ * limit of its memory, so the leader should refuse writes that add data.
+ * Together with KV_ALARM_HISTORY_WAITS, it asks the leader for a compaction.
  */
 struct raft_health_args {
     raft_header header;
@@ -439,7 +433,7 @@ default:
     raft_refusal refusal;
 };
 
-/* RAFT_CLOCK, from level 12: servers compare their wall clocks, so that a majority can overrule a wrong one. */
+/* RAFT_CLOCK: servers compare their wall clocks, so that a majority can overrule a wrong one. */
 struct raft_clock_args {
     raft_header header;
 };
@@ -453,7 +447,6 @@ default:
 
 /*
  * RAFT_ROOM: the leader asks each voter how much more it can write to its disk, in order to keep a reserve for deletes.
- * Releases up to 0.4.0 do not have this procedure.
  */
 struct raft_room_args {
     raft_header header;
@@ -478,7 +471,7 @@ program RAFT_PROGRAM {
         raft_vote_res RAFT_VOTE(raft_vote_args) = 2;
         raft_append_res RAFT_APPEND(raft_append_args) = 3;
         raft_timeout_now_res RAFT_TIMEOUT_NOW(raft_timeout_now_args) = 4;
-        raft_read_index_res RAFT_READ_INDEX(raft_read_index_args) = 5;
+        /* 5 is retired, and must not be used again. */
         raft_forward_res RAFT_FORWARD(raft_forward_args) = 6;
         raft_snapshot_open_res RAFT_SNAPSHOT_OPEN(raft_snapshot_open_args) = 7;
         raft_snapshot_read_res RAFT_SNAPSHOT_READ(raft_snapshot_read_args) = 8;

@@ -4,7 +4,6 @@ import { withRights } from "../../src/kv/front/rights-guard.ts";
 import { KV_RANGE_MAX, type KvPair } from "../../src/kv/gen/kv.ts";
 import { TICK_MS } from "../../src/kv/native/policy.ts";
 import type { StateMachine } from "../../src/kv/native/state/state-machine.ts";
-import { FEATURE_LEVEL } from "../../src/kv/protocol/feature-level.ts";
 import type { AnyHandler } from "../../src/kv/protocol/handlers.ts";
 import { callHandler, handlersFrom, type KvHandlers, kvService } from "../../src/kv/protocol/handlers.ts";
 import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../src/kv/protocol/procedures.ts";
@@ -15,7 +14,7 @@ import { SimulatedCluster } from "./simulated/cluster.ts";
 const peerCertificate = new X509Certificate(readFileSync(new URL("root-user.crt", import.meta.url)));
 const tls = { protocol: "TLSv1.3", cipher: "", peerCertificate };
 /** A segment of the log must have room for the largest write. */
-const OPTIONS = { servers: 1, level: FEATURE_LEVEL, isWitnessed: false, log: { segmentBytes: 2 << 20 } };
+const OPTIONS = { servers: 1, isWitnessed: false, log: { segmentBytes: 2 << 20 } };
 
 /**
  * The real server behind fake servers, on a simulated disk. It starts with the first call. Its clock runs only while a

@@ -7,6 +7,7 @@ import { encodeXdr } from "../../src/xdr/index.ts";
 import { applyEntry } from "./entries.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
 import { rangeOf } from "./store-calls.ts";
+import { withoutStamp } from "./unstamped-command.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: what a write comes to depends on its name, and tests look at what they expect
 export type AnyResult = any;
@@ -24,11 +25,17 @@ export class LogOfWrites {
     this.machine = openStateMachine(records);
   }
 
-  /** @param user  see `encodeCommand` */
+  /** @param user  the author; without one, the command has the format from below feature level 12 */
   apply(name: WriteName, args: object, user?: string): AnyResult {
     const { call } = PROCEDURES[name as KvName];
-    const data = encodeCommand(call, encodeXdr(call.args as never, args), this.machine.access.version, user);
-    stampCommand(data, this.nowMs, this.clockMs);
+    const command = encodeCommand(
+      call,
+      encodeXdr(call.args as never, args),
+      this.machine.access.version,
+      user,
+    );
+    stampCommand(command, this.nowMs, this.clockMs);
+    const data = user === undefined ? withoutStamp(command) : command;
     const index = this.machine.appliedIndex + 1;
     return applyEntry(this.machine, { index, term: 1, kind: EntryKind.COMMAND, data });
   }

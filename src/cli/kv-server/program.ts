@@ -63,7 +63,7 @@ export function buildServerProgram(
   return addMonitoring(addLimits(addEtcdFlags(addRecovery(program))))
     .option(
       "--compatible-with <release>",
-      "keep a downgrade to this release possible, by refusing the features that it lacks; see docs/operations/upgrading.md",
+      "keep a downgrade to this release possible, by using no feature that it lacks; see docs/operations/upgrading.md",
     )
     .option(
       "--accept-loss",

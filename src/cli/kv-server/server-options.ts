@@ -109,7 +109,7 @@ function levelHold(version: string): LevelHold {
   const hold = holdFor(version);
   if (hold !== undefined) return hold;
   throw usage(
-    `--compatible-with must be one of ${HOLDABLE_RELEASES.join(", ")}; got ${JSON.stringify(version)}`,
+    `--compatible-with must be one of ${HOLDABLE_RELEASES.join(", ")}; got ${JSON.stringify(version)}. This release writes data that only those can run, so remove the flag from all servers before you upgrade`,
   );
 }
 

@@ -596,23 +596,11 @@ export const raftTimeoutNowResCodec: Codec<RaftTimeoutNowRes> = {
   },
 };
 
-/** Asks how far a server must have applied the log before it may answer a read that starts now. */
-export interface RaftReadIndexArgs {
-  readonly header: RaftHeader;
-}
-export const raftReadIndexArgsCodec: Codec<RaftReadIndexArgs> = {
-  encode(writer, value) {
-    raftHeaderCodec.encode(writer, value.header);
-  },
-  decode(reader) {
-    return { header: raftHeaderCodec.decode(reader) };
-  },
-};
-
 /**
- * The same question, from level 10. If the sender is a voter in the leader's term, the request confirms the
- * leadership
- * for the reads that reached the sender before it was sent.
+ * Asks how far a server must have applied the log before it may answer a read that starts now. If the sender
+ * is a voter in
+ * the leader's term, the request confirms the leadership for the reads that reached the sender before it was
+ * sent.
  */
 export interface RaftReadIndexInTermArgs {
   readonly header: RaftHeader;
@@ -726,7 +714,10 @@ export const raftForwardCheckedArgsCodec: Codec<RaftForwardCheckedArgs> = {
   },
 };
 
-/** The same, from level 12, for a write whose client has a certificate. */
+/**
+ * The same, with the user of the client's certificate. Servers send only this form, but those of 1.4 send all
+ * three.
+ */
 export const RAFT_USER_MAX = 256;
 
 /** struct raft_forward_authored_args */
@@ -1165,8 +1156,7 @@ export const raftReadmitResCodec: Codec<RaftReadmitRes> = {
  * and each
  * includes the lower ones. The features of a level are used only after a RAFT_LEVEL entry, which the leader
  * appends
- * once all members support that level. A server without this procedure is release 0.1.0, which supports level
- * 1.
+ * before its first write. A server that would raise the level beyond what a peer reports exits instead.
  */
 export interface RaftVersionArgs {
   readonly header: RaftHeader;
@@ -1227,9 +1217,7 @@ export const raftVersionResCodec: Codec<RaftVersionRes> = {
 
 /**
  * RAFT_STORE_HASH: servers at the same revision have equal stores, and so equal hashes, which they compare
- * periodically. A server whose hash differs from that of a majority has a damaged store. Release 0.1.0 does
- * not have
- * this procedure.
+ * periodically. A server whose hash differs from that of a majority has a damaged store.
  */
 export interface RaftStoreHashArgs {
   readonly header: RaftHeader;
@@ -1305,7 +1293,7 @@ export const raftStoreHashResCodec: Codec<RaftStoreHashRes> = {
 /**
  * Equal histories do not prove equal data: a server may have kept, or lost, something of its own accord. So
  * servers
- * also compare what clients would read. Releases 0.1.0 and 0.2.0 do not have these two procedures.
+ * also compare what clients would read.
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their
  * records; one
@@ -1415,14 +1403,10 @@ export const raftHashesResCodec: Codec<RaftHashesRes> = {
 };
 
 /**
- * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor. Releases up to
- * 0.4.0 do not
- * have this procedure. KV_ALARM_MEMORY_FULL together with KV_ALARM_AT_LIMIT means that the receiver is at the
- * measured
- * limit of its memory, so the leader should refuse writes that add data. Releases up to 1.1.0 neither send
- * nor heed that.
- * Together with KV_ALARM_HISTORY_WAITS, it asks the leader for a compaction. Releases up to 1.2.0 ignore
- * that.
+ * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor.
+ * KV_ALARM_MEMORY_FULL together with KV_ALARM_AT_LIMIT means that the receiver is at the measured
+ * limit of its memory, so the leader should refuse writes that add data.
+ * Together with KV_ALARM_HISTORY_WAITS, it asks the leader for a compaction.
  */
 export interface RaftHealthArgs {
   readonly header: RaftHeader;
@@ -1466,9 +1450,7 @@ export const raftHealthResCodec: Codec<RaftHealthRes> = {
   },
 };
 
-/**
- * RAFT_CLOCK, from level 12: servers compare their wall clocks, so that a majority can overrule a wrong one.
- */
+/** RAFT_CLOCK: servers compare their wall clocks, so that a majority can overrule a wrong one. */
 export interface RaftClockArgs {
   readonly header: RaftHeader;
 }
@@ -1514,7 +1496,6 @@ export const raftClockResCodec: Codec<RaftClockRes> = {
 /**
  * RAFT_ROOM: the leader asks each voter how much more it can write to its disk, in order to keep a reserve
  * for deletes.
- * Releases up to 0.4.0 do not have this procedure.
  */
 export interface RaftRoomArgs {
   readonly header: RaftHeader;
@@ -1619,15 +1600,7 @@ export const RAFT_TIMEOUT_NOW: Procedure<RaftTimeoutNowArgs, RaftTimeoutNowRes> 
   result: raftTimeoutNowResCodec,
 };
 
-export const RAFT_READ_INDEX: Procedure<RaftReadIndexArgs, RaftReadIndexRes> = {
-  name: "RAFT_READ_INDEX",
-  prog: RAFT_PROGRAM,
-  vers: RAFT_V1,
-  proc: 5,
-  args: raftReadIndexArgsCodec,
-  result: raftReadIndexResCodec,
-};
-
+/** 5 is retired, and must not be used again. */
 export const RAFT_FORWARD: Procedure<RaftForwardArgs, RaftForwardRes> = {
   name: "RAFT_FORWARD",
   prog: RAFT_PROGRAM,
@@ -1791,10 +1764,7 @@ export class RaftV1Client {
     return this.#caller.call(RAFT_TIMEOUT_NOW, args, options);
   }
 
-  readIndex(args: RaftReadIndexArgs, options?: CallOptions): Promise<RaftReadIndexRes> {
-    return this.#caller.call(RAFT_READ_INDEX, args, options);
-  }
-
+  /** 5 is retired, and must not be used again. */
   forward(args: RaftForwardArgs, options?: CallOptions): Promise<RaftForwardRes> {
     return this.#caller.call(RAFT_FORWARD, args, options);
   }
@@ -1863,7 +1833,7 @@ export interface RaftV1Handlers {
   vote(args: RaftVoteArgs, context: CallContext): RaftVoteRes | Promise<RaftVoteRes>;
   append(args: RaftAppendArgs, context: CallContext): RaftAppendRes | Promise<RaftAppendRes>;
   timeoutNow(args: RaftTimeoutNowArgs, context: CallContext): RaftTimeoutNowRes | Promise<RaftTimeoutNowRes>;
-  readIndex(args: RaftReadIndexArgs, context: CallContext): RaftReadIndexRes | Promise<RaftReadIndexRes>;
+  /** 5 is retired, and must not be used again. */
   forward(args: RaftForwardArgs, context: CallContext): RaftForwardRes | Promise<RaftForwardRes>;
   snapshotOpen(
     args: RaftSnapshotOpenArgs,
@@ -1915,7 +1885,6 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
       dispatch(RAFT_VOTE, "vote", (args, context) => handlers.vote!(args, context)),
       dispatch(RAFT_APPEND, "append", (args, context) => handlers.append!(args, context)),
       dispatch(RAFT_TIMEOUT_NOW, "timeoutNow", (args, context) => handlers.timeoutNow!(args, context)),
-      dispatch(RAFT_READ_INDEX, "readIndex", (args, context) => handlers.readIndex!(args, context)),
       dispatch(RAFT_FORWARD, "forward", (args, context) => handlers.forward!(args, context)),
       dispatch(RAFT_SNAPSHOT_OPEN, "snapshotOpen", (args, context) => handlers.snapshotOpen!(args, context)),
       dispatch(RAFT_SNAPSHOT_READ, "snapshotRead", (args, context) => handlers.snapshotRead!(args, context)),

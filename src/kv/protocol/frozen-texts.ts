@@ -26,8 +26,5 @@ export const ETCD_DENIED = "etcd denied permission to the gateway's user";
 /** The message for a lock that is held. */
 export const LOCK_HELD = "somebody else holds the lock";
 
-/** Ends the message for a lock that is in use with another limit. A leader finds it in sessions that older releases wrote. */
-export const USE_SAME_LIMIT = "; use the same limit";
-
 /** Stands between the software and the release in the version that a server with a hold reports to its peers. */
 export const HOLD_MARK = " with --compatible-with=";

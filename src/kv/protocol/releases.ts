@@ -1,5 +1,6 @@
 /** Which releases can run a cluster's data, and how an operator keeps it that way (`--compatible-with`). */
 import type { KvMetric } from "../gen/kv.ts";
+import { FEATURE_LEVEL } from "./feature-level.ts";
 
 /** The highest feature level of each release, oldest first. A patch release has the level of its minor release. */
 const RELEASE_LEVELS: ReadonlyMap<string, number> = new Map([
@@ -12,6 +13,7 @@ const RELEASE_LEVELS: ReadonlyMap<string, number> = new Map([
   ["1.1.0", 15],
   ["1.2.0", 16],
   ["1.3.0", 16],
+  ["1.4.0", 16],
 ]);
 
 /** The lowest feature level of the releases that can read split records (store format 5). */
@@ -23,9 +25,9 @@ export interface LevelHold {
   readonly level: number;
 }
 
-/** The releases that `--compatible-with` accepts. */
+/** The releases that `--compatible-with` accepts, because they can run what this release writes. */
 export const HOLDABLE_RELEASES: readonly string[] = [...RELEASE_LEVELS.keys()].filter(
-  (release) => !release.startsWith("0."),
+  (release) => levelOfRelease(release) >= FEATURE_LEVEL,
 );
 
 /** Parses a version such as `1.2`, `1.2.0` or `v1.2.1`. Returns undefined unless it belongs to a holdable release. */
@@ -59,7 +61,7 @@ export function compatibilityText({ featureLevel, oldestRelease }: Compatibility
   return `feature level is ${featureLevel}, and ${releases} can run this data`;
 }
 
-/** Reads a server's compatibility from the response to KV_METRICS. Gateways and releases up to 1.2.0 report none. */
+/** Reads a server's compatibility from the response to KV_METRICS. Gateways report none. */
 export function compatibilityIn(metrics: readonly KvMetric[]): Compatibility | undefined {
   const sample = (name: string): KvMetric | undefined => metrics.find((metric) => metric.name === name);
   const releaseIn = (name: string): string | undefined =>

@@ -14,7 +14,7 @@ export function limitText(resource: KvResource): string {
   return `the limit on ${title} (${amount(used)}${ofLimit}${held})`;
 }
 
-/** @param source  what sets the limit; servers of release 1.1.0 do not report it */
+/** @param source  what sets the limit, if the resource has several possible limits */
 export function adviceFor({ name }: KvResource, source?: LimitSource): string {
   const advice = resourceNamed(name).advice ?? 'see "Resources" in docs/reference/limits.md';
   return source === undefined ? advice : `${advice}, ${SOURCE_ADVICE[source]}`;

@@ -5,14 +5,7 @@
 import type { KvMetric } from "../gen/kv.ts";
 
 export type WaitCause =
-  | "leader"
-  | "feature_level"
-  | "replication"
-  | "log_writes"
-  | "disk_reads"
-  | "checkpoint"
-  | "history_removal"
-  | "uploads";
+  "leader" | "replication" | "log_writes" | "disk_reads" | "checkpoint" | "history_removal" | "uploads";
 
 /** One row of the table. */
 export interface WriteWait {
@@ -28,10 +21,6 @@ export const WRITE_WAITS: Readonly<Record<WaitCause, WriteWait>> = {
   leader: {
     title: "a leader",
     advice: "check that a majority of the servers are up, and can reach each other",
-  },
-  feature_level: {
-    title: "the cluster's feature level to rise",
-    advice: "check that all servers are up",
   },
   replication: {
     title: "the replication of earlier writes",

@@ -1,5 +1,4 @@
 import type { KvClient } from "../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import { Violation } from "./violations.ts";
@@ -65,7 +64,6 @@ export async function runColdBurst({
   const cluster = await SimulatedCluster.start({
     seed,
     servers: 3,
-    level: FEATURE_LEVEL,
     log: { segmentBytes: 1 << 22 },
     coldStore: { loadMs: 1, switchChance: 0 },
   });

@@ -1,7 +1,6 @@
 import type { KvClient } from "../../../src/kv/index.ts";
 import { KvError } from "../../../src/kv/index.ts";
 import { memoryPlan } from "../../../src/kv/platform/memory-plan.ts";
-import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import { Violation } from "./violations.ts";
@@ -69,7 +68,7 @@ export async function runSqueeze(plan: SqueezePlan): Promise<void> {
 
 async function startNearlyFull({ seed, servers, roomMib }: SqueezePlan): Promise<SimulatedCluster> {
   const log = { segmentBytes: 1 << 22 };
-  const cluster = new SimulatedCluster({ seed, servers, level: FEATURE_LEVEL, log, isWitnessed: false });
+  const cluster = new SimulatedCluster({ seed, servers, log, isWitnessed: false });
   const runtimeBytes = PLAN.runtimeBytes + PLAN.commonBytes - KEY_ROOM_BYTES;
   for (const server of cluster.servers) {
     server.memoryPlan = { ...PLAN, runtimeBytes, commonBytes: KEY_ROOM_BYTES };

@@ -9,7 +9,6 @@ import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { Change } from "./configuration-witness.ts";
 import type { ConsensusWitness } from "./consensus-witness.ts";
 import type { Dice } from "./dice.ts";
-import { NEW_LEVEL } from "./faults/members.ts";
 import type { Sightings } from "./sightings.ts";
 import type { Violations } from "./violations.ts";
 
@@ -229,15 +228,6 @@ export class Operator {
     return this.isLost(server) || this.damaged.has(server) || this.forgetful.has(server);
   }
 
-  /** Whether the server was added, but no entry of the log has recorded its data directory yet. */
-  private isNewcomer({ id }: SimulatedServer): boolean {
-    const { members } = this.parts.consensus.configurations.latest;
-    return members.some(
-      ({ server, standing, incarnation }) =>
-        server === id && standing !== RaftStanding.RAFT_VOTER && incarnation === 0,
-    );
-  }
-
   /** Somebody whom it knows is a member still. */
   private canBeTold(server: SimulatedServer): boolean {
     const known = server.isUp ? server.membership.peers : server.askedToReadmit;
@@ -319,9 +309,6 @@ export class Operator {
       server.isRemoved = true;
     } else if (code === "DISAGREEMENT" && this.replaced.has(server)) {
       this.retire(server);
-    } else if (code === "DISAGREEMENT" && message.includes("feature level") && this.isNewcomer(server)) {
-      // A leader that has not met this server may raise the level (ADR 14). The operator then upgrades the server.
-      server.level = NEW_LEVEL;
     } else {
       violations.add(`server ${server.id} ends without a reason: ${code}: ${message}`);
     }

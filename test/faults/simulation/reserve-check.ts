@@ -1,5 +1,4 @@
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { COMPACTION_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClient } from "../../support/simulated/client.ts";
 import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
@@ -49,13 +48,12 @@ export class ReserveCheck {
 
   /** @throws Violation */
   async run(): Promise<void> {
-    const { cluster, servers, sightings } = this;
+    const { cluster, sightings } = this;
     await this.shrinkVolumes();
     // A burst can be refused while the log still holds its copies, so continue until a pause makes no difference.
     while ((await this.putUntilRefused()) > 0) await cluster.advance(REPORT_MS);
     for (const key of this.keys) await this.delete(key);
     sightings.saw("deletes succeed after the reserve has refused puts");
-    if (servers.some(({ level }) => level < COMPACTION_LEVEL)) return;
     await this.repeatUntil("history is compacted on nearly full disks", () => this.compact());
     await this.repeatUntil("puts succeed again after deletes and a compaction", () => this.put());
   }

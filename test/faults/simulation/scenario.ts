@@ -1,5 +1,4 @@
 import { LOG_ENTRY_MAX } from "../../../src/kv/gen/log.ts";
-import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS, MEMORY_FAULTS } from "./faults/names.ts";
@@ -148,7 +147,6 @@ function withExtremeClients(scenario: Scenario): Scenario {
     cluster: {
       ...cluster,
       servers: Math.min(3, cluster.servers),
-      level: FEATURE_LEVEL,
       clockSpeeds: [],
       log: { segmentBytes, tailLimitBytes: segmentBytes },
       logRetainBytes: segmentBytes,
@@ -230,9 +228,8 @@ function drawSessions(dice: Dice): SimulatedClusterOptions {
   if (dice.oneIn(4)) return {};
   const archive = { pages: 1_000, pageBytes: dice.pick([200, 400, 1_000]) };
   return {
-    sessionLimits: { sessions: 131_072, many: dice.between(1, 6), active: dice.between(1, 3), archive },
+    sessionLimits: { sessions: 131_072, active: dice.between(1, 3), archive },
     searchedKeys: dice.between(1, 3),
-    level: dice.pick([1, FEATURE_LEVEL]),
   };
 }
 

@@ -37,8 +37,6 @@ export const RARE = [
   "a server is removed before it has joined",
   "a removed server is started again, and refuses",
   "a snapshot brings the members along",
-  "what is new waits for a member",
-  "all members use what is new",
   // Processes and disks
   "a server crashes while it starts",
   "a server crashes while it stops",

@@ -31,7 +31,6 @@ import { Sightings } from "./sightings.ts";
 import { Storm } from "./storm.ts";
 import type { Trace } from "./trace.ts";
 import { Turnover } from "./turnover.ts";
-import { finishUpgrade } from "./upgrade.ts";
 import { Violation, Violations } from "./violations.ts";
 import { WireWitness } from "./wire-witness.ts";
 import { WorkBudget } from "./work-budget.ts";
@@ -208,7 +207,6 @@ export class Simulation {
     const hasLife = await this.findLife();
     await cluster.complete(workload.stop(), "all clients have their last answer", LAST_ANSWERS_MS);
     if (!hasLife || !(await this.converge())) return this.requireRefusal();
-    if (await finishUpgrade(cluster, operator, this.sightings)) await this.converge();
     const whole = (): SimulatedServer[] => operator.inService.filter((server) => operator.isWhole(server));
     if (workload instanceof ExtremeWorkload) await workload.settle(whole, () => !operator.hasMajority);
   }

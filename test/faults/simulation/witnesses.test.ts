@@ -1,15 +1,11 @@
 /** The simulator's checks must accept rare but legal behaviour, and still report the faults that resemble it. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvChangeKind } from "../../../src/kv/gen/kv.ts";
-import { KvServerError } from "../../../src/kv/platform/server-error.ts";
 import { entriesOf, Solo } from "../../raft/support/solo.ts";
 import { LeadershipWatch } from "../../support/leadership-watch.ts";
 import { SimulatedCluster, TIMES } from "../../support/simulated/cluster.ts";
 import { ConsensusWitness } from "./consensus-witness.ts";
-import { Dice } from "./dice.ts";
-import { NEW_LEVEL } from "./faults/members.ts";
-import { Operator, type OperatorParts } from "./operator.ts";
+import type { OperatorParts } from "./operator.ts";
 import { RuleWitness } from "./rule-witness.ts";
 import { Sightings } from "./sightings.ts";
 import { Trace } from "./trace.ts";
@@ -87,27 +83,6 @@ test("a claim that an entry is on all disks is checked at once, even if the entr
     if (isTrue) violations.requireNone();
     else assert.throws(() => violations.requireNone(), /to be on all disks/);
   }
-});
-
-test("only a server that has not joined yet may exit because of the feature level, and it is then upgraded", async () => {
-  const parts = await startWitnessed();
-  const { cluster, violations } = parts;
-  const operator = new Operator({ ...parts, dice: new Dice(1, "operator") });
-  const add = { address: cluster.nextAddress, learner: false };
-  const adding = cluster.client().changeMembers({ kind: KvChangeKind.KV_ADD_MEMBER, add });
-  const newcomer = cluster.install(await cluster.complete(adding, "a server is added"));
-  operator.keepOff(newcomer);
-  const tooOld = new KvServerError("DISAGREEMENT", `the cluster is at feature level ${NEW_LEVEL}`);
-
-  newcomer.failure = tooOld;
-  await cluster.until(() => newcomer.failure === undefined, "the operator has seen the exit");
-  violations.requireNone();
-  assert.is(newcomer.level, NEW_LEVEL);
-
-  const voter = cluster.server(1);
-  voter.failure = tooOld;
-  await cluster.until(() => voter.failure === undefined, "the operator has seen the exit");
-  assert.throws(() => violations.requireNone(), /server 1 ends without a reason/);
 });
 
 test.run();

@@ -2,7 +2,6 @@ import { test } from "uvu";
 import { CallQueue } from "../../../src/kv/client/calls/call-queue.ts";
 import { KvClient, type KvClientOptions, type KvError } from "../../../src/kv/index.ts";
 import { sleep } from "../../../src/kv/platform/sleep.ts";
-import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { RpcTimeoutError } from "../../../src/oncrpc/index.ts";
 import { failureOf } from "../../support/failure.ts";
 import { SimulatedClientWorld } from "../../support/simulated/client-world.ts";
@@ -24,7 +23,7 @@ interface Stage {
 /** Declares a test with three servers and two clients, in simulated time. */
 export function simulated(title: string, body: (stage: Stage) => Promise<void>): void {
   test(title, async () => {
-    const cluster = await SimulatedCluster.start({ seed: 1, level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start({ seed: 1 });
     await cluster.converge();
     const servers = cluster.servers.map(({ address }) => address);
     const warnings: string[] = [];

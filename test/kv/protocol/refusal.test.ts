@@ -12,7 +12,6 @@ import {
   NOT_A_WHOLE_NUMBER,
   NOT_FORMED,
   OTHER_CALL,
-  USE_SAME_LIMIT,
 } from "../../../src/kv/protocol/frozen-texts.ts";
 import { statusText } from "../../../src/kv/protocol/refusal.ts";
 
@@ -21,7 +20,6 @@ test("the texts that released programs match on are unchanged", () => {
   assert.ok(statusText(KvStatus.KV_COMPACTED).startsWith(HISTORY_COMPACTED));
   assert.is(ETCD_DENIED, "etcd denied permission to the gateway's user");
   assert.is(LOCK_HELD, "somebody else holds the lock");
-  assert.is(USE_SAME_LIMIT, "; use the same limit");
   assert.is(HOLD_MARK, " with --compatible-with=");
   assert.is(NOT_A_WHOLE_NUMBER, "not a whole number");
   assert.is(NOT_FORMED, "the cluster is not formed yet: the servers have not all found each other");
@@ -51,7 +49,7 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   ],
   "protocol/model/locks.ts": [
     "the place in the queue is lost: it was not renewed in time, or its key was deleted",
-    "the lock is in use with a limit of …, but this request has a limit of ……",
+    "the lock is in use with a limit of …, but this request has a limit of …; use the same limit",
   ],
   "protocol/model/operations.ts": [
     "an operation has no kind",

@@ -27,8 +27,6 @@ export interface SimulatedClusterOptions {
   readonly startEveryMs?: number;
   /** How fast the clock of each server goes; 1 is right, and the default. */
   readonly clockSpeeds?: readonly number[];
-  /** What the first servers understand (`src/kv/protocol/feature-level.ts`). Default: what release 0.1.0 does. */
-  readonly level?: number;
   readonly sessionLimits?: SessionLimits;
   /** Reads of the past look at so many keys at a time, and then pause for a moment. Default: the pace of a real server. */
   readonly searchedKeys?: number;
@@ -113,7 +111,6 @@ export class SimulatedCluster {
         clockSpeed: options.clockSpeeds?.[id - 1] ?? 1,
       });
     for (let id = 1; id <= (options.servers ?? 3); id++) this.servers.push(this.makeServer(id));
-    for (const server of this.servers) server.level = options.level ?? server.level;
   }
 
   get running(): SimulatedServer[] {
@@ -155,8 +152,6 @@ export class SimulatedCluster {
   install({ server: id, now }: KvChangeMembersOk): SimulatedServer {
     const server = this.makeServer(id);
     server.join = now.members.map((member) => member.address).filter((other) => other !== server.address);
-    // Whoever adds a server takes the newest version.
-    server.level = Math.max(...this.servers.map(({ level }) => level));
     this.servers.push(server);
     for (const client of this.clients) client.learnOf(this.servers.length);
     return server;

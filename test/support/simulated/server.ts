@@ -138,8 +138,6 @@ export class SimulatedServer {
   onFinding: (message: string) => void = () => {};
   /** Members that it asks at its first start, since it was added to their cluster; none: it is one of the founders. */
   join: readonly string[] = [];
-  /** The level of its version (`src/kv/protocol/feature-level.ts`), from its next start on. */
-  level = 1;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
   leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
@@ -430,7 +428,6 @@ export class SimulatedServer {
 
   private get policy(): MemberPolicy {
     return {
-      level: this.level,
       snapshotPieceBytes: this.options.snapshotPieceBytes,
       imageChangesMin: IMAGE_CHANGES,
       searchPace: this.options.searchPace ?? MEMBER_POLICY.searchPace,

@@ -7,8 +7,8 @@ interface Announced {
 
 /** A change that replaces a text in the baseline's result or declaration. */
 export interface TextChange extends Announced {
-  readonly kind: "task" | "command" | "http" | "typescript";
-  /** The step's first line, the command's arguments, the request's method and path, or the file in `dist/`. */
+  readonly kind: "task" | "command" | "http" | "typescript" | "idl";
+  /** The step's first line, the command's arguments, the request's method and path, or the file in `dist/` or `idl/`. */
   readonly at: string;
   readonly released: string;
   readonly today: string;
@@ -23,6 +23,13 @@ export interface NameChange extends Announced {
 export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  {
+    changelog: "RAFT_READ_INDEX, the alarm",
+    kind: "idl",
+    at: "raft.x",
+    released: "raft_read_index_res RAFT_READ_INDEX(raft_read_index_args) = 5;",
+    today: "",
+  },
   {
     changelog: "It requires Node.js 26.15",
     kind: "task",

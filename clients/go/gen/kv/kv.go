@@ -1990,7 +1990,7 @@ func WriteKvStampsRes(w *xdr.Writer, v KvStampsRes) {
 //
 //	KV_FUTURE_REVISION   the time is more than two seconds in the future
 //	KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
-//	KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+//	KV_NO_STAMPS         the server is a gateway, or is of release 1.4 with KV_TIME_AND_AUTHOR off
 type KvRevisionAtArgs struct {
 	// UTC, in milliseconds since 1970
 	TimeMs      uint64
@@ -2924,7 +2924,7 @@ const KV_ALARM_QUOTA_FULL = 32
 // all history is kept: release 0.1.0 created the data, and no limit has been set
 const KV_ALARM_HISTORY_KEPT = 64
 
-// there is too much history, but it is kept until all servers are upgraded
+// only between servers: the history must be compacted to free memory
 const KV_ALARM_HISTORY_WAITS = 128
 
 // the server's certificate has expired, or will soon: replace it

@@ -1720,7 +1720,7 @@ class KvRevisionAtArgs:
 
         KV_FUTURE_REVISION   the time is more than two seconds in the future
         KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
-        KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+        KV_NO_STAMPS         the server is a gateway, or is of release 1.4 with KV_TIME_AND_AUTHOR off
     """
     # UTC, in milliseconds since 1970
     time_ms: int
@@ -2579,7 +2579,7 @@ KV_ALARM_MEMORY_FULL: Final = 16
 KV_ALARM_QUOTA_FULL: Final = 32
 # all history is kept: release 0.1.0 created the data, and no limit has been set
 KV_ALARM_HISTORY_KEPT: Final = 64
-# there is too much history, but it is kept until all servers are upgraded
+# only between servers: the history must be compacted to free memory
 KV_ALARM_HISTORY_WAITS: Final = 128
 # the server's certificate has expired, or will soon: replace it
 KV_ALARM_CERTIFICATE: Final = 256

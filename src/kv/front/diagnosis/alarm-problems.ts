@@ -12,7 +12,6 @@ import {
   KV_ALARM_DISK_RESERVE,
   KV_ALARM_DISK_SLOW,
   KV_ALARM_FAULT,
-  KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
   KV_ALARM_OUT_OF_FILES,
   KV_ALARM_QUOTA_FULL,
@@ -136,12 +135,6 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_FAULT,
     text: "could not decide a write because of an internal error",
     advice: "report the error in its log as a bug",
-  },
-  {
-    alarm: KV_ALARM_HISTORY_WAITS,
-    text: "the history exceeds its limit, but cannot be compacted yet",
-    advice: "upgrade all servers",
-    isShared: true,
   },
   {
     alarm: KV_ALARM_CERTIFICATE_FILES,

@@ -10,7 +10,6 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { RESULT_BYTES_MAX } from "../../protocol/arguments.ts";
-import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import { PAIR_BYTES } from "../../protocol/model/events.ts";
 import { bytesOf } from "../../protocol/model/pairs.ts";
@@ -99,7 +98,6 @@ function obstacleTo(machine: StateMachine, args: KvLogArgs): Result | undefined 
   const { oldestRevision, changes } = machine.store;
   if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   if (args.revision > machine.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
-  if (needsStamps(args) && machine.featureLevel < STAMP_LEVEL) return refusal(KvStatus.KV_NO_STAMPS);
   if ((args.flags & KV_LOG_COMPLETE) === 0) return undefined;
   if (args.after < oldestRevision) return compacted(oldestRevision);
   const isLost = changes.leapOver(args.after) !== undefined;

@@ -33,11 +33,8 @@ export class MemberSecrets implements SecretSource {
     const { kv, machine, reads, random } = this.parts;
     if (machine.secret.value !== undefined) return this.storedSecretFor(publicSession);
     const { result } = await callHandler(kv, "createSecret", { secret: random.bytes(KV_SECRET_SIZE) });
-    // Two refusals let the request continue without a secret: KV_INVALID, as a member may be too old to store one, and
-    // KV_NO_SPACE, as a full cluster must still serve requests that free space.
-    const isDecided = [KvStatus.KV_OK, KvStatus.KV_INVALID, KvStatus.KV_NO_SPACE].some(
-      (status) => status === result.status,
-    );
+    // After KV_NO_SPACE the request continues without a secret, as a full cluster must still serve requests that free space.
+    const isDecided = result.status === KvStatus.KV_OK || result.status === KvStatus.KV_NO_SPACE;
     // Catch up even after a refusal, because the cluster may have a secret that this server has not applied yet.
     return isDecided && (await reads.pass()) ? this.storedSecretFor(publicSession) : UNAVAILABLE;
   }

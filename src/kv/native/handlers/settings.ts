@@ -33,8 +33,10 @@ export function settingsAnswers(parts: HandlerContext): Pick<KvHandlers, "settin
       });
       for (const server of machine.settings.preferredLeaders)
         settings.push({ setting: { name: KV_PREFERRED_LEADER, limit: server }, isDefault: false, used: 0 });
+      // Recording is off only in data below that level, until a server of this release leads.
+      const isRecording = machine.featureLevel >= STAMP_LEVEL || !machine.hasTime;
       settings.push({
-        setting: { name: KV_TIME_AND_AUTHOR, limit: Number(machine.featureLevel >= STAMP_LEVEL) },
+        setting: { name: KV_TIME_AND_AUTHOR, limit: Number(isRecording) },
         isDefault: machine.settings.limitOf(KV_TIME_AND_AUTHOR) === undefined,
         used: 0,
       });

@@ -8,7 +8,6 @@ import {
   type KvStampsRes,
   KvStatus,
 } from "../../gen/kv.ts";
-import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import { HISTORY_COMPACTED } from "../../protocol/frozen-texts.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { UNKNOWN_STAMP } from "../../protocol/model/stamps.ts";
@@ -70,7 +69,6 @@ export function revisionAt(
 ): KvRevisionAtRes["result"] {
   const { store, stamps } = machine;
   if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
-  if (machine.featureLevel < STAMP_LEVEL) return refusal(KvStatus.KV_NO_STAMPS);
   const nowMs = Math.max(stamper.nowMs(), stamps.clock.latestMs);
   if (timeMs > nowMs + SKEW_MS)
     return refusal(

@@ -57,7 +57,6 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     vote: refused,
     append: refused,
     timeoutNow: refused,
-    readIndex: refused,
     readIndexInTerm: refused,
     forward: refused,
     forwardChecked: refused,

@@ -119,7 +119,7 @@ function opensSession(args: Args): boolean {
   return "session" in args && args.sequence === 1 && hasSession(args);
 }
 
-export function joinsLockQueue(name: WriteName): boolean {
+function joinsLockQueue(name: WriteName): boolean {
   return name === "lock" || name === "lockWithLimit";
 }
 

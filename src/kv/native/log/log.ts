@@ -336,8 +336,6 @@ export class Log {
     await this.spare.close();
     if (this.failure === null && !this.discarded.isEmpty) void this.discardThrough(this.firstIndex - 1);
     await this.discards.idle();
-    if (this.failure === null)
-      await this.segmentWriter.eraseOldBytes().catch((error: unknown) => this.fail(error));
     for (const segment of this.segments.all()) await closeSegment(segment);
   }
 

@@ -75,7 +75,7 @@ export class ReadBarriers {
   }
 
   /** Resolves with a read index for a follower, or with null if this server cannot confirm that it is the leader. */
-  readIndexForPeer(requester?: ReadRequester): Promise<LogIndex | null> {
+  readIndexForPeer(requester: ReadRequester): Promise<LogIndex | null> {
     const id = this.nextId++;
     if (this.stopped || !this.options.raft.readIndex(id, requester)) return Promise.resolve(null);
     return new Promise((resolve) => {

@@ -5,7 +5,6 @@ import type { Meters } from "../../front/monitor/meters.ts";
 import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { Clock, Disk, Network, Random } from "../../platform/ports.ts";
 import type { KvLimits } from "../../protocol/arguments.ts";
-import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
 import type { HandlerContext } from "../handlers/context.ts";
 import type { SearchPace } from "../handlers/searches.ts";
@@ -61,8 +60,6 @@ export type MemberPort = HandlerContext["port"] & {
 
 /** The values that no flag sets, and that the simulator replaces. */
 export interface MemberPolicy {
-  /** The highest feature level that this server supports. */
-  readonly level: number;
   /** The size of the pieces in which snapshots are sent and received. */
   readonly snapshotPieceBytes: number;
   /** The fewest changes between two images of the key index. */
@@ -74,7 +71,6 @@ export interface MemberPolicy {
 }
 
 export const MEMBER_POLICY: MemberPolicy = {
-  level: FEATURE_LEVEL,
   snapshotPieceBytes: 1 << 20,
   imageChangesMin: IMAGE_CHANGES_MIN,
   searchPace: SEARCH_PACE,

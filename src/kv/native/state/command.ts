@@ -45,23 +45,23 @@ const TWO_32 = 0x1_0000_0000;
  * Encodes a write for the log. Its times are 0 until `stampCommand` sets them.
  * @param argBytes the XDR arguments, which have already been decoded and so are well-formed. They are copied.
  * @param rightsVersion see `Command`
- * @param user see `Command`. If it is undefined, the command has the format for feature levels below 12.
+ * @param user see `Command`
  */
 export function encodeCommand(
   { proc }: KvCall,
   argBytes: Uint8Array,
   rightsVersion: number = 0,
-  user?: string,
+  user: string = "",
 ): Buffer {
   const stampAt = rightsVersion === 0 ? HEADER_BYTES : HEADER_BYTES + RIGHTS_BYTES;
-  const userBytes = user ? Buffer.byteLength(user) : 0;
-  const argsAt = user === undefined ? stampAt : stampAt + STAMP_BYTES + padded(userBytes);
+  const userBytes = user === "" ? 0 : Buffer.byteLength(user);
+  const argsAt = stampAt + STAMP_BYTES + padded(userBytes);
   const bytes = Buffer.allocUnsafe(argsAt + argBytes.length);
-  bytes.writeUInt32BE(proc + (rightsVersion === 0 ? 0 : RIGHTS) + (user === undefined ? 0 : STAMPED), 8);
+  bytes.writeUInt32BE(proc + (rightsVersion === 0 ? 0 : RIGHTS) + STAMPED, 8);
   stampCommand(bytes, 0);
   if (rightsVersion !== 0) writeHyper(bytes, HEADER_BYTES, rightsVersion);
-  if (user !== undefined) bytes.writeUInt32BE(userBytes, stampAt + 8);
-  if (user) {
+  bytes.writeUInt32BE(userBytes, stampAt + 8);
+  if (user !== "") {
     // Clear the last word first, because the name may leave padding in it.
     bytes.writeUInt32BE(0, argsAt - 4);
     bytes.write(user, stampAt + STAMP_BYTES);
@@ -70,21 +70,15 @@ export function encodeCommand(
   return bytes;
 }
 
-/** Sets the times at which the leader accepts an encoded command. `clockMs` applies only if it `isStamped`. */
+/** Sets the times at which the leader accepts the result of `encodeCommand`. */
 export function stampCommand(command: Buffer, logTimeMs: number, clockMs: number = 0): void {
   writeHyper(command, 0, logTimeMs);
-  if (isStamped(command)) writeHyper(command, endOfRights(command), clockMs);
+  writeHyper(command, endOfRights(command), clockMs);
 }
 
-/** Whether an encoded command has the fields for the time and author of its changes. */
-export function isStamped(command: Uint8Array): boolean {
-  return (command[8]! & (STAMPED >>> 24)) !== 0;
-}
-
-/** The client's arguments within a command, as a view. */
+/** The client's arguments within the result of `encodeCommand`, as a view. */
 export function commandArgs(command: Uint8Array): Uint8Array {
   const stampAt = endOfRights(command);
-  if (!isStamped(command)) return command.subarray(stampAt);
   return command.subarray(stampAt + STAMP_BYTES + padded(wordAt(command, stampAt + 8)));
 }
 

@@ -16,7 +16,6 @@ export const SESSION_IDLE_LIMIT_MS: number = 2 * KV_SESSION_MIN_MS;
  */
 export const SESSION_LIMITS = {
   sessions: 131_072,
-  many: 65_536,
   active: 8_192,
   archive: { pages: 4_096, pageBytes: 65_000 },
 };

@@ -37,7 +37,7 @@ export class RecentStates {
     this.pairs.note(index, store.liveHash);
     this.leases.note(index, leases.hash);
     // Combine the hashes of the secret and the stamps with XOR. They are 0 until these exist, so the result
-    // matches older releases.
+    // is the same for data from before them.
     this.rules.note(
       index,
       (mixed(mixed(access.hash, settings.hash), store.oldestRevision) ^ secret.hash ^ stamps.hash) >>> 0,

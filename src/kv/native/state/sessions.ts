@@ -19,8 +19,6 @@ export interface SessionLimits {
    * is evicted early, but never before KV_SESSION_MIN_MS.
    */
   readonly sessions: number;
-  /** The number of sessions at which the cluster should raise its feature level to `ARCHIVE_LEVEL`. */
-  readonly many: number;
   /** The number of sessions kept outside the archive, once it is enabled. The least recently used are archived. */
   readonly active: number;
   readonly archive: ArchiveLimits;
@@ -148,11 +146,6 @@ export class SessionTable implements Section {
   /** Whether only deletes and locks should open sessions at log time `nowMs`. It does not affect what an entry means. */
   isNearlyFull(nowMs: number): boolean {
     return this.archive.isNearlyFullSince(nowMs - KV_SESSION_MIN_MS);
-  }
-
-  /** Whether there are so many sessions that the archive will be needed soon. */
-  get needsArchive(): boolean {
-    return !this.hasArchive && this.sessions.size >= this.limits.many;
   }
 
   /** Whether new sessions are turned away at log time `nowMs`. */

@@ -1,5 +1,5 @@
 import { type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
-import { LOCK_HELD, USE_SAME_LIMIT } from "../frozen-texts.ts";
+import { LOCK_HELD } from "../frozen-texts.ts";
 import { type LockArgs, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
@@ -61,7 +61,7 @@ export function refusalOfPlace(
 
 function otherLimitMessage(current: number, requested: number): string {
   // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
-  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}${USE_SAME_LIMIT}`;
+  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; use the same limit`;
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */

@@ -108,9 +108,7 @@ export class ExtremeWorkload {
     await cluster.complete(this.watchFrom(revision + 1, isLost), "the ends of leases are watched", TIDY_MS);
     const isKept = (): boolean => cluster.leader !== undefined && keepsLimits(cluster.leader.machine);
     await until(isKept, "history keeps its limits", TIDY_MS);
-    // The level that it needs waits for every member.
-    if (servers().length === cluster.servers.length)
-      await cluster.complete(this.exceedSmallBudget(isLost), "a limit is set and exceeded", TIDY_MS);
+    await cluster.complete(this.exceedSmallBudget(isLost), "a limit is set and exceeded", TIDY_MS);
     await until(isKept, "history keeps a small limit", TIDY_MS);
     await until(
       () => servers().every((server) => server.isUp && isTidy(server)),

@@ -64,7 +64,6 @@ export class ModelWitness {
       const result = apply(run, index, mayWait);
       // That all others come to the same is seen by `SimulatedWitness`.
       if (index < this.model.states.length) return result;
-      this.model.level = machine.featureLevel;
       if (result === null) this.model.pass();
       else this.follow(machine, run, result, isWhole());
       return result;

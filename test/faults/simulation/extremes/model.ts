@@ -14,7 +14,6 @@ import {
 import { StoreLeaseKind } from "../../../../src/kv/gen/store.ts";
 import type { Command } from "../../../../src/kv/native/state/command.ts";
 import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
-import { LATE_TWINS_LEVEL, MIXED_LIMITS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { ArgsOf, WriteName } from "../../../../src/kv/protocol/procedures.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
 import { ModelStamps } from "./model-stamps.ts";
@@ -52,7 +51,6 @@ export class Model {
   readonly states: State[] = [emptyState()];
   readonly events: Event[] = [];
   readonly stamps: ModelStamps = new ModelStamps();
-  level = 1;
   /** The revisions that clients see, with their pairs. */
   private readonly revisions: { readonly revision: number; readonly pairs: Sorted<Pair> }[] = [emptyState()];
   private readonly sessions = new Map<
@@ -161,7 +159,7 @@ export class Model {
         !(first.lease?.startsWith("p") && key!.length === name.length + 1 + TICKET_DIGITS)
       )
         return refused(KV_INVALID);
-      const needsSameLimit = onlyIfFree || this.level < MIXED_LIMITS_LEVEL;
+      const needsSameLimit = onlyIfFree;
       if (needsSameLimit && first !== undefined && limitOf(first.lease!) !== limit)
         return refused(KV_INVALID);
       if (onlyIfFree && !hasRoom(queue, name.length + 1 + TICKET_DIGITS, limit)) return refused(KV_CONFLICT);
@@ -230,7 +228,7 @@ export class Model {
     const bound = this.events.filter(
       ({ key, pair }) => ending.has(pair?.lease ?? "") && pairs.get(key) === pair,
     );
-    const isAlone = ending.size === 1 || (ids.length === 1 && this.level >= LATE_TWINS_LEVEL);
+    const isAlone = ending.size === 1 || ids.length === 1;
     if (bound.length > KV_OPS_MAX && !isAlone) return refused(KV_TOO_LARGE);
     for (const { key, pair } of bound) ending.get(pair!.lease!)!.set(key, { value: null, lease: undefined });
     for (const [name, wishes] of ending) {

@@ -1,4 +1,3 @@
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { interruptedPromotion } from "./interrupted-promotion.ts";
 import { leaveMinority } from "./leaders.ts";
 import { lurk } from "./lurk.ts";
@@ -6,9 +5,6 @@ import { WRITES, writeTo } from "./many-writes.ts";
 import type { MemberFault } from "./names.ts";
 import { secludedLearners } from "./secluded-learners.ts";
 import type { Strike } from "./strike.ts";
-
-/** What the next version understands. */
-export const NEW_LEVEL: number = FEATURE_LEVEL;
 
 /** Changes of who takes part. Each is asked for now, and made whenever the cluster comes to it. */
 export const MEMBER_STRIKES: Readonly<Record<MemberFault, Strike>> = {
@@ -62,21 +58,6 @@ export const MEMBER_STRIKES: Readonly<Record<MemberFault, Strike>> = {
       directory.capacityBytes = Number.POSITIVE_INFINITY;
       operator.crash(victim, dice.pick(["power", "process"]));
     };
-  },
-  /** A version that understands more is installed: each server goes on as that when it is started next, and one is at once. */
-  newVersion(victim, { cluster, operator }) {
-    for (const server of cluster.servers) server.level = NEW_LEVEL;
-    operator.stop(victim);
-    return undefined;
-  },
-  /** Somebody asks for what is new. */
-  newLevel(victim, { sightings }) {
-    if (!victim.isUp) return undefined;
-    const { levels } = victim.node;
-    void levels.reach(NEW_LEVEL).then((obstacle) => {
-      if (obstacle !== undefined) sightings.saw("what is new waits for a member");
-    });
-    return undefined;
   },
   /** A server does not hear of a change, and the others discard it from their logs before it comes back. */
   missedChange(victim, scene) {

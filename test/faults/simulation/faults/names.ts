@@ -82,8 +82,6 @@ export const MEMBER_FAULTS = [
   "forgottenLearner",
   "secludedNewcomer",
   "secludedLearners",
-  "newVersion",
-  "newLevel",
   "interruptedPromotion",
 ] as const;
 export type MemberFault = (typeof MEMBER_FAULTS)[number];

@@ -1,7 +1,6 @@
 import {
   RAFT_APPEND,
   RAFT_PROGRAM,
-  RAFT_READ_INDEX,
   RAFT_READ_INDEX_IN_TERM,
   RAFT_TIMEOUT_NOW,
   RAFT_VOTE,
@@ -15,7 +14,6 @@ import type { Scene, Strike } from "./strike.ts";
 /** What may come twice without harm, by the algorithm. */
 const DUPLICABLE: ReadonlySet<number> = new Set([
   RAFT_APPEND.proc,
-  RAFT_READ_INDEX.proc,
   RAFT_READ_INDEX_IN_TERM.proc,
   RAFT_TIMEOUT_NOW.proc,
   RAFT_VOTE.proc,

@@ -5,14 +5,14 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "of the entries that are read from the disk, only the last is applied",
     rule: "entries are applied in order, without gaps",
-    file: "src/kv/native/node/node.ts",
+    file: "src/kv/native/node/applier.ts",
     find: "      this.applyEntries(entries);\n    } catch",
     replace: "      this.applyEntries(entries.map((run) => run.slice(run.lastIndex)));\n    } catch",
   },
   {
     name: "a follower applies one entry more than is committed",
     rule: "only committed entries are applied",
-    file: "src/kv/native/node/node.ts",
+    file: "src/kv/native/node/applier.ts",
     find: "machine.appliedIndex + 1, lastIndex, APPLY",
     replace:
       'machine.appliedIndex + 1, Math.min(log.lastIndex, lastIndex + Number(this.parts.raft.role === "follower")), APPLY',

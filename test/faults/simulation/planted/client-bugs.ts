@@ -64,7 +64,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a write is answered when it is in the log, not when it is committed",
-    file: "src/kv/native/node/node.ts",
+    file: "src/kv/native/node/applier.ts",
     find: "const entries = log.entriesFrom(machine.appliedIndex + 1, lastIndex, APPLY_SLICE_BYTES);",
     replace: "const entries = log.entriesFrom(machine.appliedIndex + 1, log.lastIndex, APPLY_SLICE_BYTES);",
   },

@@ -82,10 +82,10 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
     replace: "if (true) return",
   },
   {
-    name: "what is new is used though a member does not understand it",
+    name: "a leader writes without raising the feature level",
     file: "src/kv/native/node/feature-levels.ts",
-    find: "else if (version.level < level)",
-    replace: "else if (false)",
+    find: "    if (this.isRaised) return true;\n",
+    replace: "    if (this.proposedInTerm === 0) return true;\n",
   },
   {
     name: "a restart forgets what the cluster uses",

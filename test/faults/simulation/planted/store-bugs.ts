@@ -60,13 +60,13 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "entries are applied while a snapshot is installed",
-    file: "src/kv/native/node/node.ts",
-    find: "    this.isApplyingPaused = true;\n",
+    file: "src/kv/native/node/applier.ts",
+    find: "    this.isPaused = true;\n",
     replace: "",
   },
   {
     name: "what was read of the log before a snapshot is applied after it",
-    file: "src/kv/native/node/node.ts",
+    file: "src/kv/native/node/applier.ts",
     find: "      if (this.reading !== reading) return;\n",
     replace: "",
   },
@@ -92,12 +92,6 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     name: "a restored archive holds the first write of a session instead of its last",
     file: "src/kv/native/store/index/ref-table.ts",
     find: "    else fill(part, known, hash, ref);\n",
-    replace: "",
-  },
-  {
-    name: "a server that has an archive already gives the cluster one without asking what the others understand",
-    file: "src/kv/native/node/feature-levels.ts",
-    find: "      if (obstacle !== undefined) return obstacle;\n",
     replace: "",
   },
   {
@@ -210,7 +204,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "stores are compared at different revisions",
     file: "src/kv/native/node/background/hash-check.ts",
-    find: "answer.at === at && hasHashes(answer)",
-    replace: "hasHashes(answer)",
+    find: "([, answer]) => answer.at === at",
+    replace: "() => true",
   },
 ];

@@ -3,12 +3,11 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { changesAround, changesAt } from "../../../../src/kv/client/keys/changes-between.ts";
 import { KvRefusedError } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
 test("an undo finds the changes of its own keys, however many, and none of the keys between them", async () => {
-  const cluster = await SimulatedCluster.start({ servers: 1, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ servers: 1 });
   const kv = cluster.kvClient(cluster.random, { servers: [cluster.server(1).address] });
   const run = <T>(call: Promise<T>): Promise<T> => cluster.complete(call, "a call is answered");
   const linesOf = (changes: ReturnType<typeof changesAt>): Promise<string[]> => {

@@ -10,7 +10,6 @@ import {
   KvRefusedError,
   KvUncertainError,
 } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { Procedure } from "../../../../src/oncrpc/procedure.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
@@ -23,7 +22,7 @@ interface Stage {
 
 function simulated(title: string, body: (stage: Stage) => Promise<void>): void {
   test(title, async () => {
-    const cluster = await SimulatedCluster.start({ seed: 1, level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start({ seed: 1 });
     await cluster.converge();
     const servers = [cluster.leader!.address];
     const kv = cluster.kvClient(cluster.random, { servers });

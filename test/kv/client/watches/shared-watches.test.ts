@@ -3,7 +3,6 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { SharedCalls } from "../../../../src/kv/client/calls/shared-calls.ts";
 import { KvCancelledError } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
@@ -25,7 +24,7 @@ test("callers share one call, which is cancelled when the last has left", async 
 });
 
 test("watches of the same keys get bytes of their own, and go on when one leaves or is slow", async () => {
-  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start();
   await cluster.elect();
   const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
   const watches = ["a", "a", "a", "a", "b"].map((prefix) => kv.watchBatches({ prefix }));

@@ -10,7 +10,6 @@ import { WatchReader } from "../../../../src/kv/front/http/watch-reader.ts";
 import { WATCH_ROUTES } from "../../../../src/kv/front/http/watches.ts";
 import { HTTP_POOL_BYTES } from "../../../../src/kv/front/policy.ts";
 import { realClock } from "../../../../src/kv/front/real-ports.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import { withStoppedTime } from "../../../support/stopped-time.ts";
 import { turns } from "../../../support/until.ts";
@@ -28,7 +27,7 @@ for (const [name, options, expected] of [
   ["the state", { withState: true }, ["state 1", "ready 0"]],
 ] as const) {
   test(`watches of ${name} hold a bounded number of pages while they wait for CPU time, and miss nothing`, async () => {
-    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start();
     await cluster.elect();
     const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
     const steps: (() => void)[] = [];
@@ -69,7 +68,7 @@ for (const [name, options, expected] of [
 
 test("the watches of all callers share the server's memory, and read their pages again when there is room", () =>
   withStoppedTime(async () => {
-    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start();
     await cluster.elect();
     const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
     const budget = new MemoryBudget(realClock);
@@ -120,7 +119,7 @@ function answer(
 
 test("a stream that waits its turn for longer than the request timeout is not refused", () =>
   withStoppedTime(async (pass) => {
-    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start();
     await cluster.elect();
     const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
     const watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} });
@@ -136,7 +135,7 @@ test("a stream that waits its turn for longer than the request timeout is not re
 
 test("a poll of a quiet key returns a position after the writes to other keys", () =>
   withStoppedTime(async (pass) => {
-    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start();
     await cluster.elect();
     const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
     const reply = answer(kv, "watch", "key=quiet&waitMs=5000");

@@ -37,7 +37,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
     machine.apply(noop(machine.appliedIndex + 1, machine.appliedTerm), machine.appliedIndex + 1);
   },
   "only committed entries are applied": ({ node, raft }) =>
-    node["node"]["applyEntries"]([noop(raft.commitIndex + 1, raft.term)]),
+    node["node"]["applier"]["applyEntries"]([noop(raft.commitIndex + 1, raft.term)]),
   "only durable entries are acknowledged": ({ node, raft, log }) =>
     node["node"]["dispatch"]({
       kind: "appendResponse",

@@ -3,7 +3,6 @@
 /** Clients write faster than the disk lets a server remove its history (ADR 63). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { isNearLimit } from "../../../../src/kv/protocol/resources.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
@@ -20,7 +19,6 @@ const REMOVAL_MS = 250;
 async function start() {
   const cluster = await SimulatedCluster.start({
     servers: 3,
-    level: FEATURE_LEVEL,
     log: { segmentBytes: 4 * MIB },
     coldStore: { loadMs: 1, switchChance: 0 },
     isWitnessed: false,

@@ -6,7 +6,6 @@ import * as assert from "uvu/assert";
 import { KvSnapshot } from "../../../../src/kv/client/admin/kv-snapshot.ts";
 import { KV_SNAPSHOT_OPEN, KV_WATCH_PREVIOUS, KvConsistency, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import type { KvClient } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { callHandler } from "../../../../src/kv/protocol/handlers.ts";
 import { failureOf } from "../../../support/failure.ts";
 import { SimulatedCluster, TIMES } from "../../../support/simulated/cluster.ts";
@@ -19,7 +18,6 @@ const keysOf = (prefix: string) => Array.from({ length: KEYS }, (_, at) => `${pr
 async function filled(isCold: boolean, servers = 1) {
   const cluster = await SimulatedCluster.start({
     servers,
-    level: FEATURE_LEVEL,
     log: { segmentBytes: 1 << 22 },
     snapshotPieceBytes: 1 << 20,
     coldStore: isCold ? { loadMs: 2, switchChance: 0 } : undefined,
@@ -289,7 +287,6 @@ test("the gauge shows requests that keep waiting for the disk, and returns to 0"
 test("a watch passes a transaction that takes longer to read than the request timeout", async () => {
   const cluster = await SimulatedCluster.start({
     servers: 1,
-    level: FEATURE_LEVEL,
     log: { segmentBytes: 1 << 22 },
     coldStore: { loadMs: TIMES.requestTimeoutMs / 2, switchChance: 0 },
   });

@@ -6,7 +6,6 @@ import { KV_ALARM_DIFFERS, KV_HISTORY_MS, KV_MAY_ADMINISTER } from "../../../../
 import { type RaftSnapshotOpenRes, RaftStatus } from "../../../../src/kv/gen/raft.ts";
 import { toServerError } from "../../../../src/kv/native/process/to-server-error.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { changeCodec } from "../../../../src/kv/record-format/change-codec.ts";
 import { seal, unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import { callContext } from "../../../support/call-context.ts";
@@ -141,7 +140,7 @@ const ON_DISK: Readonly<Record<string, (item: Uint8Array) => Uint8Array | undefi
 
 for (const [what, change] of Object.entries(ON_DISK))
   test(`a record of compacted history that ${what} is found on the disk, though nobody reads it`, async () => {
-    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    const cluster = await SimulatedCluster.start();
     await cluster.converge();
     const damaged = cluster.followers()[0]!;
     await write(cluster, damaged);
@@ -171,7 +170,7 @@ test("a store that another server contradicts is not given to a third one", asyn
 });
 
 test("a doubt about records on the disk outlasts a compaction, and ends when they are right again", async () => {
-  const cluster = await SimulatedCluster.start({ servers: 2, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ servers: 2 });
   await cluster.converge();
   const [leader, other] = [cluster.leader!, cluster.followers()[0]!];
   await write(cluster, leader);

@@ -6,7 +6,6 @@ import * as assert from "uvu/assert";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { CHECKPOINT_JITTER, ROOM_MEASURE_MS } from "../../../../src/kv/native/policy.ts";
 import { CheckpointError } from "../../../../src/kv/native/store/format/errors.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClient } from "../../../support/simulated/client.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import { SimulatedHistory } from "../../../support/simulated/history.ts";
@@ -399,7 +398,7 @@ test("a server whose disk fails ends; the others go on, and it comes back on wha
 });
 
 test("memory that is too full for deletes still lets the cluster compact history", async () => {
-  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start();
   await fill(cluster, 100);
   for (const server of cluster.servers)
     server.keyMemoryBytes = cluster.leader!.machine.store.indexBytes / 1.4;

@@ -7,7 +7,6 @@ import { DEFAULT_DEADLINE } from "../../../../src/cli/kv-client/default-deadline
 import { diagnose } from "../../../../src/kv/front/diagnosis/diagnosis.ts";
 import { KvClient } from "../../../../src/kv/index.ts";
 import type { WatchedLink } from "../../../../src/kv/platform/liveness/watched-link.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedClientWorld } from "../../../support/simulated/client-world.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
 import type { SimulatedLink } from "../../../support/simulated/link.ts";
@@ -25,7 +24,6 @@ const MEGABYTE = new Uint8Array(1_000_000);
 async function start(roundTripMs: number, megabitsPerSecond: number, options: SimulatedClusterOptions = {}) {
   const log = { segmentBytes: 4 << 20 };
   const cluster = await SimulatedCluster.start({
-    level: FEATURE_LEVEL,
     times: DEFAULT_TIMES,
     log,
     ...options,
@@ -84,13 +82,12 @@ test("a follower that catches up receives the missing entries once", async () =>
   assert.ok(sent > 12_000_000 && sent < 1.1 * 12_000_000, `12 MB took ${sent} bytes`);
 });
 
-for (const [servers, level, roundTrips] of [
-  [3, FEATURE_LEVEL, 1],
-  [5, FEATURE_LEVEL, 2],
-  [3, 9, 2],
+for (const [servers, roundTrips] of [
+  [3, 1],
+  [5, 2],
 ] as const) {
-  test(`a read at a follower of ${servers} servers at level ${level} takes ${roundTrips} round trips between them`, async () => {
-    const { cluster, follower } = await start(200, 1_000, { servers, level });
+  test(`a read at a follower of ${servers} servers takes ${roundTrips} round trips between them`, async () => {
+    const { cluster, follower } = await start(200, 1_000, { servers });
     assert.is(
       Math.round((await durationOf(cluster, clientAt(cluster, follower).get("key"))) / 200),
       roundTrips,

@@ -3,14 +3,13 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
 const TIMES = { heartbeatMs: 100, electionTimeoutMs: 1_000, requestTimeoutMs: 3_000, suspectsEarly: true };
 
 async function start(options: SimulatedClusterOptions = {}, warmUpMs = 6_000) {
-  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL, times: TIMES, ...options });
+  const cluster = await SimulatedCluster.start({ times: TIMES, ...options });
   await cluster.converge();
   await cluster.advance(warmUpMs);
   return cluster;

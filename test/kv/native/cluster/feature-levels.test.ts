@@ -1,83 +1,47 @@
-/** A cluster goes to a level when all its members understand it, through restarts, snapshots and new members. */
+/** A cluster reaches the current feature level by itself, and no request waits for a member or is refused for it. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
-test("a cluster that is upgraded server by server can use what is new behind the last one, and remembers it", async () => {
+test("a cluster that gets no write reaches the level, and a server that is added later gets it too", async () => {
   const cluster = await SimulatedCluster.start();
-  const servers = [...cluster.servers];
-  for (const server of servers) {
-    await cluster.converge();
-    assert.match(
-      (await cluster.complete(cluster.leader!.node.levels.reach(2), "an answer"))!,
-      /upgrade all servers first/,
-    );
-    server.crash("process");
-    server.level = 2;
-    await cluster.startServer(server);
-  }
-  await cluster.converge();
-  await cluster.advance(1_000);
-  assert.is(await cluster.complete(cluster.leader!.node.levels.reach(2), "an answer"), undefined);
-  await cluster.converge();
-  for (const server of servers) assert.is(server.machine.featureLevel, 2);
+  await cluster.add();
+  await cluster.until(
+    () => cluster.servers.every(({ machine }) => machine.featureLevel === FEATURE_LEVEL),
+    "all servers have the level",
+  );
+  assert.is(cluster.leader!.machine.revision, 0);
 });
 
-test("a server that was added hears what all others understand, and can take what is new", async () => {
-  const cluster = await SimulatedCluster.start();
-  for (const server of cluster.servers) {
-    server.crash("process");
-    server.level = 2;
-    await cluster.startServer(server);
-  }
-  await cluster.converge();
-  const added = await cluster.add();
-  await cluster.until(() => added.node.status.voters.includes(added.id), "it votes");
-  await cluster.complete(cluster.client().moveLeader(added.id), "it leads");
-  await cluster.until(() => added.isLeader && !added.node.levels.isWaiting, "it knows what all understand");
-  assert.is(await cluster.complete(added.node.levels.reach(2), "an answer"), undefined);
-  assert.is(added.machine.featureLevel, 2);
-});
-
-test("the level rises while a member is down, even after the others have restarted", async () => {
-  const cluster = await SimulatedCluster.start({ level: 2 });
-  await cluster.advance(1_000);
-  for (const server of cluster.servers) server.crash("process");
+test("the newest features work as the first requests, while a member has never started", async () => {
+  const cluster = new SimulatedCluster({});
   for (const id of [1, 2]) await cluster.startServer(cluster.server(id));
-  await cluster.advance(10_000);
-  assert.is(await cluster.complete(cluster.leader!.node.levels.reach(2), "an answer"), undefined);
-  assert.is(cluster.leader!.machine.featureLevel, 2);
+  const kv = cluster.kvClient(cluster.random, { servers: [cluster.server(1).address] });
+  assert.is(await cluster.complete(kv.cluster.recordsStamps(), "the settings are read"), true);
+  await cluster.complete(kv.lock("pool", { limit: 2 }), "a first holder");
+  await cluster.complete(kv.lock("pool", { limit: 3 }), "a holder with another limit");
+  assert.is(await cluster.complete(kv.count({ prefix: "pool/" }), "a count"), 2);
+  kv.close();
 });
 
-test("many sessions bring the cluster to level 2, as soon as all members understand it; then there can be more", async () => {
-  const archive = { pages: 100, pageBytes: 100 };
-  const cluster = await SimulatedCluster.start({
-    level: 2,
-    sessionLimits: { sessions: 6, many: 3, active: 2, archive },
-  });
-  const older = cluster.server(3);
-  older.crash("process");
-  older.level = 1;
-  await cluster.startServer(older);
-  await cluster.converge();
-  const write = async (name: string): Promise<string> =>
-    (await cluster.complete(cluster.client().put(name, "1"), "an answer")).kind;
-  for (let session = 1; session <= 6; session++) assert.is(await write(`old ${session}`), "ok");
-  await cluster.advance(1_000);
-  assert.is(cluster.leader!.machine.featureLevel, 1);
-  assert.is(await write("too many"), "refused");
-
-  older.crash("process");
-  older.level = 2;
-  await cluster.startServer(older);
-  await cluster.converge();
-  await cluster.advance(1_000);
-  for (let session = 1; session <= 20; session++) assert.is(await write(`new ${session}`), "ok");
-  await cluster.converge();
-  for (const { machine } of cluster.servers) {
-    assert.is(machine.featureLevel, 2);
-    assert.is(machine.sessions.size, 26);
-  }
+test("a new leader that has not applied the level yet records the time of its writes", async () => {
+  const cluster = new SimulatedCluster({});
+  for (const server of cluster.servers) await cluster.startServer(server);
+  await cluster.until(() => cluster.leader !== undefined, "there is a leader");
+  const successor = cluster.followers()[0]!;
+  successor.node["node"].pauseApplying();
+  await cluster.complete(cluster.client().put("first", "v"), "a write");
+  cluster.leader!.raft.transferLeadership(successor.id);
+  await cluster.until(() => successor.isLeader, "the successor leads");
+  assert.ok(successor.machine.featureLevel < FEATURE_LEVEL);
+  const kv = cluster.kvClient(cluster.random, { servers: [successor.address] });
+  const put = kv.put("second", "v");
+  await cluster.advance(100);
+  successor.node["node"].resumeApplying();
+  const { revision } = await cluster.complete(put, "the write ends");
+  assert.ok(successor.machine.stamps.groupOf(revision)!.timeMs > 0);
+  kv.close();
 });
 
 test.run();

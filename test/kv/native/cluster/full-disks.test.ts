@@ -3,7 +3,6 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
 import type { KvLock } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
@@ -54,7 +53,7 @@ for (const servers of ["running", "followers"] as const) {
 }
 
 test("the leader sends no entries to a full follower, until that follower has space again", async () => {
-  const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ log: LOG });
   const leader = await cluster.elect();
   const full = cluster.followers()[0]!;
   // The network counts only the bytes on shaped links.
@@ -72,7 +71,7 @@ test("the leader sends no entries to a full follower, until that follower has sp
 });
 
 test("writes are refused if one follower is full and the other is down, and resume with space", async () => {
-  const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ log: LOG });
   const leader = await cluster.elect();
   const full = cluster.followers()[0]!;
   cluster.followers()[1]!.crash("process");
@@ -85,7 +84,7 @@ test("writes are refused if one follower is full and the other is down, and resu
 });
 
 test("a registration and a leader return after all disks have been full", async () => {
-  const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ log: LOG });
   await cluster.elect();
   const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
   const losses: string[] = [];

@@ -4,7 +4,6 @@ import * as assert from "uvu/assert";
 import type { KvClient } from "../../../../src/kv/client/kv-client.ts";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { CheckpointError } from "../../../../src/kv/native/store/format/errors.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
@@ -20,7 +19,7 @@ interface Stage {
 }
 
 async function stage(servers: number = 3): Promise<Stage> {
-  const cluster = new SimulatedCluster({ servers, level: FEATURE_LEVEL, log: { segmentBytes: 1 << 18 } });
+  const cluster = new SimulatedCluster({ servers, log: { segmentBytes: 1 << 18 } });
   for (const server of cluster.servers) {
     server.backlogLimitBytes = BACKLOG_BYTES;
     await cluster.startServer(server);

@@ -3,7 +3,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvChangeKind, KvStatus } from "../../../../src/kv/gen/kv.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
@@ -12,7 +11,6 @@ const RECOVERY_MS = 120_000;
 async function startCluster(servers: number = 3): Promise<SimulatedCluster> {
   const cluster = await SimulatedCluster.start({
     servers,
-    level: FEATURE_LEVEL,
     log: { segmentBytes: 1 << 22 },
   });
   await cluster.elect();

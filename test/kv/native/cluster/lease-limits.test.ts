@@ -3,7 +3,6 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvLockRes, KvStatus, KvV1Client } from "../../../../src/kv/gen/kv.ts";
 import { LEASES_LIMIT, LOCK_ENTRIES_RESERVE } from "../../../../src/kv/native/state/limits.ts";
-import { FEATURE_LEVEL, LOCK_RESERVE_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
 const { KV_OK, KV_BUSY, KV_NO_SPACE } = KvStatus;
@@ -15,8 +14,8 @@ class Bench {
   readonly cluster: SimulatedCluster;
   readonly stub: KvV1Client;
 
-  static async start(level: number = FEATURE_LEVEL): Promise<Bench> {
-    const cluster = await SimulatedCluster.start({ level });
+  static async start(): Promise<Bench> {
+    const cluster = await SimulatedCluster.start();
     await cluster.converge();
     return new Bench(cluster);
   }
@@ -85,13 +84,9 @@ test("without memory locks are accepted until their reserve is used", async () =
   assert.is(await bench.lock("more"), KV_OK);
 });
 
-test("a million leases leave a reserve for locks, and the level rises only when that is needed", async () => {
+test("a million leases leave a reserve for locks", async () => {
   const bench = await Bench.start();
-  const { machine } = bench.cluster.leader!;
-  await bench.pretend("leases", LEASES_LIMIT - LOCK_ENTRIES_RESERVE);
-  assert.is(machine.featureLevel, STAMP_LEVEL);
-  await bench.pretend("leases", LOCK_ENTRIES_RESERVE - 1);
-  assert.is(machine.featureLevel, LOCK_RESERVE_LEVEL);
+  await bench.pretend("leases", LEASES_LIMIT - 1);
   assert.equal([await bench.grant("last"), await bench.grant("more")], [KV_OK, KV_BUSY]);
   await bench.pretend("places", LOCK_ENTRIES_RESERVE - 1);
   const racing = await bench.cluster.complete(
@@ -99,12 +94,6 @@ test("a million leases leave a reserve for locks, and the level rises only when 
     "both end",
   );
   assert.equal(racing.map(({ result }) => result.status).sort(), [KV_OK, KV_BUSY]);
-});
-
-test("with members of release 1.0.0, locks share the million", async () => {
-  const bench = await Bench.start(STAMP_LEVEL);
-  await bench.pretend("leases", LEASES_LIMIT - 1);
-  assert.equal([await bench.lock("last"), await bench.lock("more")], [KV_OK, KV_BUSY]);
 });
 
 test.run();

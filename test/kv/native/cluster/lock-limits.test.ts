@@ -2,14 +2,7 @@
 /** What a lock with several holders costs a cluster, what it survives, and when it is refused. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvStatus, KvV1Client } from "../../../../src/kv/gen/kv.ts";
-import {
-  FEATURE_LEVEL,
-  LOCK_LIMIT_LEVEL,
-  MIXED_LIMITS_LEVEL,
-  STAMP_LEVEL,
-} from "../../../../src/kv/protocol/feature-level.ts";
-import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
+import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import { Caller, granted, T } from "../../../system/behaviour/caller.ts";
@@ -29,7 +22,7 @@ const REQUEST = {
 
 /** Counts the work of `TURNS` releases at a server with this many waiting calls. */
 async function costOfTurns(waiters: number): Promise<Record<string, number>> {
-  const cluster = await SimulatedCluster.start({ servers: 1, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ servers: 1 });
   await cluster.converge();
   const { address, machine } = cluster.leader!;
   const caller = new Caller(new KvV1Client(cluster.network.host("client").link(address)));
@@ -89,24 +82,14 @@ simulated("the option is checked before anything is sent, and an election has no
   );
 });
 
-simulated("only a limit above 1 raises the feature level", async ({ cluster, kv }) => {
-  await kv.lock("plain", { limit: 1 });
-  assert.is(cluster.leader!.machine.featureLevel, STAMP_LEVEL);
-  await kv.lock("pool", { limit: 2 });
-  assert.is(cluster.leader!.machine.featureLevel, LOCK_LIMIT_LEVEL);
+simulated("a request with another limit may wait, but is refused if it may not", async ({ kv }) => {
+  await Promise.all([kv.lock("pool", { limit: 3 }), kv.lock("pool", { limit: 3 })]);
+  assert.match(
+    (await failureOfClass(Error, kv.lock("pool", { limit: 4, waitMs: 0 }))).message,
+    "use the same limit",
+  );
+  assert.is((await failureOfClass(Error, kv.lock("pool", { waitMs: 500 }))).name, "KvTakenError");
 });
-
-simulated(
-  "only a request that may wait behind another limit prevents a downgrade to 1.1.0",
-  async ({ cluster, kv }) => {
-    await (await kv.lock("pool", { limit: 2 })).release();
-    await Promise.all([kv.lock("pool", { limit: 3 }), kv.lock("pool", { limit: 3 }), kv.lock("plain")]);
-    await failureOfClass(Error, kv.lock("pool", { limit: 4, waitMs: 0 }));
-    assert.is(cluster.leader!.machine.featureLevel, LOCK_LIMIT_LEVEL);
-    assert.is((await failureOfClass(Error, kv.lock("pool", { waitMs: 500 }))).name, "KvTakenError");
-    assert.is(cluster.leader!.machine.featureLevel, MIXED_LIMITS_LEVEL);
-  },
-);
 
 for (const limits of [
   [2, 3],
@@ -119,30 +102,12 @@ for (const limits of [
       // The first keeps the lock for long enough that the second meets it.
       const hold = () => new Promise<void>((resolve) => cluster.clock.after(500, resolve));
       await Promise.all(limits.map((limit) => kv.withLock("pool", hold, { limit })));
-      assert.is(cluster.leader!.machine.featureLevel, MIXED_LIMITS_LEVEL);
+      assert.is(await kv.count({ prefix: "pool/" }), 0);
     },
   );
 
 simulated(
-  "refused and resent requests beside other waiters do not raise the level",
-  async ({ cluster, kv }) => {
-    const { address, machine } = cluster.leader!;
-    const stub = new KvV1Client(cluster.network.host("client").link(address));
-    const request = { ...REQUEST, limit: 2 };
-    await kv.delete(granted((await stub.lockWithLimit(request)).result).place);
-    await kv.lock("pool", { limit: 4 });
-    const others = [kv.lock("pool", { limit: 4 }), kv.lock("pool", { limit: 4 })];
-    const [{ result }] = await Promise.all([
-      stub.lockWithLimit(request),
-      failureOfClass(Error, kv.lock("pool", { waitMs: 0 })),
-      ...others,
-    ]);
-    assert.equal([result.status, machine.featureLevel], [KvStatus.KV_GONE, LOCK_LIMIT_LEVEL]);
-  },
-);
-
-simulated(
-  "the request that raises the level joins the queue once, however often it is sent",
+  "a request with another limit joins the queue once, however often it is sent",
   async ({ cluster, kv }) => {
     const stub = new KvV1Client(cluster.network.host("client").link(cluster.leader!.address));
     await kv.lock("pool", { limit: 4 });
@@ -151,21 +116,5 @@ simulated(
     assert.equal([new Set(tickets).size, await kv.count({ prefix: "pool/" })], [1, 2]);
   },
 );
-
-test("neither a limit nor URI users turn on the recording of times and authors", async () => {
-  const cluster = await SimulatedCluster.start({ servers: 1, level: STAMP_LEVEL - 1 });
-  const server = cluster.servers[0]!;
-  const kv = cluster.kvClient(cluster.random, { servers: [server.address] });
-  await cluster.complete(kv.put("k", "v"), "a write");
-  server.crash("process");
-  server.level = FEATURE_LEVEL;
-  await cluster.startServer(server);
-  const refused = await cluster.complete(failureOfClass(Error, kv.lock("pool", { limit: 2 })), "a refusal");
-  assert.match(refused.message, "kv_client settings time-and-author=on");
-  const change = failureOfClass(Error, kv.access.change({ granted: [URI_USERS] }));
-  assert.match((await cluster.complete(change, "a refusal")).message, "time-and-author=on");
-  assert.ok(server.machine.featureLevel < STAMP_LEVEL);
-  kv.close();
-});
 
 test.run();

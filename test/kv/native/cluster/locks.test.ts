@@ -5,11 +5,10 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
 import type { KvClient, KvLock } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL, LATE_TWINS_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
 async function start(seed = 1): Promise<SimulatedCluster> {
-  const cluster = await SimulatedCluster.start({ seed, level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start({ seed });
   await cluster.converge();
   return cluster;
 }
@@ -226,10 +225,9 @@ function bind(cluster: SimulatedCluster, kv: KvClient, lease: string, keys: numb
   return cluster.complete(txn.commit(), "keys are bound");
 }
 
-async function startWithRoom(level: number = FEATURE_LEVEL): Promise<SimulatedCluster> {
+async function startWithRoom(): Promise<SimulatedCluster> {
   const cluster = await SimulatedCluster.start({
     servers: 1,
-    level,
     log: { segmentBytes: 1 << 18 },
   });
   await cluster.converge();
@@ -248,8 +246,7 @@ test("leases whose keys take many entries to delete all end within a second of t
 });
 
 test("a lease of 1,000 keys ends though the place of a lock has the same id, and is overdue too", async () => {
-  // A new cluster of today's version starts above the level that this expiry has to raise.
-  const cluster = await startWithRoom(STAMP_LEVEL - 1);
+  const cluster = await startWithRoom();
   const kv = clientOf(cluster);
   const stub = new KvV1Client(cluster.network.host("stub").link(cluster.leader!.address));
   const lease = Buffer.from("0000000000000001", "hex");
@@ -258,7 +255,6 @@ test("a lease of 1,000 keys ends though the place of a lock has the same id, and
   await cluster.complete(stub.leaseGrant({ lease, ttlMs: 2_000, endsWithKeys: false }), "the lease 1");
   await bind(cluster, kv, lease.toString("hex"), 1_000);
   await cluster.until(() => cluster.leader!.machine.store.keyCount === 0, "both have ended", 3_000);
-  assert.is(cluster.leader!.machine.featureLevel, LATE_TWINS_LEVEL);
   kv.close();
 });
 

@@ -13,7 +13,6 @@ import {
 } from "../../../../src/kv/gen/kv.ts";
 import { toServerError } from "../../../../src/kv/native/process/to-server-error.ts";
 import { StoreDamagedError } from "../../../../src/kv/native/store/format/errors.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 import { txnArgs } from "../../../support/transactions.ts";
@@ -25,7 +24,7 @@ class Bench {
   readonly findings: string[] = [];
 
   static async start(servers: number): Promise<Bench> {
-    const bench = new Bench(await SimulatedCluster.start({ servers, level: FEATURE_LEVEL }));
+    const bench = new Bench(await SimulatedCluster.start({ servers }));
     await bench.cluster.converge();
     return bench;
   }

@@ -4,15 +4,14 @@ import { KvConsistency, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/
 import { SESSION_IDLE_LIMIT_MS } from "../../../../src/kv/native/state/limits.ts";
 import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
 const { KV_BUSY, KV_NO_SPACE, KV_NOT_FOUND, KV_OK } = KvStatus;
 const SHORT_LOG = { log: { segmentBytes: 1 << 14 }, logRetainBytes: 1 << 14 };
 
 test("a full store has a reserve for new sessions, and then refuses them until others expire", async () => {
-  const sessionLimits = { sessions: 64, many: 4, active: 4, archive: { pages: 1_000, pageBytes: 1_000 } };
-  const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL, sessionLimits, ...SHORT_LOG });
+  const sessionLimits = { sessions: 64, active: 4, archive: { pages: 1_000, pageBytes: 1_000 } };
+  const cluster = new SimulatedCluster({ servers: 1, sessionLimits, ...SHORT_LOG });
   const server = cluster.servers[0]!;
   const memory = new MemoryAccount(
     { ...memoryPlan(512 << 20, "native"), commonBytes: 4 << 20, sessionReserveBytes: 20_000 },
@@ -60,8 +59,8 @@ test("a full store has a reserve for new sessions, and then refuses them until o
 });
 
 test("puts that each open a session leave the end of the archive to new clients' deletes and locks", async () => {
-  const sessionLimits = { sessions: 64, many: 4, active: 4, archive: { pages: 192, pageBytes: 200 } };
-  const cluster = await SimulatedCluster.start({ servers: 1, level: FEATURE_LEVEL, sessionLimits });
+  const sessionLimits = { sessions: 64, active: 4, archive: { pages: 192, pageBytes: 200 } };
+  const cluster = await SimulatedCluster.start({ servers: 1, sessionLimits });
   const { address } = await cluster.elect();
   const stub = new KvV1Client(cluster.network.host("stub").link(address));
   const pair = {

@@ -1,7 +1,6 @@
 /** Disks that take seconds for a sync, with the default settings. All times are simulated. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
@@ -12,7 +11,7 @@ function clientOf(cluster: SimulatedCluster) {
 }
 
 async function start() {
-  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL, times: TIMES });
+  const cluster = await SimulatedCluster.start({ times: TIMES });
   await cluster.converge();
   await cluster.advance(2_000);
   return { cluster, leader: cluster.leader!, kv: clientOf(cluster) };

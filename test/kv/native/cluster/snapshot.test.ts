@@ -8,7 +8,6 @@ import { KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
 import { CheckpointError } from "../../../../src/kv/native/store/format/errors.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
 import { SimulatedHistory } from "../../../support/simulated/history.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
@@ -145,7 +144,7 @@ test("a follower that was down while the log was cut gets a snapshot, and then w
 });
 
 test("a follower comes back when the others have compacted what it lacks, and all agree, whoever leads then", async () => {
-  const bench = await Bench.start({ level: FEATURE_LEVEL });
+  const bench = await Bench.start();
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   const client = cluster.client();
@@ -169,7 +168,7 @@ test("a follower comes back when the others have compacted what it lacks, and al
 });
 
 test("a deleted key is forgotten when all members know that it is gone, and not before", async () => {
-  const bench = await Bench.start({ level: FEATURE_LEVEL });
+  const bench = await Bench.start();
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   const client = cluster.client();
@@ -194,7 +193,7 @@ test("a deleted key is forgotten when all members know that it is gone, and not 
 
 for (const who of ["receiver", "sender"] as const) {
   test(`the ${who} crashes again and again while a snapshot comes that lacks what was compacted`, async () => {
-    const bench = await Bench.start({ level: FEATURE_LEVEL });
+    const bench = await Bench.start();
     const { cluster } = bench;
     const follower = cluster.followers()[0]!;
     await bench.leaveBehind(follower);
@@ -213,7 +212,7 @@ for (const who of ["receiver", "sender"] as const) {
 }
 
 test("history is compacted while a snapshot is interrupted: its receiver knows of it, too", async () => {
-  const bench = await Bench.start({ level: FEATURE_LEVEL, snapshotPieceBytes: 600 });
+  const bench = await Bench.start({ snapshotPieceBytes: 600 });
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   await bench.leaveBehind(follower);
@@ -233,7 +232,7 @@ test("history is compacted while a snapshot is interrupted: its receiver knows o
 });
 
 test("a server whose disk is full, and which needs a snapshot, does not keep the leader from cleaning up", async () => {
-  const bench = await Bench.start({ level: FEATURE_LEVEL });
+  const bench = await Bench.start();
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   await bench.leaveBehind(follower);

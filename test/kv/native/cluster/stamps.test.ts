@@ -3,7 +3,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvClient, KvRefusedError } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { entriesOf, pagesOf } from "../../../support/revision-log.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
@@ -26,7 +25,7 @@ class Bench {
 
   /** Starts a cluster whose clocks are right. */
   static async start(options: SimulatedClusterOptions = {}): Promise<Bench> {
-    const bench = new Bench(await SimulatedCluster.start({ level: FEATURE_LEVEL, ...options }));
+    const bench = new Bench(await SimulatedCluster.start(options));
     for (const server of bench.cluster.servers) server.setTimeOfDay(bench.nowMs);
     await bench.cluster.advance(READING_MS);
     return bench;
@@ -73,18 +72,15 @@ class Bench {
 }
 
 test("the first write of a new cluster has a time, even if it arrives before there is a leader", async () => {
-  const bench = new Bench(await SimulatedCluster.start({ level: FEATURE_LEVEL }));
+  const bench = new Bench(await SimulatedCluster.start());
   assert.ok((await bench.put()) > 0);
   assert.is(await bench.run(bench.kv.cluster.recordsStamps()), true);
 });
 
-test("a new cluster takes writes while a member has never started, and records times once it has", async () => {
-  const cluster = new SimulatedCluster({ level: FEATURE_LEVEL });
+test("a new cluster records times while a member has never started", async () => {
+  const cluster = new SimulatedCluster({});
   for (const id of [1, 2]) await cluster.startServer(cluster.server(id));
   const bench = new Bench(cluster);
-  await bench.run(bench.kv.put("k", "v"));
-  await cluster.startServer(cluster.server(3));
-  await cluster.advance(2_000);
   assert.ok((await bench.put()) > 0);
 });
 
@@ -233,69 +229,6 @@ test("a page of the log examines a limited number of changes, all of them of the
   assert.equal(await sizesOf({ prefix: "rare/" }), [1]);
   assert.equal(await sizesOf({ prefix: "busy/" }), [2, 2, 1]);
   assert.equal(await sizesOf({ key: "rare/a" }), [1]);
-});
-
-test("an upgraded cluster records times only after the setting, which needs all members", async () => {
-  const bench = await Bench.start({ level: STAMP_LEVEL - 1 });
-  const { kv, cluster } = bench;
-  await bench.put("old");
-  for (const server of cluster.servers) {
-    if (server.id === 3) {
-      const upgraded = cluster.kvClient(cluster.random, {
-        servers: [cluster.server(1).address],
-        timeoutMs: 1_000,
-      });
-      const failure = await bench.run(upgraded.cluster.recordStamps().catch(String));
-      assert.match(String(failure), "upgrade all servers first");
-    }
-    server.level = FEATURE_LEVEL;
-    await bench.restart(server);
-    await cluster.converge();
-  }
-  await cluster.advance(READING_MS);
-  assert.ok(Number.isNaN(await bench.put("upgraded")));
-  assert.ok(cluster.leader!.machine.featureLevel < STAMP_LEVEL);
-  assert.is(await bench.run(kv.cluster.recordsStamps()), false);
-  for (const call of [() => kv.revisionAt(bench.nowMs), () => kv.log({ user: "ann" }).next()])
-    assert.match((await bench.refusalOf(call())).message, "time-and-author=on");
-
-  const offMs = bench.nowMs;
-  await cluster.advance(100);
-  await bench.run(kv.cluster.recordStamps());
-  await cluster.advance(100);
-  assert.is(await bench.run(kv.revisionAt(bench.nowMs)), 2);
-  assert.match((await bench.refusalOf(kv.revisionAt(offMs))).message, "did not yet record");
-  await bench.putAtRightTime();
-  assert.equal((await bench.timesAt(cluster.leader!)).map(Number.isNaN), [true, true, false]);
-  const [page] = await bench.run(pagesOf(kv.log({ since: offMs })));
-  assert.equal([page!.entries.length, page!.isCutOff], [1, true]);
-});
-
-test("a new leader that has not yet applied the feature level still records the time of a write", async () => {
-  const bench = await Bench.start({ level: STAMP_LEVEL - 1 });
-  const { cluster } = bench;
-  await bench.put("old");
-  for (const server of cluster.servers) {
-    server.level = FEATURE_LEVEL;
-    await bench.restart(server);
-    await cluster.converge();
-  }
-  const successor = cluster.followers()[0]!;
-  const kv = bench.clientOf(cluster.leader!);
-  successor.node["node"].pauseApplying();
-  await bench.run(kv.cluster.recordStamps());
-  await bench.run(kv.put("stamped", "v"));
-  await cluster.advance(MINUTE_MS);
-
-  cluster.leader!.raft.transferLeadership(successor.id);
-  await cluster.until(() => successor.raft.role === "leader", "the successor leads");
-  const put = bench.clientOf(successor).put("k", "v");
-  await cluster.advance(100);
-  assert.ok(successor.machine.featureLevel < STAMP_LEVEL);
-  successor.node["node"].resumeApplying();
-  await bench.run(put);
-  const errorMs = (await bench.timesAt(successor)).at(-1)! - bench.nowMs;
-  assert.ok(Math.abs(errorMs) < 1_000, `the time is wrong by ${errorMs} ms`);
 });
 
 test.run();

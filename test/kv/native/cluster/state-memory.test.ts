@@ -6,13 +6,12 @@ import { KV_ALARM_MEMORY_FULL, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { MEMORY_FULL_LASTS_AFTER_MS } from "../../../../src/kv/native/policy.ts";
 import { MemoryAccount } from "../../../../src/kv/platform/memory-account.ts";
 import { memoryPlan } from "../../../../src/kv/platform/memory-plan.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 
 const MIB = 1 << 20;
 
 async function clusterWith(memory: MemoryAccount) {
-  const cluster = new SimulatedCluster({ servers: 1, level: FEATURE_LEVEL });
+  const cluster = new SimulatedCluster({ servers: 1 });
   const server = cluster.servers[0]!;
   server.newAccount = () => memory;
   await cluster.startServer(server);
@@ -46,7 +45,7 @@ test("leases leave less room for plain keys, and deletes go on", async () => {
 });
 
 test("a leader that is short of memory caches no entries for a stopped server, which still catches up", async () => {
-  const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL });
+  const cluster = new SimulatedCluster({ servers: 3 });
   let measuredMib = 0;
   for (const server of cluster.servers)
     server.newAccount = () => new MemoryAccount(memoryPlan(512 * MIB, "native"), () => measuredMib * MIB);
@@ -71,7 +70,6 @@ for (const role of ["leader", "follower"])
   test(`the state grows no further while the measured memory of a ${role} is full`, async () => {
     const cluster = new SimulatedCluster({
       servers: 3,
-      level: FEATURE_LEVEL,
       log: { segmentBytes: 1 << 22 },
     });
     let exhaustedId = 0;
@@ -117,7 +115,7 @@ for (const role of ["leader", "follower"])
 
 /** A queue leaves deleted keys until one server is full. */
 async function filledByQueue(role: string, limit: "measured limit" | "limit on keys", historyBytes?: null) {
-  const cluster = new SimulatedCluster({ servers: 3, level: FEATURE_LEVEL, log: { segmentBytes: 1 << 22 } });
+  const cluster = new SimulatedCluster({ servers: 3, log: { segmentBytes: 1 << 22 } });
   const pressure = { server: 0 };
   for (const server of cluster.servers) {
     server.newAccount = () =>

@@ -5,7 +5,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus, KvV1Client, type KvWatchRes } from "../../../../src/kv/gen/kv.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
 import { WatchingProgram } from "../../../support/watching-program.ts";
 
@@ -15,7 +14,6 @@ const SEGMENT_BYTES = 1 << 12;
 const SHORT_LOG: SimulatedClusterOptions = {
   log: { segmentBytes: SEGMENT_BYTES, tailLimitBytes: 1 << 11 },
   logRetainBytes: 2 * SEGMENT_BYTES,
-  level: FEATURE_LEVEL,
   // An answer has room for a few changes.
   limits: { rangeBytes: 600 },
 };
@@ -124,7 +122,7 @@ test("leaving the loop, or taking the call back, ends a watch at once", async ()
 });
 
 test("a server that hangs delays watchers and waiters no longer than a get", async () => {
-  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+  const cluster = await SimulatedCluster.start();
   await cluster.converge();
   const hung = cluster.followers()[0]!;
   const servers = [hung.address, ...addressesOf(cluster).filter((address) => address !== hung.address)];
@@ -147,7 +145,7 @@ test("a server that hangs delays watchers and waiters no longer than a get", asy
 
 test("a waiter that has outlasted an outage gets a lock whose time is not about to end", async () => {
   for (let outageMs = 1_000; outageMs < 30_000; outageMs += 2_300) {
-    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL, servers: 1 });
+    const cluster = await SimulatedCluster.start({ servers: 1 });
     await cluster.converge();
     const kv = cluster.kvClient(cluster.random, { servers: addressesOf(cluster) });
     const first = await cluster.complete(kv.lock("turn", { ttlMs: 600_000 }), "it holds the lock");

@@ -2,7 +2,6 @@
 /** Each cause for which a member holds writes back is reported by its name. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { failureOf } from "../../../support/failure.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
 
@@ -12,7 +11,6 @@ const NEVER = new Promise<void>(() => {});
 async function scene(options: Partial<SimulatedClusterOptions> = {}) {
   const cluster = await SimulatedCluster.start({
     servers: 1,
-    level: FEATURE_LEVEL,
     log: { segmentBytes: 1 << 22 },
     ...options,
   });
@@ -67,13 +65,6 @@ test("checkpoint: the backlog is full", async () => {
   for (let at = 0; at < 30; at++) await run(kv.put(`key/${at}`, "x".repeat(10_000)));
   assert.ok(leader.waitedMs.has("checkpoint"));
   assert.not.ok(leader.waitedMs.has("history_removal"));
-});
-
-test("feature_level: the entry that raises the level is not committed yet", async () => {
-  const { cluster, leader, kv, run } = await scene({ servers: 3 });
-  for (const follower of cluster.followers()) follower.diskDelayMs = 600;
-  await run(kv.lock("lock", { limit: 2 }).then((lock) => lock.release()));
-  assert.ok(leader.waitedMs.has("feature_level"));
 });
 
 test.run();

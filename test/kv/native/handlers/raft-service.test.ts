@@ -90,7 +90,7 @@ test("every procedure looks at who asks before anything else, and refuses strang
       await raft.append({ header, term, ...place }, CONTEXT),
       await raft.vote({ header, term, ...vote }, CONTEXT),
       await raft.timeoutNow({ header, term }, CONTEXT),
-      await raft.readIndex({ header }, CONTEXT),
+      await raft.readIndexInTerm({ header, term }, CONTEXT),
       await raft.forward({ header, proc: KV_PUT.proc, args: PUT_ARGS }, CONTEXT),
       await raft.snapshotOpen({ header }, CONTEXT),
       await raft.snapshotRead({ header, id: 1, fromRevision: 1, fromStateItem: 0 }, CONTEXT),
@@ -207,7 +207,9 @@ test("forwarded arguments that do not decode never reach the log", async () => {
 test("the read index of a leader is confirmed; a server that does not lead, or cannot show it, has none", async () => {
   const { cluster, leader, follower, other } = await stage();
   const ask = (from: SimulatedServer, to: SimulatedServer): Promise<RaftReadIndexRes> =>
-    Promise.resolve(to.node.raft.readIndex({ header: from.membership.headerFor(to.id) }, CONTEXT));
+    Promise.resolve(
+      to.node.raft.readIndexInTerm({ header: from.membership.headerFor(to.id), term: 0 }, CONTEXT),
+    );
   const { term, commitIndex } = leader.node.status;
   const confirmed = await cluster.complete(ask(follower, leader), "it is answered");
   assert.equal(confirmed, { status: RaftStatus.RAFT_OK, ok: { confirmed: true, term, index: commitIndex } });

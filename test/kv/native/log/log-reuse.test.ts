@@ -121,7 +121,7 @@ test("the size of a torn frame does not include the old bytes, but they are eras
   assert.not.ok(disk.contentOf(last).subarray(start).some(Boolean));
 });
 
-test("a closed log ends in zeros, as older releases expect, unless it was only read", async () => {
+test("a reused segment that was closed reopens whole, and stays as it is if it is only read", async () => {
   const { disk, last } = await reusedLog();
   disk.endProcess();
   const found = disk.contentOf(last);
@@ -131,13 +131,8 @@ test("a closed log ends in zeros, as older releases expect, unless it was only r
   await append(driver);
   await driver.log.close();
   disk.losePower();
-  assert.not.ok(
-    disk
-      .contentOf(last)
-      .subarray(HEADER_BYTES + 2 * FRAME_BYTES)
-      .some(Boolean),
-  );
-  assert.is((await openLog(disk)).lastIndex, driver.log.lastIndex);
+  const reopened = await openLog(disk);
+  assert.equal([reopened.lastIndex, reopened.recovered.tornBytes], [driver.log.lastIndex, 0]);
 });
 
 test("a lost write in a reused segment is damage, although it brings an end mark back", async () => {

@@ -39,7 +39,7 @@ class Bench {
   }
 
   peerAsks(): Asked<number | null> {
-    return note(this.reads.readIndexForPeer());
+    return note(this.reads.readIndexForPeer({ server: 2, term: 0 }));
   }
 
   apply(index: number): Promise<void> {

@@ -288,46 +288,14 @@ test("an index that is none of this server's writes is nobody's business", () =>
   assert.is(bench.queue.size, 0);
 });
 
-/** A procedure that a later version brought. */
-const KV_NEWER = { proc: KV_PUT.proc, since: 2 };
-
-test("what is newer than the log may hold waits until it may, also when this server has come to lead meanwhile", async () => {
+test("a write is proposed only after the entry that raises the feature level", async () => {
   const bench = new Bench();
-  bench.raft.follow(2);
-  const write = bench.submit(KV_NEWER, putBytes("a", false), false);
-  bench.raft.lead(3);
-  const old = bench.put("b");
-  bench.queue.flush();
-  assert.equal(
-    [bench.raft.log.length, bench.levels.asked, bench.queue.size],
-    [1, 1, 2],
-    "the other one goes on",
-  );
-  bench.levels.reached = 2;
-  bench.levels.settle();
-  await bench.settle();
-  bench.queue.flush();
-  assert.is(bench.raft.log.length, 2);
-  bench.queue.applied(1, 3, DONE);
-  bench.queue.applied(2, 3, DONE);
-  await bench.settle();
-  assert.equal([write.answer, old.answer], [DONE, DONE]);
-});
-
-test("what a member does not understand is refused with its name; what waits for too long is given up", async () => {
-  const bench = new Bench();
-  bench.raft.lead(3);
-  const late = bench.submit(KV_NEWER, putBytes("a", false), false);
-  bench.queue.flush();
-  await bench.pass(REQUEST_TIMEOUT_MS);
-  assert.is(statusOf(late), KvStatus.KV_UNAVAILABLE);
-  assert.is(bench.queue.size, 0);
-  bench.levels.obstacle = "server 3 is old";
-  const refused = bench.submit(KV_NEWER, putBytes("a", false), false);
-  bench.queue.flush();
-  await bench.settle();
-  assert.equal(refused.answer, { status: KvStatus.KV_UNAVAILABLE, message: "server 3 is old" });
+  bench.canRaiseLevel = false;
+  await bench.proposed(3);
   assert.is(bench.raft.log.length, 0);
+  bench.canRaiseLevel = true;
+  bench.queue.flush();
+  assert.is(bench.raft.log.length, 1);
 });
 
 test("nothing is proposed behind an entry that timed out, until that is applied or the term of office ends", async () => {

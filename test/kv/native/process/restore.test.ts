@@ -28,6 +28,7 @@ import { seededRandom } from "../../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../../support/simulated/disk.ts";
 import { randomPort } from "../../../support/simulated/server.ts";
 import { fileOf, type SnapshotParts, snapshotOf } from "../../../support/snapshot-bytes.ts";
+import { withoutStamp } from "../../../support/unstamped-command.ts";
 import { changeOf } from "../../../support/write-results.ts";
 
 const STORE_FILE = "store";
@@ -44,7 +45,7 @@ function put(machine: StateMachine, session: number, sequence = 1): WriteResult 
   const data = encodeCommand(KV_PUT, encodeXdr(kvPutArgsCodec, args));
   stampCommand(data, 1000 + session);
   const index = machine.appliedIndex + 1;
-  return applyEntry(machine, { index, term: 4, kind: EntryKind.COMMAND, data })!;
+  return applyEntry(machine, { index, term: 4, kind: EntryKind.COMMAND, data: withoutStamp(data) })!;
 }
 
 /** The file of a server that has applied some writes. */

@@ -4,6 +4,7 @@ import * as assert from "uvu/assert";
 import { KV_HISTORY_MS, KV_QUOTA_BYTES } from "../../../../src/kv/gen/kv.ts";
 import { ClusterSettings } from "../../../../src/kv/native/state/cluster-settings.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
+import { COMPACTION_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { LeaderBench } from "../support/leader-bench.ts";
 
@@ -23,13 +24,14 @@ test("each age from 5 minutes to two months has a mark within a twentieth of it,
 });
 
 test("before the cluster has come to its level nothing of it is written, and then it survives a restart", async () => {
-  const bench = new LeaderBench();
+  const bench = new LeaderBench(1);
   const { machine } = bench;
   const ids = (): string[] => machine.sections.takeChanges().map(({ id }) => Buffer.from(id).toString());
   bench.put("a");
   await bench.pass(DAY_MS);
   bench.put("a");
   assert.equal(ids(), []);
+  bench.raiseLevel(COMPACTION_LEVEL);
   bench.set({ name: KV_QUOTA_BYTES, limit: 5 }, { name: KV_HISTORY_MS, limit: 0 });
   await bench.pass(DAY_MS);
   bench.put("a");

@@ -39,7 +39,7 @@ const putArgs = fc.record({
   condition,
 });
 
-test("a command is eight bytes of time, the procedure, and the client's own argument bytes", () => {
+test("a command is the log time, the procedure, the stamp, and the client's own argument bytes", () => {
   const args = encodeXdr(kvDeleteArgsCodec, {
     session: Buffer.from("sessionX"),
     sequence: 2,
@@ -47,9 +47,24 @@ test("a command is eight bytes of time, the procedure, and the client's own argu
     condition: { when: KvWhen.KV_ALWAYS },
   });
   const command = encodeCommand(KV_DELETE, args);
-  stampCommand(command, 0x0012_3456_789a);
-  assert.is(command.subarray(0, 12).toString("hex"), "0000" + "00123456789a" + "00000003");
+  stampCommand(command, 0x0012_3456_789a, 0xbc);
+  const header = ["000000123456789a", "40000003", "00000000000000bc", "00000000"];
+  assert.is(command.subarray(0, 24).toString("hex"), header.join(""));
   assert.equal(Uint8Array.from(commandArgs(command)), args);
+});
+
+test("a command from below feature level 12 has no stamp, and is still decoded", () => {
+  const args = {
+    session: new Uint8Array(8),
+    sequence: 2,
+    key: Uint8Array.of(107),
+    condition: { when: KvWhen.KV_ALWAYS },
+  };
+  const header = Buffer.from(["0000000000000007", "00000003"].join(""), "hex");
+  assert.equal(
+    plain(commandIn(Buffer.concat([header, encodeXdr(kvDeleteArgsCodec, args)]))),
+    plain({ logTimeMs: 7, rightsVersion: 0, user: "", name: "delete", args }),
+  );
 });
 
 test("the argument bytes are copied: they go with the call", () => {
@@ -76,7 +91,7 @@ test("a put comes back as it was", async () => {
       stampCommand(command, logTimeMs);
       assert.equal(
         plain(commandIn(command, decoder)),
-        plain({ logTimeMs, rightsVersion, user: "", name: "put", args }),
+        plain({ logTimeMs, rightsVersion, clockMs: 0, user: "", name: "put", args }),
       );
     }),
   );
@@ -108,7 +123,7 @@ test("a delete comes back as it was, also stamped for the second time", async ()
       stampCommand(command, logTimeMs);
       assert.equal(
         plain(commandIn(command, decoder)),
-        plain({ logTimeMs, rightsVersion: 0, user: "", name: "delete", args }),
+        plain({ logTimeMs, rightsVersion: 0, clockMs: 0, user: "", name: "delete", args }),
       );
     }),
   );

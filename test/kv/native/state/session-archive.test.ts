@@ -13,7 +13,7 @@ import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
 import fc from "../../../support/fast-check.ts";
 import { putDone, refused } from "../../../support/write-results.ts";
 
-const SMALL: SessionLimits = { sessions: 5, many: 3, active: 2, archive: { pages: 3, pageBytes: 80 } };
+const SMALL: SessionLimits = { sessions: 5, active: 2, archive: { pages: 3, pageBytes: 80 } };
 const IDLE_LIMIT_MS = 2 * KV_SESSION_MIN_MS;
 
 /** A table with the writes that go with it, and a disk that gets what changed. */
@@ -146,7 +146,7 @@ test("an archive that is full turns new sessions away, and makes room as soon as
   assert.is(bench.write("newcomer", 1, KV_SESSION_MIN_MS).status, KvStatus.KV_OK);
 });
 
-test("a table of level 1 that is half full needs the archive, and fills it step by step when it comes", () => {
+test("a table of level 1 is limited, and fills the archive step by step from level 2", () => {
   const { sessions: table, featureLevel } = new Sections(SMALL);
   const last = { name: "put", result: putDone(1, 0, 1) } as const;
   const use = (id: string, index: number): void => {
@@ -155,12 +155,9 @@ test("a table of level 1 that is half full needs the archive, and fills it step 
   };
   use("session1", 1);
   use("session2", 2);
-  assert.is(table.needsArchive, false);
   for (let at = 3; at <= 5; at++) use(`session${at}`, at);
-  assert.is(table.needsArchive, true);
   assert.is(table.admit("session6", 1, 0), KvStatus.KV_BUSY);
   featureLevel.raise(ARCHIVE_LEVEL);
-  assert.is(table.needsArchive, false);
   use("session6", 6);
   assert.is(table.size, 6);
   assert.equal(retriedWriteResult("put", table.admit("session1", 1, 0) as Uint8Array), last.result);

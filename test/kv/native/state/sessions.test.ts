@@ -24,7 +24,6 @@ class Bench {
       { value: 1 },
       {
         sessions,
-        many: sessions,
         active: 1,
         archive: { pages: 1, pageBytes: 100 },
       },

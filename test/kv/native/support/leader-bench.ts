@@ -3,7 +3,6 @@ import {
   KV_DELETE,
   KV_PUT,
   type KvSetting,
-  KvStatus,
   KvWhen,
   kvChangeSettingsArgsCodec,
   kvDeleteArgsCodec,
@@ -15,13 +14,14 @@ import type { WriteAnswer } from "../../../../src/kv/native/node/write-queue.ts"
 import { encodeCommand, stampCommand } from "../../../../src/kv/native/state/command.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
+import { FEATURE_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { KvCall } from "../../../../src/kv/protocol/procedures.ts";
 import { EntryKind } from "../../../../src/raft/index.ts";
 import { encodeXdr, uint32Codec } from "../../../../src/xdr/index.ts";
 import { applyEntry } from "../../../support/entries.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
-import { refused } from "../../../support/write-results.ts";
+import { withoutStamp } from "../../../support/unstamped-command.ts";
 
 const NO_SESSION = { session: new Uint8Array(8), sequence: 0, condition: { when: KvWhen.KV_ALWAYS } };
 
@@ -31,13 +31,13 @@ export class LeaderBench {
   readonly machine: StateMachine = openStateMachine(new MemoryRecordStore());
   /** What the housekeeper put into the log, by the numbers of the procedures. */
   readonly written: number[] = [];
-  /** What members do not understand yet stands against all that is new. */
-  obstacle: string | undefined;
   readonly memory: { isFull: boolean } = { isFull: false };
   housekeeper!: Housekeeper;
   private logTime!: LogTime;
 
-  constructor() {
+  /** @param level  the feature level, which is lower only in the log of an earlier release */
+  constructor(level: number = FEATURE_LEVEL) {
+    if (level > 1) this.raiseLevel(level);
     this.elect();
   }
 
@@ -45,7 +45,6 @@ export class LeaderBench {
   elect(): void {
     const clock = new ProcessClock(this.clock, 0);
     const { machine } = this;
-    const apply = this.apply.bind(this);
     this.apply(EntryKind.NOOP, new Uint8Array(0));
     this.logTime = new LogTime(clock, Number.POSITIVE_INFINITY);
     this.logTime.lead(machine);
@@ -66,16 +65,13 @@ export class LeaderBench {
           return Promise.resolve(this.submit(procedure, argBytes));
         },
       },
-      levels: {
-        obstacleTo: () => this.obstacle,
-        reach: async (level) => {
-          apply(EntryKind.LEVEL, encodeXdr(uint32Codec, level));
-          return undefined;
-        },
-      },
       logTime: this.logTime,
       clock,
     });
+  }
+
+  raiseLevel(level: number): void {
+    this.apply(EntryKind.LEVEL, encodeXdr(uint32Codec, level));
   }
 
   put(key: string, valueBytes: number = 1): void {
@@ -88,9 +84,8 @@ export class LeaderBench {
   }
 
   set(...changes: readonly KvSetting[]): void {
-    const since = 3;
     this.submit(
-      { proc: KV_CHANGE_SETTINGS.proc, since },
+      KV_CHANGE_SETTINGS,
       encodeXdr(kvChangeSettingsArgsCodec, { session: new Uint8Array(8), sequence: 0, changes }),
     );
   }
@@ -115,14 +110,11 @@ export class LeaderBench {
     while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
   }
 
-  private submit({ proc, since = 1 }: KvCall, argBytes: Uint8Array): WriteAnswer {
-    if (since > this.machine.featureLevel) {
-      if (this.obstacle !== undefined) return refused(KvStatus.KV_UNAVAILABLE);
-      this.apply(EntryKind.LEVEL, encodeXdr(uint32Codec, since));
-    }
+  private submit({ proc }: KvCall, argBytes: Uint8Array): WriteAnswer {
     const command = encodeCommand({ proc }, argBytes);
     stampCommand(command, this.logTime.nowMs()!);
-    return this.apply(EntryKind.COMMAND, command)!;
+    const isStamped = this.machine.featureLevel >= STAMP_LEVEL;
+    return this.apply(EntryKind.COMMAND, isStamped ? command : withoutStamp(command))!;
   }
 
   private apply(kind: EntryKind, data: Uint8Array): WriteAnswer | null {

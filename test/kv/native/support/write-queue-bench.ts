@@ -34,20 +34,8 @@ export class WriteQueueBench {
   readonly line: StubLine = new StubLine();
   readonly clock: SimulatedClock = new SimulatedClock();
   readonly processClock: ProcessClock = new ProcessClock(this.clock, 5_000);
-  /** The log may hold anything of level 1; a test lets it go on to the next. */
-  readonly levels = {
-    reached: 1,
-    obstacle: undefined as string | undefined,
-    asked: 0,
-    settle: (): void => {},
-    obstacleTo: (): string | undefined => this.levels.obstacle,
-    reachForWrite: (): Promise<undefined> => {
-      this.levels.asked += 1;
-      return new Promise((resolve) => {
-        this.levels.settle = () => resolve(undefined);
-      });
-    },
-  };
+  /** Whether the entry that raises the feature level is accepted. */
+  canRaiseLevel = true;
   wakes = 0;
   lack: Resource | null = null;
   readonly log = { pendingRoomFor: (): undefined => undefined };
@@ -62,9 +50,9 @@ export class WriteQueueBench {
       wake: () => {
         this.wakes += 1;
       },
-      levels: this.levels,
+      levels: { raise: () => this.canRaiseLevel },
       logTime: { nowMs: () => this.logTimeMs },
-      stamper: { nowMs: () => 0, holdsWrites: () => false },
+      stamper: { nowMs: () => 0 },
       replay: async (_argBytes, repeated) => repeated,
       health: {
         lackFor: () => this.lack,

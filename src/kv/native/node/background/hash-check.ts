@@ -36,12 +36,6 @@ interface Subject {
   difference(at: number, own: readonly number[], theirs: readonly number[]): string;
 }
 
-/**
- * The outcome of comparing records. `partly` means that some servers are too old to supply hashes, and `unanswered`
- * that no majority could supply them now.
- */
-export type Comparison = "compared" | "partly" | "unanswered";
-
 /** The responses of the servers that know the requested position, by server id. */
 type Answers = ReadonlyMap<number, RaftHashesOk>;
 
@@ -131,7 +125,8 @@ export class HashCheck {
     );
   }
 
-  async compareRecords(span: HashedSpan): Promise<Comparison> {
+  /** Resolves with false if no majority could supply its hash of these records now. */
+  async compareRecords(span: HashedSpan): Promise<boolean> {
     // Work on a copy, because agreement on these records must not erase a server's mismatch on other records.
     const differing = new Map(this.doubters);
     const answers = await this.judgeRecords(span, differing);
@@ -140,8 +135,7 @@ export class HashCheck {
       this.doubted = span;
       this.doubters.set(server, isOutvoted);
     }
-    if (answers.size + 1 < this.majority) return "unanswered";
-    return [...answers.values()].every(hasHashes) ? "compared" : "partly";
+    return answers.size + 1 >= this.majority;
   }
 
   /** The highest revision that every other member has reported as checkpointed. */
@@ -203,10 +197,7 @@ export class HashCheck {
     ownAt: (at: number) => readonly number[] | undefined,
   ): Promise<boolean> {
     const latest = await this.ask(subject, 0);
-    const positions = [...latest.values()]
-      .filter(hasHashes)
-      .map(({ at }) => at)
-      .sort((a, b) => b - a);
+    const positions = [...latest.values()].map(({ at }) => at).sort((a, b) => b - a);
     const reached = positions[Math.min(this.majority, positions.length) - 1];
     const own = ownLatest();
     if (reached === undefined || own === undefined) return true;
@@ -243,7 +234,7 @@ export class HashCheck {
 
   private judge(subject: Subject, at: number, own: readonly number[] | undefined, answers: Answers): boolean {
     if (this.isStopped || own === undefined) return true;
-    const said = [...answers].filter(([, answer]) => answer.at === at && hasHashes(answer));
+    const said = [...answers].filter(([, answer]) => answer.at === at);
     const saying = (hashes: readonly number[]): number[] =>
       said
         .filter(([, answer]) => own.every((_, part) => answer.hashes[part] === hashes[part]))
@@ -267,16 +258,11 @@ export class HashCheck {
 
   private fail(problem: string): false {
     const { server } = this.parts.membership.self;
-    const advice = `restart it. If the error recurs, replace it (kv_client member remove ${server}, then member add), but keep its data: the other servers may be wrong if they were upgraded from 0.2.0 or rolled back to older copies; see "differs from that of" in docs/operations/troubleshooting.md`;
+    const advice = `restart it. If the error recurs, replace it (kv_client member remove ${server}, then member add), but keep its data: the other servers may be wrong if their data was damaged or rolled back to older copies; see "differs from that of" in docs/operations/troubleshooting.md`;
     this.stop();
     this.parts.onFailure(new KvServerError("DAMAGED", `${problem}; ${advice}`));
     return false;
   }
-}
-
-/** Whether a response contains hashes. Servers of earlier releases supply none. */
-function hasHashes({ hashes }: RaftHashesOk): boolean {
-  return hashes.length > 0;
 }
 
 function named(servers: readonly number[]): string {

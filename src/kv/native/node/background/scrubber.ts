@@ -1,10 +1,5 @@
 import type { Clock } from "../../../platform/ports.ts";
-import {
-  SCRUB_BUSY_PAUSE_MS,
-  SCRUB_IDLE_PAUSE_MS,
-  SCRUB_REST_MS,
-  SCRUB_SHORT_REST_MS,
-} from "../../policy.ts";
+import { SCRUB_BUSY_PAUSE_MS, SCRUB_IDLE_PAUSE_MS, SCRUB_REST_MS } from "../../policy.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import type { HashCheck } from "./hash-check.ts";
 
@@ -34,7 +29,6 @@ export class Scrubber {
    * The most revisions in one slice. A range that is sparse here may have too many records for other servers to hash.
    */
   private width = Number.POSITIVE_INFINITY;
-  private restMs = SCRUB_REST_MS;
   private revision = 0;
   private slicedMs = 0;
   /** The number of the current pass. Incrementing it cancels the pass in progress. */
@@ -57,7 +51,6 @@ export class Scrubber {
     this.pass += 1;
     this.cancel();
     this.first = 1;
-    this.restMs = SCRUB_REST_MS;
     // Check only revisions that are both on disk and indexed. While a snapshot is being installed, the disk is ahead of
     // the key index.
     this.last = Math.min(this.parts.store.savedRevision, this.parts.store.revision);
@@ -74,7 +67,7 @@ export class Scrubber {
     const { clock, onFailure } = this.parts;
     this.cancel =
       this.position === undefined
-        ? clock.after(this.restMs, () => this.start())
+        ? clock.after(SCRUB_REST_MS, () => this.start())
         : clock.after(pauseMs, () => void this.slice().catch(onFailure));
   }
 
@@ -88,13 +81,12 @@ export class Scrubber {
     const isBusy = store.revision - this.revision > BUSY_CHANGES * (clock.nowMs() - this.slicedMs);
     this.revision = store.revision;
     this.slicedMs = clock.nowMs();
-    const comparison = await hashCheck.compareRecords(span);
+    const isCompared = await hashCheck.compareRecords(span);
     if (pass !== this.pass) return;
-    if (comparison === "unanswered") {
+    if (!isCompared) {
       this.width = Math.ceil((span.last - first + 1) / NARROWING);
       return this.continueAfter(HASH_RETRY_MS);
     }
-    if (comparison === "partly") this.restMs = Math.min(SCRUB_REST_MS, SCRUB_SHORT_REST_MS);
     this.width = Math.ceil(this.width * WIDENING);
     this.first = span.last + 1;
     this.continueAfter(isBusy || store.cold.isCold ? SCRUB_BUSY_PAUSE_MS : SCRUB_IDLE_PAUSE_MS);

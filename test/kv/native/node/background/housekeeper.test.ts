@@ -138,14 +138,8 @@ test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kep
   const { store } = bench.machine;
   Object.defineProperty(store, "historyBytes", { value: 2 ** 30 + 1, writable: true });
   for (let change = 0; change < 10; change++) bench.put("key");
-  bench.obstacle = "server 2 runs sundial 0.1.0";
-  await bench.pass(SECOND_MS);
-  assert.is(store.oldestRevision, 0);
-  assert.is(bench.housekeeper.isHeldUp, true);
-  bench.obstacle = undefined;
   await bench.pass(SECOND_MS);
   assert.is(store.oldestRevision, 4);
-  assert.is(bench.housekeeper.isHeldUp, false);
   assert.is(keepsAllUnasked(bench.machine), false);
 
   const old = new LeaderBench();
@@ -155,7 +149,7 @@ test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kep
   Object.defineProperty(machine.store, "historyBytes", { value: 2 ** 40 });
   for (let change = 0; change < 10; change++) old.put("key");
   await old.pass(HOUR_MS, MINUTE_MS);
-  assert.equal([machine.store.oldestRevision, keepsAllUnasked(machine), machine.featureLevel], [0, true, 1]);
+  assert.equal([machine.store.oldestRevision, keepsAllUnasked(machine)], [0, true]);
   old.set({ name: KV_HISTORY_BYTES, limit: 2 ** 30 });
   await old.pass(SECOND_MS);
   assert.ok(machine.store.oldestRevision > 0);

@@ -80,6 +80,7 @@ class Bench {
       onResponse: (message: Message) => this.responses.push(message),
       onLost: (server: number) => this.events.push(`lost ${server}`),
       onGone: (server: number) => this.events.push(`gone ${server}`),
+      onVersion: () => {},
       onEvent: (event: ServerEvent) =>
         event.kind === "refused" && this.events.push(`refused ${event.by}: ${event.message}`),
     };
@@ -96,9 +97,8 @@ class Bench {
         this.appends += 1;
         return this.append;
       },
-      readIndex: () => this.readIndex,
       readIndexInTerm: () => this.readIndex,
-      forward: () => this.forward,
+      forwardAuthored: () => this.forward,
       snapshotOpen: () =>
         this.snapshot === null ? NO_SNAPSHOT : { status: RaftStatus.RAFT_OK, ok: this.snapshot },
       snapshotHistory: () => ({ status: RaftStatus.RAFT_OK, ok: MISSING_HISTORY }),
@@ -360,10 +360,9 @@ test("the read index comes with its term; null when the peer cannot confirm or r
   assert.is(await bench.complete(bench.peer.readIndex(100, 4)), null);
 });
 
-test("a snapshot's sender is asked which history is missing, even if it has not reported its version", async () => {
+test("a snapshot's sender is asked which history is missing", async () => {
   const bench = new Bench();
   await bench.heartbeat();
-  assert.is(bench.peer.version, undefined);
   assert.equal(await bench.complete(bench.peer.snapshots.snapshotHistory(7)), MISSING_HISTORY);
 });
 
