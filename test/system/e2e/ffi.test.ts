@@ -79,14 +79,21 @@ testThatNeeds(lackOfLinux(), "the rpcbind library leaves the warnings of its hos
   const host = `
     import { RpcbindServer } from "sundial-kv/rpcbind";
     const { emitWarning } = process;
+    process.on("warning", ({ message }) => console.log(message));
     const server = await RpcbindServer.start({ port: 0, socketPath: process.argv[1] });
     console.log(server.provesOwners, process.emitWarning === emitWarning);
     process.emitWarning("the host's own", "ExperimentalWarning");
     await server.stop();`;
-  const command = [process.execPath, "--input-type=module", "-e", host, join(scratchDirectory(), "socket")];
+  const command = [
+    process.execPath,
+    "--no-warnings",
+    "--input-type=module",
+    "-e",
+    host,
+    join(scratchDirectory(), "socket"),
+  ];
   const { stdout, stderr } = await run(command, { cwd: ROOT });
-  assert.is(stdout, "true true\n", stderr);
-  assert.equal(stderr.match(/ExperimentalWarning: .*/g), ["ExperimentalWarning: the host's own"]);
+  assert.is(stdout, "true true\nthe host's own\n", stderr);
 });
 
 test.run();
