@@ -1,6 +1,7 @@
 /** Whoever says "never" must not get "at once". */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { timerDelay } from "../../src/base/timer-delay.ts";
 import { RpcClient, RpcServer, tcpTransport } from "../../src/oncrpc/index.ts";
 import { ECHO, echoService } from "../support/echo-service.ts";
 
@@ -34,6 +35,10 @@ test("infinite time-outs are never over, on either side", async () => {
   await closing;
   process.off("warning", note);
   assert.equal(warnings, []);
+});
+
+test("a deadline that has passed gives no negative delay, which Node.js would warn of", () => {
+  assert.equal([-8.5, 0, 8.5].map(timerDelay), [0, 0, 8.5]);
 });
 
 test.run();
