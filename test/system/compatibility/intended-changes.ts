@@ -35,7 +35,7 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     kind: "task",
     at: "jq -c '{engines, bin}' node_modules/sundial-kv/package.json",
     released: ">=20.15",
-    today: ">=26",
+    today: ">=26.15",
   },
   {
     changelog: "Keepalive stays on, and the kernel sends the slow probes",
@@ -43,5 +43,26 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     at: "node toolkit.mjs",
     released: "probed within a minute: false",
     today: "probed within a minute: true",
+  },
+  {
+    changelog: "The fields of `CallOptions` and `SendOptions` accept `undefined`",
+    kind: "typescript",
+    at: "oncrpc/procedure.d.ts",
+    released: "credential?: Credential;",
+    today: "credential?: Credential | undefined;",
+  },
+  {
+    changelog: "The fields of `CallOptions` and `SendOptions` accept `undefined`",
+    kind: "typescript",
+    at: "oncrpc/procedure.d.ts",
+    released: "timeoutMs?: number;",
+    today: "timeoutMs?: number | undefined;",
+  },
+  {
+    changelog: "The fields of `CallOptions` and `SendOptions` accept `undefined`",
+    kind: "typescript",
+    at: "oncrpc/procedure.d.ts",
+    released: "signal?: AbortSignal;",
+    today: "signal?: AbortSignal | undefined;",
   },
 ];

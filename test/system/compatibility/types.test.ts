@@ -42,7 +42,7 @@ async function brokenUses(released: Declarations, today: Declarations): Promise<
 
 test(`programs that use the exports of ${BASELINE.version} still compile`, async () => {
   const broken = await brokenUses(releasedWith(CHANGES), TODAY);
-  assert.ok(broken.length === 0, broken.join("\n"));
+  assert.ok(broken.length === 0, broken.join("\n").replace(/import\("[^"]*"\)\./g, ""));
 });
 
 for (const change of CHANGES)
