@@ -20,6 +20,17 @@ func TestJSONRejectsValuesThatWouldBeReadBackDifferently(t *testing.T) {
 	}
 }
 
+func TestJSONRejectsStoredTextThatWouldBeReplaced(t *testing.T) {
+	for _, text := range []string{"\"M\xfcller\"", "{\"\xff\":1}", `["\ud800"]`} {
+		if value, err := JSON[any]().Decode([]byte(text)); err == nil {
+			t.Errorf("%q was read as %q", text, value)
+		}
+	}
+	if value, err := JSON[string]().Decode([]byte(`"Müller \ufffd \ud83d\ude00"`)); err != nil || value != "Müller \ufffd 😀" {
+		t.Errorf("valid text was read as %q, %v", value, err)
+	}
+}
+
 func TestJSONRejectsStoredNumbersOnlyIfTheyWouldBeRounded(t *testing.T) {
 	for _, text := range []string{`{"id":1798526997123456789}`, `["\\",-9007199254740993]`, "1152921504606846976", "0.1234567890123456789", "1e400", "1e-400"} {
 		if value, err := JSON[any]().Decode([]byte(text)); err == nil {

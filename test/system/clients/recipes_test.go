@@ -99,6 +99,27 @@ func TestACodecConvertsAndValidatesValues(t *testing.T) {
 	is(t, err, kv.ErrInvalid)
 }
 
+func TestAnUpdateLeavesStoredJSONWithInvalidTextUnchanged(t *testing.T) {
+	type user struct {
+		Name   string
+		Logins int
+	}
+	const latin1 = "{\"Name\":\"M\xfcller\",\"Logins\":1}"
+	_, space := ownNamespace(t)
+	raw := kv.WithCodec(space, kv.Bytes())
+	must(raw.Put(ctx, "user", []byte(latin1)))
+	err := kv.WithCodec(space, kv.JSON[user]()).Update(ctx, func(tx *kv.Tx[user]) error {
+		record, err := tx.Get("user")
+		if err != nil {
+			return err
+		}
+		record.Logins++
+		return tx.Put("user", record)
+	})
+	is(t, err, kv.ErrUndecodable)
+	prints(t, latin1, string(must(must(raw.Get(ctx, "user")).Value())))
+}
+
 func TestGetManyReadsOneRevisionDuringWrites(t *testing.T) {
 	_, space := ownNamespace(t)
 	var written atomic.Bool
