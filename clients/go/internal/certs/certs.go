@@ -4,6 +4,7 @@ package certs
 import (
 	"bytes"
 	"cmp"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
@@ -18,7 +19,11 @@ import (
 	"sync/atomic"
 )
 
-const derSequence = 0x30
+const (
+	derSequence = 0x30
+	// minRSABits is the shortest RSA key that OpenSSL, and therefore a server, accepts.
+	minRSABits = 2048
+)
 
 var (
 	pemBlock  = regexp.MustCompile(`-----BEGIN ([A-Z0-9 ]+)-----([^-]*)(-----END)?`)
@@ -73,6 +78,10 @@ func load(directory string) (*Credentials, error) {
 	identity, err := loadIdentity(name+".crt", name+".key")
 	if err != nil {
 		return nil, err
+	}
+	if key, ok := identity.Leaf.PublicKey.(*rsa.PublicKey); ok && key.N.BitLen() < minRSABits {
+		return nil, fmt.Errorf("the key in %s.key is too short for TLS (%d bits); "+
+			"create a certificate with an elliptic-curve key, or an RSA key of at least %d bits", name, key.N.BitLen(), minRSABits)
 	}
 	authorities, err := loadAuthorities(filepath.Join(directory, "ca.crt"))
 	if err != nil {

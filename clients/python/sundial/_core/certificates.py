@@ -1,7 +1,5 @@
 """Loads a certificate directory (rules 9.2 to 9.5)."""
 
-from __future__ import annotations
-
 import base64
 import codecs
 import contextlib
@@ -22,6 +20,10 @@ _KEY_LABELS = ("PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY")
 _VALIDITY = re.compile(rb"(?:\x17\x0d|\x18\x0f)\d+Z(?:\x17\x0d|\x18\x0f)(\d+)Z")
 
 _chains: weakref.WeakKeyDictionary[ssl.SSLContext, bytes] = weakref.WeakKeyDictionary()
+
+
+class _ShortKeyError(ValueError):
+    """The files are intact, but OpenSSL refuses the key."""
 
 
 class Certificates:
@@ -66,6 +68,8 @@ def _load(directory: Path) -> ssl.SSLContext:
         # In this order, a concurrent renewal cannot make an old certificate appear to be the new one.
         content = chain.read_bytes()
         context = _context_of_any_format(authorities, chain, key)
+    except _ShortKeyError:
+        raise
     except (OSError, ValueError) as error:
         raise ValueError(f"{directory} must have ca.crt, {chain.name} and {key.name}: {error}") from error
     _chains[context] = content
@@ -115,7 +119,7 @@ def _reject_passphrase() -> str:
 def _converted_context(authorities: Path, chain: Path, key: Path) -> ssl.SSLContext:
     """The ssl module reads only PEM files, and needs the key's own certificate first in the chain."""
     certificates = sorted(_pem_blocks(chain, "CERTIFICATE"), key=_has_expired)
-    reason = ""
+    errors: list[ssl.SSLError] = []
     with _private_file(_pem_blocks(authorities, "CERTIFICATE")) as trusted:
         for own, key_block in itertools.product(certificates, _pem_blocks(key, *_KEY_LABELS)):
             issuers = [other for other in certificates if other != own]
@@ -123,8 +127,15 @@ def _converted_context(authorities: Path, chain: Path, key: Path) -> ssl.SSLCont
                 try:
                     return _context(trusted, identity, identity)
                 except ssl.SSLError as error:
-                    reason = reason or str(error)
-    raise ValueError(f"a file is damaged, or {key.name} does not belong to {chain.name} ({reason})")
+                    errors.append(error)
+    reasons = {error.reason for error in errors}
+    # An issuer's short key also causes the first reason, because each certificate is tried as the client's own.
+    if "EE_KEY_TOO_SMALL" in reasons and "CA_KEY_TOO_SMALL" not in reasons:
+        raise _ShortKeyError(
+            f"the key in {key} is too short for TLS; "
+            "create a certificate with an elliptic-curve key, or an RSA key of at least 2048 bits"
+        )
+    raise ValueError(f"a file is damaged, or {key.name} does not belong to {chain.name} ({errors[0]})")
 
 
 def _pem_blocks(path: Path, *labels: str) -> list[str]:

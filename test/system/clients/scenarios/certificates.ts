@@ -7,7 +7,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { TcpProxy } from "../../../support/tcp-proxy.ts";
 import type { Driver } from "../driver.ts";
 import { HANDSHAKE_STEPS, withBrokenHandshake } from "./broken-handshake.ts";
-import { addressesOf, LONG, next, outliveLease, repeatUntil, type Scenarios } from "./stage.ts";
+import { addressesOf, LONG, NO_TIMEOUTS, next, outliveLease, repeatUntil, type Scenarios } from "./stage.ts";
 
 export const CERTIFICATE_SCENARIOS: Scenarios = {
   async "9.1, 12.1: a missing permission is denied, and an untrusted server is not called"({
@@ -127,6 +127,20 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
     const own = issuer.issue({ commonName: "admin", keyUsages: "clientAuth" });
     const reversed = certificateFolder("client", { ...own, cert: issuer.cert + own.cert }, authority.cert);
     for (const certs of [der, reversed]) await drive({ certs }, cluster.addresses).says("put forms v → #");
+  },
+
+  async "9.4: a key that is too short fails at once, and the error names its file"({ drive, secureServer }) {
+    const { cluster, authority } = await secureServer();
+    const withKey = (keyKind: string): string =>
+      certificateFolder("client", authority.issue({ commonName: "admin", keyKind }), authority.cert);
+    const client = drive({ ...NO_TIMEOUTS, certs: withKey("rsa:1024") }, cluster.addresses);
+    // A driver exits if it cannot create its client.
+    assert.match(await client.ask("put short v").catch(() => "error at the start"), /^error /);
+    await eventually(
+      "the error names the file",
+      () => /client\.key.* too short/.test(client.log) || undefined,
+    );
+    await drive({ certs: withKey("rsa:2048") }, cluster.addresses).says("put short v → #");
   },
 
   async "9.5: all connections move to a renewed certificate, but only once it works"({
