@@ -9,6 +9,10 @@ import importlib
 import sys
 from typing import TYPE_CHECKING
 
+# A copied folder bypasses pip's check of the version. This file must therefore use no syntax that older versions lack.
+if sys.version_info < (3, 15):  # noqa: UP036
+    raise ImportError(f"Sundial needs Python 3.15 or later; {sys.executable} is Python {sys.version.split()[0]}")
+
 # At run time, `__getattr__` imports these names, so that `sundial.oncrpc` and `sundial.xdr` work without the store.
 if TYPE_CHECKING:
     from . import aio, check, codec, oncrpc, op, xdr

@@ -1,7 +1,5 @@
 """The event loop on which all blocking clients of a process run."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import selectors
@@ -13,8 +11,6 @@ from contextlib import contextmanager
 # A forked child starts its own loop. It keeps the parent's loop here, so that no finalizer touches shared sockets.
 _loops: dict[int, asyncio.AbstractEventLoop] = {}
 _thread_ids: dict[asyncio.AbstractEventLoop, int] = {}
-# The keys are a process id and a thread id.
-_caller_driven: dict[tuple[int, int], CallerDrivenLoop] = {}
 
 # Unlike epoll and kqueue, these have no state in the kernel that a forked child would share with its parent.
 if sys.platform == "win32" or not hasattr(selectors, "PollSelector"):
@@ -50,28 +46,20 @@ class _Selector(_BaseSelector):
         return ready
 
 
-class CallerDrivenLoop(asyncio.SelectorEventLoop):
-    """Runs on the calling thread, during calls only. Python 3.12 cannot start a thread in an atexit function."""
-
-
 def new_loop() -> asyncio.AbstractEventLoop:
     return asyncio.SelectorEventLoop(_Selector())
 
 
 def background_loop() -> asyncio.AbstractEventLoop:
     pid = os.getpid()
-    if _caller_driven and (own := _caller_driven.get((pid, threading.get_ident()))):
-        return own
     if pid not in _loops:
         # Racing threads each start a loop, and all but one stop it again. A mutex would not be safe across fork().
         loop = new_loop()
         try:
             threading.Thread(target=_run, args=(loop,), name="sundial", daemon=True).start()
-        except RuntimeError as error:
+        except RuntimeError:
             loop.close()
-            if "shutdown" not in str(error):
-                raise
-            return _caller_driven.setdefault((pid, threading.get_ident()), CallerDrivenLoop())
+            raise
         if _loops.setdefault(pid, loop) is not loop:
             loop.call_soon_threadsafe(loop.stop)
     return _loops[pid]
@@ -79,8 +67,6 @@ def background_loop() -> asyncio.AbstractEventLoop:
 
 def is_inside(loop: asyncio.AbstractEventLoop) -> bool:
     """Whether `loop` is running the caller. Under gevent, greenlets share the running loop but not the thread id."""
-    if isinstance(loop, CallerDrivenLoop):
-        return loop.is_running()
     return _thread_ids.get(loop) == threading.get_ident()
 
 

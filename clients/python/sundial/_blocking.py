@@ -1,19 +1,15 @@
 """Runs a coroutine on the background loop while the calling thread waits."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
-from typing import Any, Generic, TypeVar
+from typing import Any
 
-from ._background import CallerDrivenLoop, background_loop, is_inside
+from ._background import background_loop, is_inside
 from ._core.engine import CLEANUP_WAIT
 from ._errors import CancelledError, ClosedError, UncertainError
-
-T = TypeVar("T")
 
 
 class Cancellation:
@@ -56,7 +52,9 @@ def on_cancel(cancel: Cancellation | None, callback: Callable[[], None]) -> Iter
         cancel._callbacks.discard(callback)
 
 
-def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None, undo: Callable[[T], None] | None = None) -> T:
+def run[T](
+    work: Coroutine[Any, Any, T], cancel: Cancellation | None = None, undo: Callable[[T], None] | None = None
+) -> T:
     """If the caller is interrupted but `work` succeeds, `undo` receives the result on the background loop."""
     try:
         raise_if_cancelled(cancel)
@@ -81,7 +79,7 @@ def run_cleanup(work: Coroutine[Any, Any, None], cancel: Cancellation | None = N
         Job(loop, work).run(cancel)
 
 
-class Job(Generic[T]):
+class Job[T]:
     _result: T
 
     def __init__(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> None:
@@ -102,8 +100,6 @@ class Job(Generic[T]):
                 cancel._callbacks.add(self._cancel)
                 if cancel.cancelled:
                     self._cancel()
-            if isinstance(self._loop, CallerDrivenLoop):
-                self._loop.run_forever()
             # On Windows, Ctrl-C takes effect only between two waits.
             while not self._done.acquire(timeout=1):
                 pass
@@ -147,5 +143,3 @@ class Job(Generic[T]):
             self._error = error
         self._is_done = True
         self._done.release()
-        if isinstance(self._loop, CallerDrivenLoop):
-            self._loop.stop()

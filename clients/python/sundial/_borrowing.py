@@ -1,7 +1,5 @@
 """Runs the single calls of a blocking client on the caller's thread (see `_core.loan`)."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import select
@@ -9,17 +7,14 @@ import sys
 import threading
 import types
 from collections.abc import Awaitable, Coroutine, Generator
-from typing import Any, TypeVar
+from typing import Any
 
-from ._background import CallerDrivenLoop
 from ._blocking import Cancellation, Job, raise_if_cancelled, run
 from ._core.cluster import checked_timeout
 from ._core.engine import Engine, Operation
 
 # This module may be loaded while a test has replaced `sundial.aio.Client` with a mock.
 from .aio._client import Client as AsyncClient
-
-T = TypeVar("T")
 
 
 class BorrowingClient(AsyncClient):
@@ -30,7 +25,7 @@ class BorrowingClient(AsyncClient):
     def __getstate__(self) -> dict[str, object]:
         return {**super().__getstate__(), "_lender": None}
 
-    def run_here(self, work: Coroutine[Any, Any, T], cancel: Cancellation | None) -> T:
+    def run_here[T](self, work: Coroutine[Any, Any, T], cancel: Cancellation | None) -> T:
         """Like `run`, for a method that has one operation, and that needs the event loop only in `delivery.call`."""
         engine = self._lender
         loan = None if engine is None or engine.pid != os.getpid() else engine.servers.loan
@@ -55,7 +50,7 @@ class BorrowingClient(AsyncClient):
         finally:
             loan.give_back()
 
-    def _run_on_loop(self, work: Coroutine[Any, Any, T], cancel: Cancellation | None) -> T:
+    def _run_on_loop[T](self, work: Coroutine[Any, Any, T], cancel: Cancellation | None) -> T:
         lending = self._lend_after(work)
         try:
             return run(lending, cancel)
@@ -64,14 +59,13 @@ class BorrowingClient(AsyncClient):
                 work.close()
             raise
 
-    async def _lend_after(self, work: Awaitable[T]) -> T:
+    async def _lend_after[T](self, work: Awaitable[T]) -> T:
         result = await work
         # Windows and eventlet have no `poll`.
         if not self._is_closed and hasattr(select, "poll"):
             engine = self._engine()
-            if not isinstance(engine.loop, CallerDrivenLoop):
-                self._lender = engine
-                engine.servers.lend()
+            self._lender = engine
+            engine.servers.lend()
         return result
 
     def _operation(self, timeout: float | None, kind: type[Operation] = Operation) -> Operation:
@@ -91,6 +85,6 @@ def _close_if_unstarted(work: Coroutine[Any, Any, object]) -> None:
 
 
 @types.coroutine
-def _resume(work: Coroutine[Any, Any, T]) -> Generator[Any, None, T]:
+def _resume[T](work: Coroutine[Any, Any, T]) -> Generator[Any, None, T]:
     """`await` rejects a coroutine that has already started."""
     return (yield from work.__await__())

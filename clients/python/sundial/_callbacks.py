@@ -1,15 +1,10 @@
 """The application's `on_outage` and `on_loss` callbacks."""
 
-from __future__ import annotations
-
 import inspect
 import threading
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from ._background import hidden_loop
-
-T = TypeVar("T")
 
 
 def require_plain_function(name: str, callback: object) -> None:
@@ -17,13 +12,13 @@ def require_plain_function(name: str, callback: object) -> None:
         raise TypeError(f"{name} must be a function that is not async; got {callback!r}")
 
 
-def in_thread(name: str, callback: Callable[[T], object] | None) -> Callable[[T], object] | None:
+def in_thread[T](name: str, callback: Callable[[T], object] | None) -> Callable[[T], object] | None:
     """Wraps a callback of the blocking client, so that it can block and use the client without stopping renewals."""
     require_plain_function(name, callback)
     return None if callback is None else _ThreadedCallback(callback)
 
 
-class _ThreadedCallback(Generic[T]):
+class _ThreadedCallback[T]:
     """Runs each call in a short-lived thread, after the previous call has ended."""
 
     def __init__(self, callback: Callable[[T], object]) -> None:

@@ -1,7 +1,5 @@
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from ._base_client import BaseClient
 from ._blocking import Cancellation
@@ -13,8 +11,6 @@ from ._recipes.cache import DEFAULT_MAX_BYTES
 from ._recipes.registration import OnLoss
 from ._recipes.scope import WHOLE_STORE
 from .codec import Codec
-
-T = TypeVar("T")
 
 
 class Client(BaseClient):
@@ -49,7 +45,7 @@ class Client(BaseClient):
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...
     @overload
-    def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
+    def namespace[T](self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
     def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
         """Returns a view of the keys under a prefix, whose values pass through a codec from `sundial.codec`."""
         return Namespace(self, WHOLE_STORE.nested(prefix, codec))
@@ -110,7 +106,7 @@ class Client(BaseClient):
             cancel=cancel,
         )
 
-    def lead(
+    def lead[T](
         self,
         name: Bytes,
         work: Callable[[Lock], T],
@@ -126,7 +122,7 @@ class Client(BaseClient):
         """
         return self.namespace("").lead(name, work, ttl=ttl, value=value, cancel=cancel)
 
-    def update(
+    def update[T](
         self, work: Callable[[Update[bytes]], T], *, timeout: float | None = None, cancel: Cancellation | None = None
     ) -> T:
         """Runs `work`, commits its writes atomically, and returns its result.

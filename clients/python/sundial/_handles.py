@@ -1,7 +1,5 @@
 """The parts of `Lock` and `Lease` that are the same in both clients."""
 
-from __future__ import annotations
-
 import weakref
 
 from ._core.holds import Hold

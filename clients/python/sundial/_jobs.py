@@ -1,8 +1,6 @@
 """The caches, registrations and updates of the blocking client."""
 
-from __future__ import annotations
-
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from . import aio
 from ._blocking import Cancellation, run, run_cleanup
@@ -15,10 +13,8 @@ from ._recipes.typed import KeyValue
 from ._recipes.update_attempt import UpdateAttempt, UpdateHandle
 from ._stream import Stream
 
-V = TypeVar("V")
 
-
-class Cache(CacheHandle[V]):
+class Cache[V](CacheHandle[V]):
     """A thread-safe local copy of a key range, which follows the store until it is closed."""
 
     def __init__(self, inner: aio.Cache[V]) -> None:
@@ -48,7 +44,7 @@ class Cache(CacheHandle[V]):
         run_cleanup(self._inner.close())
 
 
-class Registration(RegistrationHandle[V]):
+class Registration[V](RegistrationHandle[V]):
     """A key that exists while the program runs. After a loss, it is put again as soon as it is free."""
 
     def __enter__(self) -> Registration[V]:
@@ -72,7 +68,7 @@ class Registration(RegistrationHandle[V]):
         run_cleanup(self._key.close())
 
 
-class Update(UpdateHandle[V]):
+class Update[V](UpdateHandle[V]):
     """The argument of an update's callback. Its reads see one revision of the store, and its own writes."""
 
     def __init__(self, attempt: UpdateAttempt, scope: Scope[V], cancel: Cancellation | None) -> None:

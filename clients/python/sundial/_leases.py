@@ -1,17 +1,12 @@
 """The leases and locks of the blocking client."""
 
-from __future__ import annotations
-
 import math
 import threading
-from typing import TypeVar
 
 from ._blocking import Cancellation, run, run_cleanup
 from ._handles import Handle, LeaseHandle, LockHandle
 from .aio._leases import AsyncHandle
 from .aio._leases import Lock as AsyncLock
-
-Self = TypeVar("Self", bound="_BlockingHandle")
 
 
 def release_unclaimed(handle: AsyncHandle | None) -> None:
@@ -25,7 +20,7 @@ class _BlockingHandle(Handle):
         super().__init__(inner._hold)
         self._inner = inner
 
-    def __enter__(self: Self) -> Self:
+    def __enter__[Self: _BlockingHandle](self: Self) -> Self:
         """Raises LostError unless the lock or lease is held, and RuntimeError if another thread is using it."""
         self._hold.enter(threading.current_thread())
         return self

@@ -1,7 +1,5 @@
 """The base class of generated linked lists."""
 
-from __future__ import annotations
-
 import dataclasses
 import reprlib
 from typing import Any, ClassVar

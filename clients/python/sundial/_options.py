@@ -1,7 +1,5 @@
 """The keyword arguments that several methods share."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TypedDict
 

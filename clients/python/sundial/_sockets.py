@@ -1,8 +1,5 @@
 """Addresses, name resolution and blocking TCP connects."""
 
-from __future__ import annotations
-
-import contextlib
 import errno
 import ipaddress
 import random
@@ -12,9 +9,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent import futures
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 #: An address family, and a socket address of that family.
 Target = tuple[int, Any]
@@ -64,12 +59,10 @@ def resolve(host: str, port: int) -> futures.Future[list[Target]]:
         except Exception as error:
             result.set_exception(error)
 
-    if not _is_ip_address(host):
-        # Python 3.12 cannot start a thread in an atexit function.
-        with contextlib.suppress(RuntimeError):
-            threading.Thread(target=look_up, name="sundial resolver", daemon=True).start()
-            return result
-    look_up()
+    if _is_ip_address(host):
+        look_up()
+    else:
+        threading.Thread(target=look_up, name="sundial resolver", daemon=True).start()
     return result
 
 
@@ -120,7 +113,7 @@ def _connect_from_reserved_port(target: Target, deadline: float) -> socket.socke
     return with_reserved_port(lambda source_port: _connect(target, deadline, source_port))
 
 
-def with_reserved_port(use: Callable[[int], T]) -> T:
+def with_reserved_port[T](use: Callable[[int], T]) -> T:
     """Calls `use` with ports below 1024, until it finds a free port."""
     for source_port in random.SystemRandom().sample(_RESERVED_PORTS, len(_RESERVED_PORTS)):
         try:

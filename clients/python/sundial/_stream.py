@@ -1,15 +1,10 @@
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TypeVar
 
 from . import aio
 from ._blocking import Cancellation, raise_if_cancelled, run, run_cleanup
 
-T = TypeVar("T")
 
-
-class Stream(Iterator[T]):
+class Stream[T](Iterator[T]):
     """An iterator over a watch or a listing.
 
     It makes requests only while a thread waits for it, so it need not be closed. After an exception, including

@@ -1,26 +1,22 @@
 """Codecs, which convert the values of a namespace to and from bytes."""
 
-from __future__ import annotations
-
 import json as _json
 import math
 import reprlib
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, overload
 
 from . import xdr as _xdr
 from ._keys import to_bytes
-
-V = TypeVar("V")
 
 # Any float can be written with this many significant digits.
 _FLOAT_DIGITS_MAX = 17
 
 
 @dataclass(frozen=True)
-class Codec(Generic[V]):
+class Codec[V]:
     """A pair of functions. `decode` rejects a value by raising any exception."""
 
     encode: Callable[[V], bytes]
@@ -35,7 +31,7 @@ TEXT: Codec[str] = Codec(str.encode, bytes.decode)
 @overload
 def json() -> Codec[Any]: ...
 @overload
-def json(validate: Callable[[Any], V]) -> Codec[V]: ...
+def json[V](validate: Callable[[Any], V]) -> Codec[V]: ...
 def json(validate: Callable[[Any], Any] | None = None) -> Codec[Any]:
     """Stores values as JSON. `validate` receives each parsed value, and returns it or raises an exception.
 
@@ -44,7 +40,7 @@ def json(validate: Callable[[Any], Any] | None = None) -> Codec[Any]:
     return Codec(partial(_encode_json, validate), partial(_decode_json, validate))
 
 
-def xdr(write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V]) -> Codec[V]:
+def xdr[V](write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V]) -> Codec[V]:
     """Stores values in XDR, given the two functions that rpcgen-ts has generated for a type."""
     return Codec(partial(_xdr.encode, write), partial(_xdr.decode, read))
 

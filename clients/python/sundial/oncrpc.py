@@ -6,8 +6,6 @@ with oncrpc.connect("localhost:7000", CALC, CALC_V1) as rpc:
 oncrpc.serve([calc_v1_service(add=lambda args, request: args.left + args.right)], port=7000)
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import socket

@@ -1,7 +1,5 @@
 """One request to one server."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Reports each call to the application's `on_call` hook and to the debug output (section 20)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os
@@ -11,14 +9,10 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from typing import TypeVar
 
 from .._errors import Error
 from .attempt import Attempt
 from .rare_warnings import RareWarnings
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 _DEBUG_NAME = "sundial:client:calls"
 #: The operation of a wait outside the call queue.
@@ -123,7 +117,7 @@ class CallReport:
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         self.end("OK" if error is None else outcome_of(error))
 
-    def _run(self, hook: Callable[[T], R], argument: T) -> R | None:
+    def _run[T, R](self, hook: Callable[[T], R], argument: T) -> R | None:
         try:
             return hook(argument)
         except Exception, asyncio.CancelledError:

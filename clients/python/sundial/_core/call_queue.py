@@ -1,7 +1,5 @@
 """The attempts that wait for a connection (rule 3.1)."""
 
-from __future__ import annotations
-
 import time
 from collections import OrderedDict
 

@@ -1,7 +1,5 @@
 """Finds the oldest queued attempt that has enough time left."""
 
-from __future__ import annotations
-
 import math
 
 from .attempt import Attempt

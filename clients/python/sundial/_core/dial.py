@@ -1,7 +1,5 @@
 """The handshakes of a new connection: TCP, TLS, and the request for the server's cluster id (rules 1.3 and 2.1)."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

@@ -1,7 +1,5 @@
 """The attempts to open one connection (rule 2.1)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The first attempt of a call whose thread has borrowed a connection (see `loan`)."""
 
-from __future__ import annotations
-
 import time
 import types
 from collections.abc import Generator
@@ -11,12 +9,12 @@ from ..gen.kv import KvStatus
 from .connection import Connection
 from .engine import Operation
 from .loan import PATIENCE, Loan, Request
-from .procedures import Args, Procedure, Res
+from .procedures import Procedure, Response
 
 _ORDINARY_STATUSES = (KvStatus.KV_OK, KvStatus.KV_NOT_FOUND, KvStatus.KV_CONFLICT)
 
 
-def attempt(
+def attempt[Args, Res: Response](
     operation: Operation, loan: Loan[Connection], procedure: Procedure[Args, Res], args: bytearray
 ) -> Res | None:
     """Returns an ordinary response, or None if the event loop has to continue with `loan.request`."""

@@ -1,7 +1,5 @@
 """Implements `discover_members` (rule 1.5)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

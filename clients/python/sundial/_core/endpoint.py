@@ -1,7 +1,5 @@
 """Opens connections to one server (rule 2.1), and records how that server responds."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import socket

@@ -1,7 +1,5 @@
 """A temporary thread for work that would need too many iterations of the application's busy event loop (ADR 53)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

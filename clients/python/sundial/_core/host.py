@@ -1,7 +1,5 @@
 """The addresses of a server's host name (rule 2.1)."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from concurrent import futures

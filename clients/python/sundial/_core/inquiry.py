@@ -1,7 +1,5 @@
 """Asks the other servers whether the cluster has lost a silent server (rule 2.5)."""
 
-from __future__ import annotations
-
 import time
 
 from .._rpc_messages import RpcError, read_result

@@ -1,14 +1,9 @@
 """The retry loop of caches, registrations and candidates (section 19)."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from .._errors import Error, UnavailableError, UncertainError, is_outage
 from .engine import Operation
-
-T = TypeVar("T")
 
 _PAUSE = 0.2
 #: The longest pause between the attempts of a job that the servers reject.
@@ -28,7 +23,7 @@ class Job:
         #: The reason why the servers deny or refuse the job's requests, until a request succeeds again.
         self.denial: Error | None = None
 
-    async def retry(self, operation: Operation, request: Callable[[], Awaitable[T]]) -> T:
+    async def retry[T](self, operation: Operation, request: Callable[[], Awaitable[T]]) -> T:
         """Repeats a request of `operation` until it succeeds, or fails with an error that the job does not retry."""
         engine = operation.engine
         denial: Error | None = None

@@ -1,7 +1,5 @@
 """Detects a hung server or a dead connection by its silence (rules 2.3 to 2.5)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time
@@ -117,7 +115,6 @@ class Liveness:
 
     async def _server_hangs(self) -> bool:
         began = time.monotonic()
-        # Before Python 3.12, wait_for can swallow a cancellation, which would close a healthy connection.
         probe = spawn(self._probe())
         try:
             await wait_for_round_trip([probe], 1 + 8 * self._endpoint.rtt + min(self._upload_time, _QUEUE_DELAY_MAX))

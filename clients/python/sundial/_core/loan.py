@@ -5,8 +5,6 @@ request and reads the reply itself. It handles no failure: if the reply is late 
 connection back with the request in flight, and continues as if it had sent the request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import select
@@ -14,7 +12,7 @@ import socket
 import threading
 import time
 from dataclasses import dataclass
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from .._rpc_messages import encode_call, is_partial_record
 from ..gen import kv
@@ -45,9 +43,6 @@ class BorrowersCall(Protocol):
     def __exit__(self, *_: object) -> None: ...
 
 
-L = TypeVar("L", bound=Lender)
-
-
 @dataclass(slots=True)
 class Request:
     """The progress of a borrower's request."""
@@ -64,7 +59,7 @@ class Request:
     has_copy: bool = False
 
 
-class Loan(Generic[L]):
+class Loan[L: Lender]:
     """Belongs to whichever thread has taken it. Nobody waits for it, so a signal handler cannot cause a deadlock."""
 
     def __init__(self, connection: L, endpoint: Endpoint, sock: socket.socket, tls: Tls | None, xid: int) -> None:

@@ -4,8 +4,6 @@ Entries expire when a queue needs more renewals than the servers can handle. If 
 never end.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,10 +1,7 @@
 """The log of a key range: its revisions, newest first (rule 18.1)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Generic, TypeVar
 
 from .._errors import LimitError, refusal
 from .._keys import Span, bounds
@@ -14,8 +11,6 @@ from .delivery import call
 from .engine import Operation
 from .lists import Paged, Version, consistency, pair_fields
 from .stamps import milliseconds, stamp_of
-
-C = TypeVar("C")
 
 
 @dataclass(slots=True)
@@ -28,7 +23,7 @@ class LogChange(Version):
 
 
 @dataclass(slots=True)
-class LogEntry(Generic[C]):
+class LogEntry[C]:
     """One revision, with the fields of its `Stamp` and its changes in the requested range."""
 
     revision: int
@@ -39,7 +34,7 @@ class LogEntry(Generic[C]):
 
 
 @dataclass(slots=True)
-class LogPage(Generic[C]):
+class LogPage[C]:
     """The revisions of one response. It can be empty even if more pages follow."""
 
     entries: list[LogEntry[C]]

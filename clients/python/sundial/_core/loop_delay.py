@@ -1,7 +1,5 @@
 """Measures the event loop's own delay, so that it does not count as a server's silence (rule 2.6)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

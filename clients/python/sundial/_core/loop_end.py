@@ -1,7 +1,5 @@
 """Notices the end of an event loop, for which asyncio has no callback."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncGenerator, Callable
 

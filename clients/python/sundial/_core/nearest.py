@@ -1,7 +1,5 @@
 """Implements `prefer_nearest`. A survey sends KV_STATUS to all servers at once, and times the responses."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -1,7 +1,5 @@
 """Reports outages that no call would report, because watches and waiters keep retrying (rule 7.5)."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """Tracks a client's locks together with the deletions that could remove their entries (rules 6.10 and 6.12)."""
 
-from __future__ import annotations
-
 import asyncio
 import weakref
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """A request of a watch that continues when its reader times out or is cancelled."""
 
-from __future__ import annotations
-
 import math
 import os
 import time

@@ -1,7 +1,5 @@
 """Limits the warnings that every call of a busy client could cause."""
 
-from __future__ import annotations
-
 import logging
 import math
 import time

@@ -1,7 +1,5 @@
 """Reads of single keys."""
 
-from __future__ import annotations
-
 import asyncio
 
 from .._errors import RefusedError, refusal

@@ -3,22 +3,18 @@
 The application's loop still starts each renewal, so a stalled application loses its locks.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from concurrent import futures
 from contextlib import contextmanager
 from contextvars import Context
-from typing import Any, TypeVar
+from typing import Any
 
 from .engine import Engine, Operation
 from .helper_thread import HelperThread
 from .outages import Outages
 from .tasks import call_later
-
-T = TypeVar("T")
 
 # The thread ends when no renewal has needed it for this long.
 _IDLE_TIME = 10
@@ -31,7 +27,7 @@ class Renewer:
         self._running: set[futures.Future[Any]] = set()
         self._used_at = 0.0
 
-    def start_if_busy(self, timeout: float, renew: Callable[[Operation], Awaitable[T]]) -> futures.Future[T] | None:
+    def start_if_busy[T](self, timeout: float, renew: Callable[[Operation], Awaitable[T]]) -> futures.Future[T] | None:
         """Returns None if no attempt was started. In either case, the caller also sends the renewal itself."""
         if not self._engine.loop_delay.is_busy or "cleanup" in self._engine.stopped_kinds:
             return None
@@ -88,7 +84,7 @@ class _Sender:
         self._engine: Engine | None = None
         self.thread = HelperThread.start(self._close_when_stopped)
 
-    async def send(self, timeout: float, renew: Callable[[Operation], Awaitable[T]]) -> T:
+    async def send[T](self, timeout: float, renew: Callable[[Operation], Awaitable[T]]) -> T:
         engine = self._engine = self._engine or self._new_engine()
         engine.servers.update_endpoints()
         engine.servers.retire_denied_connections()

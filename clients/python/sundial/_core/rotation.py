@@ -1,7 +1,5 @@
 """Moves open connections to a renewed certificate (rule 9.5)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

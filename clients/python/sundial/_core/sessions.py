@@ -1,7 +1,5 @@
 """Sessions, which make a write safe to resend (rules 4.2 and 4.3)."""
 
-from __future__ import annotations
-
 import os
 import time
 from dataclasses import dataclass

@@ -1,16 +1,10 @@
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
-from typing import Generic, TypeVar
 
 from .engine import Operation
 
-T = TypeVar("T")
-Part = TypeVar("Part")
 
-
-class Source(ABC, Generic[T]):
+class Source[T](ABC):
     """Produces the items of a `Stream`. Unlike a generator, it can continue after an error or a cancellation."""
 
     #: True if the source waits for changes, and keeps retrying during outages.
@@ -22,7 +16,7 @@ class Source(ABC, Generic[T]):
         """Returns the next items, which may be none. If it raises an exception, no item is lost."""
 
 
-class Flattened(Source[Part], Generic[T, Part]):
+class Flattened[T, Part](Source[Part]):
     """Produces the parts of another source's items, such as the pairs of each page."""
 
     def __init__(self, source: Source[T], parts_of: Callable[[T], Iterable[Part]]) -> None:

@@ -4,8 +4,6 @@ A shutdown or a release waits for earlier calls. In a signal handler, it would w
 interrupted, which cannot continue until the handler returns.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from .delivery import call

@@ -1,12 +1,9 @@
 """Writes of a single key."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-from typing import TypeVar
 
 from .. import check, op
 from .._errors import ConflictError, DeniedError, Error, LimitError, UncertainError, conflict, refusal
@@ -17,8 +14,6 @@ from .delivery import call
 from .engine import Operation
 from .procedures import NO_SESSION
 from .transactions import Branch, transact
-
-T = TypeVar("T")
 
 _ALWAYS = kv.KvCondition(kv.KvWhen.KV_ALWAYS)
 _IMPOSSIBLE_REVISION = 2**53 - 1
@@ -108,7 +103,7 @@ async def add_expiring(operation: Operation, key: bytes, number: int, ttl: float
     return done.results[-1].number
 
 
-async def _with_own_lease(operation: Operation, ttl: float, write: Callable[[bytes], Awaitable[T]]) -> T:
+async def _with_own_lease[T](operation: Operation, ttl: float, write: Callable[[bytes], Awaitable[T]]) -> T:
     while True:
         lease = await leases.grant(operation, ttl, ends_with_keys=True)
         try:

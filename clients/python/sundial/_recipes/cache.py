@@ -1,14 +1,12 @@
 """A local copy of a key range (section 13)."""
 
-from __future__ import annotations
-
 import copy
 import itertools
 import math
 import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .._core.engine import Engine, Operation
 from .._core.holds import lease_clock
@@ -21,8 +19,6 @@ from .cache_changes import Backlog, Difference
 from .scope import Scope
 from .service import Service
 from .typed import TypedPair
-
-V = TypeVar("V")
 
 DEFAULT_MAX_BYTES = 64 << 20
 _POLL_TIME = 2
@@ -260,7 +256,7 @@ class CacheFeed(Service):
             self.pairs = {}
 
 
-class CacheHandle(ABC, Generic[V]):
+class CacheHandle[V](ABC):
     """The part of `Cache` that is the same in both clients. Once the cache has ended, reads raise the reason."""
 
     def __init__(self, feed: CacheFeed, scope: Scope[V]) -> None:

@@ -1,10 +1,7 @@
 """The notifications of a cache for one consumer (rule 13.2)."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from .._core.engine import Operation
 from .._core.source import Source
@@ -12,8 +9,6 @@ from ..gen import kv
 from .scope import Scope
 from .service import Service
 from .typed import TypedPair
-
-V = TypeVar("V")
 
 #: For each changed key: whether it existed before, and its new pair, or None if it was deleted.
 Difference = dict[bytes, tuple[bool, kv.KvPair | None]]
@@ -23,7 +18,7 @@ _SEPARATE_REVISIONS_MAX = 16
 
 
 @dataclass
-class CacheChanges(Generic[V]):
+class CacheChanges[V]:
     """The changes that brought a cache to `revision`."""
 
     revision: int
@@ -32,7 +27,7 @@ class CacheChanges(Generic[V]):
     deleted: list[bytes]
 
 
-class Backlog(Source[CacheChanges[V]]):
+class Backlog[V](Source[CacheChanges[V]]):
     waits = True
 
     def __init__(self, cache: Service, scope: Scope[V]) -> None:

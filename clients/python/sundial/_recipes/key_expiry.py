@@ -1,7 +1,5 @@
 """Tells the key of a crashed predecessor from the key of a live owner (rule 14.1)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from .._core import procedures

@@ -1,7 +1,5 @@
 """The value that a registration puts (rule 14.4)."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,19 +1,14 @@
 """Campaigns for a lock, and decides which outcomes end a leader (section 15)."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from typing import Generic, TypeVar
 
 from .._core.engine import Engine, Operation
 from .._core.job import REJECTED_PAUSE_MAX, Job
 from .._errors import CancelledError, ClosedError, Error, LostError, is_outage, is_rejection
 from .._handles import LockHandle, was_raised_after_loss
-
-L = TypeVar("L", bound=LockHandle)
 
 # The pause before another campaign, so that a callback that keeps failing does not cause a busy loop.
 _PAUSE = 0.2
@@ -21,7 +16,7 @@ _PAUSE = 0.2
 _logger = logging.getLogger("sundial")
 
 
-class Candidate(Generic[L]):
+class Candidate[L: LockHandle]:
     def __init__(
         self,
         engine: Callable[[], Engine],

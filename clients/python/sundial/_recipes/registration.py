@@ -1,14 +1,11 @@
 """A key that exists while the program runs (section 14)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging
 import math
 import time
 from collections.abc import Awaitable, Callable
-from typing import Generic, TypeVar
 
 from .. import check, op
 from .._core import leases, reads
@@ -26,8 +23,6 @@ from .latest_value import LatestValue
 from .scope import Scope
 from .service import Service
 
-T = TypeVar("T")
-V = TypeVar("V")
 OnLoss = Callable[[Error], object]
 
 # How long to wait for an earlier owner's key beyond the TTL, because leases can expire late.
@@ -139,7 +134,7 @@ class RegisteredKey(Service):
                 self.engine.loop.call_soon(self._on_loss, LostError(f"the key {self._key!r} {loss}"))
             await self._outlast_full_store(operation, lambda: self._put_when_free(operation, math.inf))
 
-    async def _outlast_full_store(self, operation: Operation, step: Callable[[], Awaitable[T]]) -> T:
+    async def _outlast_full_store[T](self, operation: Operation, step: Callable[[], Awaitable[T]]) -> T:
         while True:
             try:
                 return await step()
@@ -310,7 +305,7 @@ class RegisteredKey(Service):
         _logger.warning("%s", error if isinstance(error, LostError) else f"{self.description} has ended: {error}")
 
 
-class RegistrationHandle(Generic[V]):
+class RegistrationHandle[V]:
     """The part of `Registration` that is the same in both clients."""
 
     def __init__(self, key: RegisteredKey, scope: Scope[V]) -> None:

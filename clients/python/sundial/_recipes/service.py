@@ -1,7 +1,5 @@
 """The background tasks of a cache or a registration, and how they end."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import math

@@ -1,19 +1,15 @@
 """The results of namespaces, caches and updates. Their keys are relative, and their values pass through a codec."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 from .._errors import DecodeError
 from ..codec import Codec
 
-V = TypeVar("V")
-
 
 @dataclass
-class KeyValue(Generic[V]):
+class KeyValue[V]:
     _codec: Codec[V] = field(repr=False, compare=False)
     key: bytes
     #: The value as it is stored.
@@ -29,13 +25,13 @@ class KeyValue(Generic[V]):
 
 
 @dataclass
-class TypedPair(KeyValue[V]):
+class TypedPair[V](KeyValue[V]):
     create_revision: int
     mod_revision: int
     key_version: int
 
 
-class _PairOrDeletion(TypedPair[V]):
+class _PairOrDeletion[V](TypedPair[V]):
     kind: str
 
     @cached_property
@@ -45,7 +41,7 @@ class _PairOrDeletion(TypedPair[V]):
 
 
 @dataclass
-class TypedChange(_PairOrDeletion[V]):
+class TypedChange[V](_PairOrDeletion[V]):
     """Like `Change`. A "delete" has only `key` and `mod_revision`."""
 
     kind: Literal["state", "put", "delete"]
@@ -53,7 +49,7 @@ class TypedChange(_PairOrDeletion[V]):
 
 
 @dataclass
-class TypedLogChange(_PairOrDeletion[V]):
+class TypedLogChange[V](_PairOrDeletion[V]):
     """Like `LogChange`. Only a "put" has a value, and only if values were requested."""
 
     kind: Literal["put", "delete"]
@@ -61,7 +57,7 @@ class TypedLogChange(_PairOrDeletion[V]):
 
 
 @dataclass
-class TypedBatch(Generic[V]):
+class TypedBatch[V]:
     """Like `Batch`."""
 
     kind: Literal["state", "ready", "changes", "progress"]
@@ -71,20 +67,20 @@ class TypedBatch(Generic[V]):
 
 
 @dataclass
-class TypedPage(Generic[V]):
+class TypedPage[V]:
     pairs: list[TypedPair[V]]
     revision: int
 
 
 @dataclass
-class TypedOpResult(Generic[V]):
+class TypedOpResult[V]:
     pairs: list[TypedPair[V]]
     more: bool
     number: int
 
 
 @dataclass
-class TypedTxnResult(Generic[V]):
+class TypedTxnResult[V]:
     branch: int
     revision: int
     results: list[TypedOpResult[V]]

@@ -1,7 +1,5 @@
 """Decides when an update's callback runs again (rule 16.2)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import random

@@ -1,12 +1,10 @@
 """One run of an update's callback: its reads, its writes and its commit (rule 16.1)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, overload
 
 from .. import check, op
 from .._core import reads
@@ -18,8 +16,6 @@ from .._keys import Bytes, Span, contains
 from ..gen import kv
 from .scope import Scope
 from .typed import KeyValue
-
-V = TypeVar("V")
 
 #: A key's value and `mod_revision`.
 State = tuple[bytes | None, int]
@@ -215,7 +211,7 @@ class UpdateAttempt:
             raise RuntimeError("the update's callback has already ended; finish all work that uses tx inside it")
 
 
-class UpdateHandle(Generic[V]):
+class UpdateHandle[V]:
     """The part of `Update` that is the same in both clients."""
 
     def __init__(self, attempt: UpdateAttempt, scope: Scope[V]) -> None:

@@ -1,7 +1,5 @@
 """The queues in which one client's updates of a key take turns (rules 16.5 and 16.6)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -1,7 +1,5 @@
 """The credential that clients send and servers read."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Sequence

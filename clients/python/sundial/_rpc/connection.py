@@ -1,7 +1,5 @@
 """A client's connection over TCP, TLS or a Unix-domain socket."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket
@@ -9,20 +7,18 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import Protocol, TypeVar, cast
+from typing import Protocol, cast
 
 from .. import _rpc_messages as messages
 from .. import xdr
 from .._rpc_messages import RpcError
 from .._sockets import is_interruption, time_left, without_zone
 
-T = TypeVar("T")
-
 
 class Caller(Protocol):
     """The object through which a generated client makes its calls: a `Connection`, or the result of its `one_way`."""
 
-    def call(
+    def call[T](
         self,
         prog: int,
         vers: int,
@@ -98,7 +94,7 @@ class Connection:
             self._socket.close()
             return False
 
-    def call(
+    def call[T](
         self,
         prog: int,
         vers: int,
@@ -124,7 +120,7 @@ class Connection:
         """
         return _OneWayCaller(self)
 
-    def _run(
+    def _run[T](
         self,
         prog: int,
         vers: int,
@@ -249,7 +245,7 @@ class _OneWayCaller:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
 
-    def call(
+    def call[T](
         self,
         prog: int,
         vers: int,

@@ -1,7 +1,5 @@
 """The file descriptors that a server leaves for its handlers, and for unregistering."""
 
-from __future__ import annotations
-
 import socket
 import sys
 

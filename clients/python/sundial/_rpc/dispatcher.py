@@ -1,7 +1,5 @@
 """Turns a call into its reply, on any transport."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable
 from typing import Literal

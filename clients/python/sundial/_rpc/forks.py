@@ -1,7 +1,5 @@
 """Keeps a server out of the child processes that are forked while it runs, as by multiprocessing."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Measures how much more memory the process can use, whatever holds the rest."""
 
-from __future__ import annotations
-
 import contextlib
 import mmap
 import os

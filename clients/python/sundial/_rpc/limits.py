@@ -1,7 +1,5 @@
 """What a server allows its clients, and how it reports the clients that exceed it."""
 
-from __future__ import annotations
-
 import dataclasses
 import logging
 import time

@@ -1,7 +1,5 @@
 """Reads the memory limit of this process from Linux's control groups, in versions 1 and 2. See cgroups(7)."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterator

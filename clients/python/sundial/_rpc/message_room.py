@@ -1,7 +1,5 @@
 """The account of the memory that a server's large calls and replies hold (ADR 64)."""
 
-from __future__ import annotations
-
 import sys
 from typing import Protocol
 

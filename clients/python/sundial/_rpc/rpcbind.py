@@ -1,7 +1,5 @@
 """Calls to rpcbind (RFC 1833): lookups for clients, and registrations for servers."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

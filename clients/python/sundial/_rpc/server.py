@@ -1,7 +1,5 @@
 """A server's life: listening, registering, the main loop and the graceful stop."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import selectors

@@ -1,7 +1,5 @@
 """The types that generated dispatch tables and handlers use."""
 
-from __future__ import annotations
-
 import inspect
 import struct
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Stops a server gracefully when its process is asked to end."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 import threading

@@ -1,7 +1,5 @@
 """A client's calls over UDP."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os
@@ -27,8 +25,6 @@ _RETRANSMIT_AFTER_MAX = 16.0
 # In seconds. Only some systems wake a waiting thread when another thread shuts down the socket.
 _CLOSE_CHECK_INTERVAL = 0.25
 _MARK_BYTES = 4
-# The level and the number of Linux's IP_RECVERR and IPV6_RECVERR, which Python names only from 3.14.
-_RECVERR: dict[int, tuple[int, int]] = {socket.AF_INET: (0, 11), socket.AF_INET6: (41, 25)}
 
 
 class UdpConnection(Connection):
@@ -128,7 +124,10 @@ def _open_socket(family: int, reserved_port: bool) -> socket.socket:
     try:
         if sys.platform == "linux":
             # Without this option, a socket that is not connected never learns that the server's port is closed.
-            sock.setsockopt(*_RECVERR[family], 1)
+            if family == socket.AF_INET6:
+                sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVERR, 1)
+            else:
+                sock.setsockopt(socket.IPPROTO_IP, socket.IP_RECVERR, 1)
         if reserved_port:
             with_reserved_port(lambda port: sock.bind(("", port)))
     except BaseException:

@@ -1,7 +1,5 @@
 """A server's UDP socket."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import sys
@@ -11,8 +9,6 @@ from .._sockets import peer_of
 from .dispatcher import MARK_BYTES, BadStream, Dispatcher
 
 _RECEIVE_BUFFER_BYTES = 1 << 20
-# Linux's number, which Python names only from 3.12.
-_IP_PKTINFO = 8
 _CONTROL_BYTES = 64
 
 _Control = list[tuple[int, int, bytes]]
@@ -32,7 +28,7 @@ class UdpListener:
             if sock.family == socket.AF_INET6:
                 sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVPKTINFO, 1)
             else:
-                sock.setsockopt(socket.IPPROTO_IP, _IP_PKTINFO, 1)
+                sock.setsockopt(socket.IPPROTO_IP, socket.IP_PKTINFO, 1)
 
     def on_ready(self) -> None:
         # If a datagram cannot be received or sent, the client sends its call again.

@@ -1,7 +1,5 @@
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from .._keys import EVERYTHING, Bytes, Span, to_bytes
 from .._recipes.cache import DEFAULT_MAX_BYTES
@@ -12,8 +10,6 @@ from ._base_client import BaseClient
 from ._jobs import Cache, Registration, Update
 from ._leases import Acquisition, Lock
 from ._namespace import Namespace
-
-T = TypeVar("T")
 
 
 class Client(BaseClient):
@@ -31,7 +27,7 @@ class Client(BaseClient):
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...
     @overload
-    def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
+    def namespace[T](self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
     def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
         """Returns a view of the keys under a prefix, whose values pass through a codec from `sundial.codec`."""
         return Namespace(self, WHOLE_STORE.nested(prefix, codec))
@@ -72,12 +68,12 @@ class Client(BaseClient):
             timeout=timeout,
         )
 
-    async def lead(
+    async def lead[T](
         self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
     ) -> T | None:
         """Runs `work` while holding a lock, and campaigns again after a loss or an outage."""
         return await self.namespace("").lead(name, work, ttl=ttl, value=value)
 
-    async def update(self, work: Callable[[Update[bytes]], Awaitable[T]], *, timeout: float | None = None) -> T:
+    async def update[T](self, work: Callable[[Update[bytes]], Awaitable[T]], *, timeout: float | None = None) -> T:
         """Runs `work`, commits its writes atomically, and returns its result."""
         return await self.namespace("").update(work, timeout=timeout)

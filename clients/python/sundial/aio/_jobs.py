@@ -1,11 +1,9 @@
 """The caches, registrations and updates of the asyncio client."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Callable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from .._core.cluster import checked_timeout
 from .._core.engine import Engine
@@ -20,10 +18,8 @@ from .._recipes.typed import KeyValue
 from .._recipes.update_attempt import UpdateHandle
 from ._stream import Stream
 
-V = TypeVar("V")
 
-
-class Cache(CacheHandle[V]):
+class Cache[V](CacheHandle[V]):
     """A local copy of a key range, which follows the store until it is closed."""
 
     def __init__(self, feed: CacheFeed, scope: Scope[V], engine: Callable[[], Engine]) -> None:
@@ -59,7 +55,7 @@ class Cache(CacheHandle[V]):
         await self._latest_feed.close()
 
 
-class Registration(RegistrationHandle[V]):
+class Registration[V](RegistrationHandle[V]):
     """A key that exists while the program runs. After a loss, it is put again as soon as it is free."""
 
     async def __aenter__(self) -> Registration[V]:
@@ -81,7 +77,7 @@ class Registration(RegistrationHandle[V]):
         await self._key.close()
 
 
-class Update(UpdateHandle[V]):
+class Update[V](UpdateHandle[V]):
     """The argument of an update's callback. Its reads see one revision of the store, and its own writes."""
 
     async def get(self, key: Bytes) -> KeyValue[V] | None:

@@ -32,11 +32,9 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_IDENTITY, KV_CREATE_SECRET (only for servers)
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import Final, TypeAlias
+from typing import Final
 
 import sundial.oncrpc as oncrpc
 import sundial.xdr as xdr
@@ -68,7 +66,7 @@ KV_SPANS_MAX: Final = 64
 KV_EVENTS_MAX: Final = 1000
 
 
-KvKey: TypeAlias = "bytes"
+type KvKey = bytes
 
 
 def read_kv_key(r: xdr.Reader) -> KvKey:
@@ -79,7 +77,7 @@ def write_kv_key(w: xdr.Writer, v: KvKey) -> None:
     w.opaque(v, KV_KEY_MAX, "kv_key")
 
 
-KvValue: TypeAlias = "bytes"
+type KvValue = bytes
 
 
 def read_kv_value(r: xdr.Reader) -> KvValue:
@@ -90,7 +88,7 @@ def write_kv_value(w: xdr.Writer, v: KvValue) -> None:
     w.opaque(v, KV_VALUE_MAX, "kv_value")
 
 
-KvRevision: TypeAlias = "int"
+type KvRevision = int
 
 
 def read_kv_revision(r: xdr.Reader) -> KvRevision:
@@ -106,7 +104,7 @@ def write_kv_revision(w: xdr.Writer, v: KvRevision) -> None:
 # sequence, to any server: you get the original result, and the write is not applied again. Stop retrying after
 # KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. Eight zero bytes
 # mean "no session": such a write is applied every time it arrives.
-KvSession: TypeAlias = "bytes"
+type KvSession = bytes
 
 
 def read_kv_session(r: xdr.Reader) -> KvSession:
@@ -118,7 +116,7 @@ def write_kv_session(w: xdr.Writer, v: KvSession) -> None:
 
 
 # A lease id (see KV_LEASE_GRANT): eight random bytes chosen by the lease's owner. All zeros mean "no lease".
-KvLease: TypeAlias = "bytes"
+type KvLease = bytes
 
 
 def read_kv_lease(r: xdr.Reader) -> KvLease:
@@ -3889,7 +3887,7 @@ def write_kv_snapshot_read_args(w: xdr.Writer, v: KvSnapshotReadArgs) -> None:
 
 
 # The CRC-32 of the rest, and then a store_state_item or a store_record (store.x).
-KvSnapshotItem: TypeAlias = "bytes"
+type KvSnapshotItem = bytes
 
 
 def read_kv_snapshot_item(r: xdr.Reader) -> KvSnapshotItem:
@@ -4228,7 +4226,7 @@ def write_kv_change_access_res(w: xdr.Writer, v: KvChangeAccessRes) -> None:
 
 
 # KV_WHOAMI returns the caller's identity, and the grants and denials that apply to it. Any user may call it.
-KvCallerName: TypeAlias = "str"
+type KvCallerName = str
 
 
 def read_kv_caller_name(r: xdr.Reader) -> KvCallerName:

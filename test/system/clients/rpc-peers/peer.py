@@ -7,7 +7,6 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 import calc
 import gauntlet
@@ -17,10 +16,8 @@ import twin
 
 from sundial import oncrpc, xdr
 
-T = TypeVar("T")
 
-
-def same(value: T, request: oncrpc.Request) -> T:
+def same[T](value: T, request: oncrpc.Request) -> T:
     return value
 
 
