@@ -34,7 +34,7 @@ async function startGoServer(workspace: Workspace, go: string): Promise<Server> 
   writeFileSync(join(directory, "echo", "echo.go"), generate("go"));
   copyFileSync(join(SOURCES, "server.go"), join(directory, "server.go"));
   const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${join(ROOT, "clients", "go")}\n`;
-  writeFileSync(join(directory, "go.mod"), `module bench\ngo 1.23\n${runtime}`);
+  writeFileSync(join(directory, "go.mod"), `module bench\ngo 1.27\n${runtime}`);
   await runProgram(workspace, go, ["build", "-C", directory, "-buildvcs=false", "-o", "server", "."]);
   return startServer(workspace, "go-echo", join(directory, "server"), []);
 }

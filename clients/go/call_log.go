@@ -12,7 +12,7 @@ const callLogName = "sundial:client:calls"
 
 // isCallLogEnabled reports whether the patterns in the environment variable DEBUG select the call log (rule 20.3).
 func isCallLogEnabled() (isEnabled bool) {
-	for _, word := range strings.Fields(strings.ReplaceAll(os.Getenv("DEBUG"), ",", " ")) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(os.Getenv("DEBUG"), ",", " ")) {
 		pattern, isExclusion := strings.CutPrefix(word, "-")
 		matches, _ := path.Match(pattern, callLogName)
 		if matches && isExclusion {

@@ -26,7 +26,7 @@ type server struct {
 }
 
 func (c *Client) newServer(address string) *server {
-	s := &server{Peer: liveness.Peer{Address: address, Certs: c.certs}, longPolls: map[traffic][]*link{}}
+	s := &server{Address: address, Certs: c.certs, longPolls: map[traffic][]*link{}}
 	s.OnHang = func() { c.leave(s) }
 	s.Inquire = func(ctx context.Context, id uint32, onLost func()) { c.inquire(ctx, s, id, onLost) }
 	s.listed, s.drop = context.WithCancel(c.connected)

@@ -30,7 +30,7 @@ export function lackOfPythonPackage(name: string): string | undefined {
 }
 
 export function lackOfGo(): string | undefined {
-  return isInstalled("go", ["list", "iter"]) ? undefined : "Go 1.23 or later is missing";
+  return isInstalled("go", ["list", "encoding/json/v2"]) ? undefined : "Go 1.27 or later is missing";
 }
 
 export function lackOfGoRaceDetector(): string | undefined {

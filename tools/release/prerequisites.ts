@@ -10,7 +10,7 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   debootstrap: ["debootstrap", "--version"],
   iproute2: ["ip", "-V"],
   "python3-pip": ["python3", "-m", "pip", "--version"],
-  "golang-go (1.23 or later)": ["go", "list", "iter"],
+  "golang-go (1.27 or later)": ["go", "list", "encoding/json/v2"],
 };
 
 export function requireReleaseMachine(): void {

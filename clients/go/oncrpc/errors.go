@@ -55,9 +55,8 @@ func (e *Error) Unwrap() error        { return e.Err }
 
 // failure has the code that its cause calls for, and otherwise the one given.
 func failure(code Code, mayHaveRun bool, cause error) error {
-	var own *Error
 	var alert *net.OpError
-	if errors.As(cause, &own) {
+	if own, ok := errors.AsType[*Error](cause); ok {
 		code, cause = own.Code, own.Err
 	} else if errors.As(cause, &alert) && alert.Op == "remote error" {
 		code = ErrTLSFailed

@@ -27,7 +27,7 @@ const (
 func reservedPorts(blacklist string) []int {
 	// These are the ports of kadmin, spamd, rsync, FTPS, IMAPS and POP3S.
 	excluded := []int{749, 783, 873, 989, 990, 993, 995}
-	for _, line := range strings.Split(strings.TrimPrefix(blacklist, "\uFEFF"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimPrefix(blacklist, "\uFEFF"), "\n") {
 		var port int
 		if _, err := fmt.Sscanf(line, "%d", &port); err == nil {
 			excluded = append(excluded, port)

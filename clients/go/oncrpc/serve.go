@@ -122,11 +122,9 @@ func listen(ctx context.Context, options ServerOptions) (tcp *net.TCPListener, u
 }
 
 func (s *server) start(work func()) {
-	s.workers.Add(1)
-	go func() {
-		defer s.workers.Done()
+	s.workers.Go(func() {
 		work()
-	}()
+	})
 }
 
 func (s *server) waitForWorkers() error {

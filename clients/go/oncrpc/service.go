@@ -97,12 +97,10 @@ var refusalWords = map[Code][]uint32{
 // wordsOfRefusal returns nil unless the error refuses the call on purpose. The *Error of a call that the handler made
 // itself is no refusal: its status describes another server.
 func wordsOfRefusal(err error) []uint32 {
-	var refused *refusal
-	var code Code
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*refusal](err); ok {
 		return *refused
 	}
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[Code](err); ok {
 		return refusalWords[code]
 	}
 	return nil

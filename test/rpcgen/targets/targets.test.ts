@@ -43,7 +43,7 @@ async function generate(files: Files, flags: string): Promise<string> {
 
 async function runGo(cwd: string, program: string): Promise<string> {
   const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${GO_CLIENT}\n`;
-  writeFileSync(join(cwd, "go.mod"), `module app\ngo 1.23\n${runtime}`);
+  writeFileSync(join(cwd, "go.mod"), `module app\ngo 1.27\n${runtime}`);
   writeFileSync(join(cwd, "main.go"), program);
   return succeed(await goCommand(".", cwd));
 }

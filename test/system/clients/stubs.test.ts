@@ -300,8 +300,7 @@ testThatNeeds(lackOfPython() ?? lackOfPythonTools(), "python: the code passes my
 
 testThatNeeds(lackOfGo(), "go: the code passes go vet, and is laid out as gofmt would do it", async () => {
   const { directory } = await inGo();
-  // Without this, the vet of Go 1.23 refuses aliases in recursive types, which its compiler takes.
-  await succeed(["go", "vet", "./..."], { cwd: directory, env: { GODEBUG: "gotypesalias=1" } });
+  await succeed(["go", "vet", "./..."], { cwd: directory });
   assert.is(await succeed(["gofmt", "-l", "."], { cwd: directory }), "codecs.go\n");
 });
 

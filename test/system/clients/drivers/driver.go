@@ -122,9 +122,7 @@ func race(count int, increment func() (int64, error)) int {
 	var mu sync.Mutex
 	sums := map[int64]bool{}
 	for range count {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			sum, err := increment()
 			if err != nil {
 				log.Fatal(err)
@@ -132,7 +130,7 @@ func race(count int, increment func() (int64, error)) int {
 			mu.Lock()
 			defer mu.Unlock()
 			sums[sum] = true
-		}()
+		})
 	}
 	group.Wait()
 	return len(sums)
@@ -277,11 +275,12 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		for batch.Kind == kv.KindProgress {
 			batch, err, _ = nextBatch()
 		}
-		text := fmt.Sprintf("%s@%s", batch.Kind, batch.Position)
+		var text strings.Builder
+		text.WriteString(fmt.Sprintf("%s@%s", batch.Kind, batch.Position))
 		for _, change := range batch.Changes {
-			text += fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, valueOf(change.Item), change.Position)
+			text.WriteString(fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, valueOf(change.Item), change.Position))
 		}
-		return text, err
+		return text.String(), err
 	case "lease":
 		lease, err = client.Lease(ctx, ms(key))
 	case "leased":
@@ -490,18 +489,19 @@ func logOptions(words []string) (options kv.LogOptions) {
 }
 
 func logEntryText(entry kv.ItemLogEntry[[]byte], hasValues bool) string {
-	text := fmt.Sprint(entry.Revision, ",", stampText(entry.Stamp))
+	var text strings.Builder
+	text.WriteString(fmt.Sprint(entry.Revision, ",", stampText(entry.Stamp)))
 	for _, change := range entry.Changes {
-		text += fmt.Sprintf(",%s:%s", change.Kind, change.Key)
+		text.WriteString(fmt.Sprintf(",%s:%s", change.Kind, change.Key))
 		previous := "-"
 		if change.Previous != nil {
 			previous = valueOf(*change.Previous)
 		}
 		if hasValues {
-			text += ":" + previous + ">" + valueOf(change.Item)
+			text.WriteString(":" + previous + ">" + valueOf(change.Item))
 		}
 	}
-	return text
+	return text.String()
 }
 
 func recordOutage(err error) {

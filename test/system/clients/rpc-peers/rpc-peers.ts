@@ -95,7 +95,7 @@ export class RpcPeer {
     copyFileSync(join(HERE, peer), join(directory, peer));
     if (!isGo) return pythonCommand(join(directory, peer));
     const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${GO_CLIENT}\n`;
-    writeFileSync(join(directory, "go.mod"), `module peer\ngo 1.23\n${runtime}`);
+    writeFileSync(join(directory, "go.mod"), `module peer\ngo 1.27\n${runtime}`);
     return goCommand(".", directory);
   }
 }

@@ -62,7 +62,7 @@ const BUILDERS: Record<Language, (directory: string, root?: string) => Promise<s
     copyFileSync(join(ROOT, FOLDER, "program.go"), join(directory, "program.go"));
     const module = join(root ?? ROOT, "clients", "go");
     const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${module}\n`;
-    writeFileSync(join(directory, "go.mod"), `module program\ngo 1.23\n${runtime}`);
+    writeFileSync(join(directory, "go.mod"), `module program\ngo 1.27\n${runtime}`);
     return goCommand(".", directory);
   },
   async c(directory) {

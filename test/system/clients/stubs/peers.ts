@@ -58,6 +58,6 @@ export async function buildPeer(target: Language, files: readonly string[]): Pro
   const table = `var codecs = map[string]func([]byte) (string, error){\n${rows.join("")}}\n`;
   writeFileSync(join(directory, "codecs.go"), `package main\n${packages.join("")}${table}`);
   const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${GO_CLIENT}\n`;
-  writeFileSync(join(directory, "go.mod"), `module peer\ngo 1.23\n${runtime}`);
+  writeFileSync(join(directory, "go.mod"), `module peer\ngo 1.27\n${runtime}`);
   return { command: await goCommand(".", directory), directory, types };
 }
