@@ -1,5 +1,6 @@
 """Addresses, name resolution and blocking TCP connects."""
 
+import contextlib
 import errno
 import ipaddress
 import random
@@ -59,10 +60,12 @@ def resolve(host: str, port: int) -> futures.Future[list[Target]]:
         except Exception as error:
             result.set_exception(error)
 
-    if _is_ip_address(host):
-        look_up()
-    else:
-        threading.Thread(target=look_up, name="sundial resolver", daemon=True).start()
+    if not _is_ip_address(host):
+        # A process that has reached its limit of threads resolves the name on the calling thread.
+        with contextlib.suppress(RuntimeError):
+            threading.Thread(target=look_up, name="sundial resolver", daemon=True).start()
+            return result
+    look_up()
     return result
 
 

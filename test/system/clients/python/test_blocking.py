@@ -68,15 +68,6 @@ class BlockingClient(unittest.TestCase):
             self.assertEqual(os.waitpid(child, 0)[1], 0)
             self.assertIsNotNone(self.kv.get(lock.place))
 
-    def test_calls_work_when_the_exiting_interpreter_starts_no_threads(self) -> None:
-        def at_exit() -> None:
-            refusal = RuntimeError("can't create new thread at interpreter shutdown")
-            with mock.patch("threading.Thread.start", side_effect=refusal), self.kv, self.kv.lock("exit", ttl=LONG):
-                self.kv.put("exit-written", "")
-
-        self.assertTrue(succeeds_in_child(at_exit))
-        self.assertEqual(list(self.kv.keys(Span.prefix("exit"))), [b"exit-written"])
-
     def test_a_block_that_fails_releases_its_lock(self) -> None:
         with self.assertRaises(KeyError), self.kv.lock("failing", ttl=LONG):
             with self.assertRaises(sundial.TakenError):

@@ -33,7 +33,9 @@ class Exiting(unittest.TestCase):
             result = run_program(
                 "import atexit, sundial, weakref\n"
                 f"kv = sundial.Client([{by_name!r}], timeout=60)\n"
-                f"{register}lambda: print(kv.put('exiting', 'v') > 0))"
+                "def at_exit():\n"
+                "    with kv, kv.lock('exit'): print(kv.put('exiting', 'v') > 0)\n"
+                f"{register}at_exit)"
             )
             self.assertEqual((result.stdout, result.stderr), ("True\n", ""))
 

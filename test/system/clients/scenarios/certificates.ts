@@ -138,7 +138,7 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
     assert.match(await client.ask("put short v").catch(() => "error at the start"), /^error /);
     await eventually(
       "the error names the file",
-      () => /client\.key.* too short/.test(client.log) || undefined,
+      () => /client\.key.* too (short|small)/.test(client.log) || undefined,
     );
     await drive({ certs: withKey("rsa:2048") }, cluster.addresses).says("put short v → #");
   },
