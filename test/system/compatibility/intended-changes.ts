@@ -65,4 +65,9 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     released: "signal?: AbortSignal;",
     today: "signal?: AbortSignal | undefined;",
   },
+  {
+    changelog: "`UnavailableError` had the attribute `is_unsupported`",
+    kind: "python",
+    name: "sundial._errors.UnavailableError.is_unsupported",
+  },
 ];

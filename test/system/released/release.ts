@@ -6,7 +6,6 @@ import { ROOT } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import type { Seat } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { variants } from "../../support/variants.ts";
 import { unpack } from "./archive.ts";
 import { installDependencies } from "./dependencies.ts";
 import type { Exchange } from "./transcript.ts";
@@ -162,6 +161,3 @@ export const RELEASED: readonly Release[] = Object.keys(COMMITS).map((version) =
 
 /** The latest release, with which every change is compared. */
 export const BASELINE: Release = RELEASED.at(-1)!;
-
-/** The releases that the slower tests use: the baseline, or with `--all` every release. */
-export const SAMPLED_RELEASES: readonly Release[] = variants(RELEASED.toReversed());
