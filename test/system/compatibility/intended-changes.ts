@@ -70,4 +70,11 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     kind: "python",
     name: "sundial._errors.UnavailableError.is_unsupported",
   },
+  ...["KvKey", "KvValue", "KvRevision", "KvSession", "KvLease", "KvSnapshotItem", "KvCallerName"].map(
+    (name): NameChange => ({
+      changelog: "A `typedef` is a `type` statement",
+      kind: "python",
+      name: `sundial.gen.kv.${name}`,
+    }),
+  ),
 ];
