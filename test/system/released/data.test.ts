@@ -162,7 +162,6 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
 async function requireStampsFromNowOn(kv: KvClient, truth: Truth): Promise<void> {
   const old = await entriesOf(kv.log({ revision: truth.revision }));
   assert.ok(old.length > 0 && old.every(({ time }) => time === undefined));
-  await kv.cluster.recordStamps();
   const { revision } = await kv.put("stamped", "value");
   const [latest] = await entriesOf(kv.log());
   assert.is(await kv.revisionAt(latest!.time!), revision);
