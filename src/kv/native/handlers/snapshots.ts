@@ -13,9 +13,9 @@ import { answerHeader } from "./answer-header.ts";
 import type { HandlerContext } from "./context.ts";
 
 const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
-const CLIENT_TOO_OLD = refusal(
+const HISTORY_NOT_REQUESTED = refusal(
   KvStatus.KV_INVALID,
-  "this client is too old to save a store with compacted history; upgrade the client",
+  "this store has compacted history; call KV_SNAPSHOT_HISTORY before reading its snapshot",
 );
 
 /** Returns the handlers with which a client downloads a snapshot of the whole store, piece by piece. */
@@ -25,7 +25,7 @@ export function snapshotAnswers(
   const { machine, snapshots } = parts;
   const read = (args: KvSnapshotReadArgs): KvSnapshotReadRes => {
     const ok = snapshots.read(args);
-    if (ok === "unexplained") return { header: answerHeader(parts), result: CLIENT_TOO_OLD };
+    if (ok === "unexplained") return { header: answerHeader(parts), result: HISTORY_NOT_REQUESTED };
     return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
   };
   return {
