@@ -74,7 +74,7 @@ class UnionEmitter {
     const [only, ...others] = this.arms;
     if (only !== undefined && others.length === 0) return [doc, head, " ", this.armType(only), ";"];
     const arms = joined(this.arms.map((arm) => indent(this.armType(arm))));
-    return [doc, head, group(indent(line, whenBroken("| "), arms)), ";"];
+    return [doc, head, group(indent(line, group(whenBroken("| "), arms))), ";"];
   }
 
   /** Generates an arm's type, such as `{ readonly status: typeof KvStatus.KV_OK; readonly ok: KvPutOk }`. */

@@ -61,8 +61,7 @@ function decodeTwo(reader: XdrReader): Two {
 
 /** union chosen */
 export type Chosen =
-  | { readonly c: typeof Colour.RED; readonly first: One }
-  | { readonly c: typeof Colour.BLUE };
+  { readonly c: typeof Colour.RED; readonly first: One } | { readonly c: typeof Colour.BLUE };
 export const chosenCodec: Codec<Chosen> = {
   encode(writer, value) {
     colourCodec.encode(writer, value.c);

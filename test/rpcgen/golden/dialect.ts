@@ -517,8 +517,7 @@ export const chosenCodec: Codec<Chosen> = {
 
 /** union qualified */
 export type Qualified =
-  | { readonly which: typeof Implied_.A; readonly a: Named }
-  | { readonly which: typeof Implied_.B };
+  { readonly which: typeof Implied_.A; readonly a: Named } | { readonly which: typeof Implied_.B };
 export const qualifiedCodec: Codec<Qualified> = {
   encode(writer, value) {
     impliedCodec_.encode(writer, value.which);

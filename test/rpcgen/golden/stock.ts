@@ -432,8 +432,7 @@ export const stockListsCodec: Codec<StockLists> = {
 
 /** union stock_union */
 export type StockUnion =
-  | { readonly which: 17293822569102704640n; readonly lists: StockLists }
-  | { readonly which: 1n };
+  { readonly which: 17293822569102704640n; readonly lists: StockLists } | { readonly which: 1n };
 export const stockUnionCodec: Codec<StockUnion> = {
   encode(writer, value) {
     writer.discriminant().uhyper(value.which, "stock_union.which");

@@ -955,8 +955,7 @@ export const inlineTypesThreeManyCodec: Codec<InlineTypesThreeMany> = {
 
 /** union inline_types_three */
 export type InlineTypesThree =
-  | { readonly kind: 1; readonly many: readonly InlineTypesThreeMany[] }
-  | { readonly kind: number };
+  { readonly kind: 1; readonly many: readonly InlineTypesThreeMany[] } | { readonly kind: number };
 export const inlineTypesThreeCodec: Codec<InlineTypesThree> = {
   encode(writer, value) {
     writer.discriminant().uint32(value.kind, "inline_types_three.kind");
@@ -1227,8 +1226,7 @@ export const byUintCodec: Codec<ByUint> = {
 
 /** union by_uint_default */
 export type ByUintDefault =
-  | { readonly tag: 1; readonly a: readonly number[] }
-  | { readonly tag: number; readonly b: readonly Point[] };
+  { readonly tag: 1; readonly a: readonly number[] } | { readonly tag: number; readonly b: readonly Point[] };
 export const byUintDefaultCodec: Codec<ByUintDefault> = {
   encode(writer, value) {
     writer.discriminant().uint32(value.tag, "by_uint_default.tag");
@@ -1289,8 +1287,7 @@ export const byBoolCodec: Codec<ByBool> = {
 
 /** union by_bool_default */
 export type ByBoolDefault =
-  | { readonly tag: false; readonly a: number }
-  | { readonly tag: true; readonly b: string };
+  { readonly tag: false; readonly a: number } | { readonly tag: true; readonly b: string };
 export const byBoolDefaultCodec: Codec<ByBoolDefault> = {
   encode(writer, value) {
     writer.discriminant().bool(value.tag, "by_bool_default.tag");
@@ -1685,8 +1682,7 @@ function decodeStringlistElement(reader: XdrReader): StringlistElement {
 
 /** The example of RFC 4506, section 4.19. */
 export type Stringlist =
-  | { readonly opted: true; readonly element: StringlistElement }
-  | { readonly opted: false };
+  { readonly opted: true; readonly element: StringlistElement } | { readonly opted: false };
 export const stringlistCodec: Codec<Stringlist> = {
   encode(writer, value) {
     writer.discriminant().bool(value.opted, "stringlist.opted");
