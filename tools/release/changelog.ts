@@ -1,6 +1,11 @@
 const UNRELEASED = "Unreleased";
 const UPGRADE = "When you upgrade";
-const PARTS: readonly string[] = [UPGRADE, "Security and data-loss fixes", "Changes by area"];
+const PARTS: readonly string[] = [
+  "Wrong results that are corrected",
+  UPGRADE,
+  "Security and data-loss fixes",
+  "Changes by area",
+];
 
 interface Section {
   readonly title: string;
