@@ -114,8 +114,9 @@ test("calls are counted by procedure and status, and timed unless they wait by t
 test("each alarm that a server can raise is a metric", async () => {
   const bench = new Bench();
   const { header, status } = await bench.monitor.status();
+  // KV_ALARM_HISTORY_WAITS passes only between servers, and is never part of a status.
   const alarms = Object.entries(generated).flatMap(([name, value]) =>
-    name.startsWith("KV_ALARM_") ? [value as number] : [],
+    name.startsWith("KV_ALARM_") && name !== "KV_ALARM_HISTORY_WAITS" ? [value as number] : [],
   );
   const all = alarms.reduce((sum, alarm) => sum | alarm, 0);
   const families = familiesOf({
