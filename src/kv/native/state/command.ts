@@ -76,10 +76,15 @@ export function stampCommand(command: Buffer, logTimeMs: number, clockMs: number
   writeHyper(command, endOfRights(command), clockMs);
 }
 
-/** The client's arguments within the result of `encodeCommand`, as a view. */
+/** The client's arguments within a command of any feature level, as a view. */
 export function commandArgs(command: Uint8Array): Uint8Array {
   const stampAt = endOfRights(command);
+  if (!isStamped(command)) return command.subarray(stampAt);
   return command.subarray(stampAt + STAMP_BYTES + padded(wordAt(command, stampAt + 8)));
+}
+
+function isStamped(command: Uint8Array): boolean {
+  return (command[8]! & (STAMPED >>> 24)) !== 0;
 }
 
 function endOfRights(command: Uint8Array): number {

@@ -61,8 +61,11 @@ test("a command from below feature level 12 has no stamp, and is still decoded",
     condition: { when: KvWhen.KV_ALWAYS },
   };
   const header = Buffer.from(["0000000000000007", "00000003"].join(""), "hex");
+  const argBytes = encodeXdr(kvDeleteArgsCodec, args);
+  const command = Buffer.concat([header, argBytes]);
+  assert.is(Buffer.compare(commandArgs(command), argBytes), 0);
   assert.equal(
-    plain(commandIn(Buffer.concat([header, encodeXdr(kvDeleteArgsCodec, args)]))),
+    plain(commandIn(command)),
     plain({ logTimeMs: 7, rightsVersion: 0, user: "", name: "delete", args }),
   );
 });
