@@ -24,6 +24,13 @@ export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
+    changelog: "the alarm `history_waits`",
+    kind: "task",
+    at: "metrics",
+    released: String.raw`"sundial_alarm{alarm=\"history_waits\"}":true,`,
+    today: "",
+  },
+  {
     changelog: "RAFT_READ_INDEX, the alarm",
     kind: "idl",
     at: "raft.x",

@@ -8,6 +8,8 @@ import { pathToFileURL } from "node:url";
 
 const [node, , launcher, commands] = process.argv;
 const require = createRequire(import.meta.url);
+// Each run adds the listeners that a real program adds once.
+for (const emitter of [process, process.stdout, process.stderr]) emitter.setMaxListeners(0);
 let run = 0;
 for (const command of JSON.parse(commands)) {
   process.argv = [node, launcher, ...command];
