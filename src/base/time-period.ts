@@ -11,10 +11,10 @@ export interface TimePeriod {
 }
 
 /**
- * Returns the user's time zone, as a name or an offset that `Temporal` accepts.
+ * Returns how far the user's time zone is ahead of UTC at a time, in milliseconds.
  * @throws TimeError if the zone is not known
  */
-export type LocalZone = () => string;
+export type LocalOffset = (timeMs: number) => number;
 
 /** A text has the form of a time, but names no single valid period. The message is one or more sentences. */
 export class TimeError extends Error {
@@ -46,11 +46,11 @@ type Fields = Partial<Record<"date" | "hour" | "minute" | "second" | "fraction" 
 
 /**
  * Parses a date or a time of day or both, with an optional offset, or an age before `nowMs`.
- * @param localZone  is called only for a time without an offset
+ * @param localOffset  is called only for a time without an offset
  * @returns undefined if the text has none of these forms
  * @throws TimeError
  */
-export function parsePeriod(text: string, nowMs: number, localZone: LocalZone): TimePeriod | undefined {
+export function parsePeriod(text: string, nowMs: number, localOffset: LocalOffset): TimePeriod | undefined {
   const words = text.trim().replace(/\s+/g, " ");
   const ageMs = parseAge(words);
   if (ageMs !== undefined) {
@@ -59,16 +59,12 @@ export function parsePeriod(text: string, nowMs: number, localZone: LocalZone): 
   }
   const fields: Fields | undefined = (DAY.exec(words) ?? DAY_AND_CLOCK.exec(words))?.groups;
   if (fields === undefined) return undefined;
-  const zone = (): string => (fields.zone === undefined ? localZone() : parseOffset(fields.zone));
-  const date =
-    fields.date ??
-    Temporal.Instant.fromEpochMilliseconds(Math.floor(nowMs))
-      .toZonedDateTimeISO(zone())
-      .toPlainDate()
-      .toString();
-  const wall = wallTimeOf(date, fields);
-  if (fields.hour === undefined) return dayOf(wall.toPlainDate(), zone());
-  const startMs = fromWallTime(wall, zone(), `${date}T${clockText(fields)}`);
+  const { zone } = fields;
+  const offsetAt = zone === undefined ? localOffset : (): number => parseOffset(zone);
+  const date = fields.date ?? new Date(nowMs + offsetAt(nowMs)).toISOString().slice(0, 10);
+  const wallMs = wallTimeOf(date, fields);
+  if (fields.hour === undefined) return dayFrom(wallMs, offsetAt);
+  const startMs = fromWallTime(wallMs, offsetAt, `${date}T${clockText(fields)}`);
   return {
     startMs,
     endMs: startMs + lengthOf(fields) - 1,
@@ -97,26 +93,24 @@ function parseAge(text: string): number | undefined {
   return length > 0 && length === duration.length ? ageMs : undefined;
 }
 
-/** Returns a typed offset in the form `+05:30`. */
-function parseOffset(zone: string): string {
-  const [, sign = "+", hours = "00", minutes = "00"] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? [];
+function parseOffset(zone: string): number {
+  const [, sign, hours = "0", minutes = "0"] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? [];
   if (Number(hours) > 23 || Number(minutes) > 59)
     throw new TimeError(`There is no time zone with the offset ${zone}.`);
-  return `${sign}${hours}:${minutes}`;
+  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;
 }
 
-/** Returns a wall time: a date and a time of day without a zone. */
+/** Returns a wall time: the date and the time of day, read as if they were UTC. */
 function wallTimeOf(
   date: string,
   { hour = "0", minute = "00", second = "00", fraction = "" }: Fields,
-): Temporal.PlainDateTime {
+): number {
   // RFC 3339 allows a leap second, which the system's clock does not count.
   const seconds = second === "60" ? "59.999" : `${second}.${fraction.padEnd(3, "0").slice(0, 3)}`;
-  try {
-    return Temporal.PlainDateTime.from(`${date}T${hour.padStart(2, "0")}:${minute}:${seconds}`);
-  } catch {
-    throw new TimeError("There is no such date or time of day.");
-  }
+  const iso = `${date}T${hour.padStart(2, "0")}:${minute}:${seconds}Z`;
+  // Compare the round trip, because `Date` turns February 30 into a day in March.
+  if (new Date(iso).toJSON() !== iso) throw new TimeError("There is no such date or time of day.");
+  return Date.parse(iso);
 }
 
 /** Returns the length of the period that a time of day covers, which is the unit of its last digit. */
@@ -133,27 +127,41 @@ function clockText({ hour = "0", minute, second, fraction }: Fields): string {
 }
 
 /**
- * Converts a wall time to UTC. It rejects a time that a change of the clocks skips or repeats.
+ * Converts a wall time to UTC. `Date` would silently pick one of two readings when the clocks change.
  * @param wallText  the wall time, as the advice in an error shows it
  */
-function fromWallTime(wall: Temporal.PlainDateTime, zone: string, wallText: string): number {
-  const earlier = wall.toZonedDateTime(zone, { disambiguation: "earlier" });
-  const later = wall.toZonedDateTime(zone, { disambiguation: "later" });
-  if (earlier.equals(later)) return earlier.epochMilliseconds;
-  const problem = wall.equals(earlier.toPlainDateTime())
-    ? "This local time is ambiguous, because the clocks were put back."
-    : "This local time does not exist, because the clocks were put forward.";
-  const start = wall.toString({ smallestUnit: wall.millisecond === 0 ? "second" : "millisecond" });
-  const starts = `${start}${earlier.offset} or ${start}${later.offset}`;
-  const example = wallText + earlier.offset;
+function fromWallTime(wallMs: number, offsetAt: LocalOffset, wallText: string): number {
+  const { nearby, valid } = offsetsAround(wallMs, offsetAt);
+  if (valid.length === 1) return wallMs - valid[0]!;
+  const problem =
+    valid.length === 0
+      ? "This local time does not exist, because the clocks were put forward."
+      : "This local time is ambiguous, because the clocks were put back.";
+  const wall = new Date(wallMs).toISOString().replace(/(\.000)?Z$/, "");
+  const starts = nearby.map((offsetMs) => wall + offsetText(offsetMs)).join(" or ");
+  const example = wallText + offsetText(nearby[0]!);
   throw new TimeError(`${problem} It could start at ${starts}. Add one of these offsets, as in ${example}.`);
 }
 
 /** Returns a day, from its first existing moment to its last. A change of the clocks can repeat or skip midnight. */
-function dayOf(date: Temporal.PlainDate, zone: string): TimePeriod {
-  const startMs = date.toZonedDateTime(zone).epochMilliseconds;
-  const endMs = date.add({ days: 1 }).toZonedDateTime(zone).epochMilliseconds - 1;
+function dayFrom(midnightWallMs: number, offsetAt: LocalOffset): TimePeriod {
+  const { nearby, valid } = offsetsAround(midnightWallMs, offsetAt);
+  const startMs = midnightWallMs - (valid[0] ?? nearby[0]!);
+  const endMs = endOfDay(midnightWallMs, offsetAt);
   if (endMs < startMs)
     throw new TimeError("This local date does not exist, because the clocks were put forward.");
   return { startMs, endMs, form: "dated" };
+}
+
+/** Returns the last millisecond of a day, in UTC. A change of the clocks can repeat or skip the day's last hour. */
+function endOfDay(midnightWallMs: number, offsetAt: LocalOffset): number {
+  const wallMs = midnightWallMs + DAY_MS - 1;
+  const { nearby, valid } = offsetsAround(wallMs, offsetAt);
+  return wallMs - (valid.at(-1) ?? nearby.at(-1)!);
+}
+
+/** Returns a zone's offsets within a day of a wall time, earliest first, and those with which that time exists. */
+function offsetsAround(wallMs: number, offsetAt: LocalOffset): { nearby: number[]; valid: number[] } {
+  const nearby = [...new Set([offsetAt(wallMs - DAY_MS), offsetAt(wallMs + DAY_MS)])];
+  return { nearby, valid: nearby.filter((offsetMs) => offsetAt(wallMs - offsetMs) === offsetMs) };
 }

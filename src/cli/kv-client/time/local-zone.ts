@@ -12,23 +12,15 @@ export function offsetAt(timeMs: number): number {
 }
 
 /**
- * Returns Node's time zone, for reading a local time. Node silently uses another zone if it does not understand `TZ`.
+ * Like `offsetAt`, for reading a local time. Node silently uses another zone if it does not understand `TZ`.
  * @throws TimeError if Node's zone is not the zone that `TZ` describes
  */
-export function checkedZone(): string {
+export function checkedOffsetAt(timeMs: number): number {
   const zone = process.env["TZ"] ?? "";
-  if (zone === "" || isInUse(zone.replace(/^:/, ""))) return zoneInUse();
+  if (zone === "" || isInUse(zone.replace(/^:/, ""))) return offsetAt(timeMs);
   throw new TimeError(
     `The time zone TZ=${zone} is not understood. Add an offset such as +01:00 to the time, or set TZ to a name such as Europe/Berlin.`,
   );
-}
-
-/** Returns the name of Node's zone. A zone from a POSIX rule or a file has only a fixed offset. */
-function zoneInUse(): string {
-  const nowMs = Date.now();
-  const offset = offsetText(offsetAt(nowMs));
-  const name = Temporal.Now.timeZoneId();
-  return offsetOfName(name, nowMs) === offset ? name : offset;
 }
 
 /** @param zone  a POSIX rule, the path of a zone file, or a zone's name */

@@ -5,7 +5,7 @@
 import { InvalidArgumentError } from "commander";
 import { offsetText, parsePeriod, TimeError, type TimePeriod } from "../../../base/time-period.ts";
 import { integerParser } from "../../command-line.ts";
-import { checkedZone, offsetAt } from "./local-zone.ts";
+import { checkedOffsetAt, offsetAt } from "./local-zone.ts";
 
 /** A time from the command line. */
 export interface GivenTime extends TimePeriod {
@@ -36,7 +36,7 @@ export function revisionOrTimeParser(min: number): (text: string) => RevisionOrT
  */
 export function parseTime(text: string, nowMs: number): TimePeriod | undefined {
   try {
-    const period = parsePeriod(text, nowMs, checkedZone);
+    const period = parsePeriod(text, nowMs, checkedOffsetAt);
     if (period !== undefined && period.startMs < 0) throw new TimeError("The time is before 1970.");
     return period;
   } catch (error) {
