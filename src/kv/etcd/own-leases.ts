@@ -76,8 +76,7 @@ export class OwnLeases {
 
   /**
    * Returns a shared lease for a session record. The lease lasts well beyond KV_SESSION_MIN_MS from now.
-   * @param isRecorded  whether to record the lease's grant. In a store with permissions, a gateway of release 1.4 would
-   *   otherwise trust a session that one user has opened under the public id of another user's Idempotency-Key (ADR 42).
+   * @param isRecorded whether the lease's grant must be recorded, which `GatewaySecrets` needs in a store with permissions
    */
   forSession(recordKey: Buffer, isRecorded: boolean = false): Promise<string> {
     this.forgetOldLeases();
