@@ -676,7 +676,7 @@ struct kv_stamps_res {
  *
  *     KV_FUTURE_REVISION   the time is more than two seconds in the future
  *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
- *     KV_NO_STAMPS         the server is a gateway, or is of release 1.4 with KV_TIME_AND_AUTHOR off
+ *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off under a leader of release 1.4
  */
 struct kv_revision_at_args {
     unsigned hyper time_ms;         /* UTC, in milliseconds since 1970 */

@@ -2046,7 +2046,8 @@ export const kvStampsResCodec: Codec<KvStampsRes> = {
  *     KV_FUTURE_REVISION   the time is more than two seconds in the future
  *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first
  *     stamp
- *     KV_NO_STAMPS         the server is a gateway, or is of release 1.4 with KV_TIME_AND_AUTHOR off
+ *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off under a leader of release
+ *     1.4
  */
 export interface KvRevisionAtArgs {
   /** UTC, in milliseconds since 1970 */

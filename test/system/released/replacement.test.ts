@@ -2,11 +2,14 @@
 // test-budget-s: 60
 /** Follows docs/operations/upgrading.md: servers of the baseline and of today are one cluster, whichever of them leads. */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type * as Sundial from "../../../src/kv/index.ts";
 import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { KV_SERVER } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import { moveLeader } from "../../support/move-leader.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
@@ -124,6 +127,33 @@ testThatNeeds(
       await restart(server, KV_SERVER, []);
       await cluster.voting(...cluster.servers);
       assert.is(await moveLeader(kv.cluster, server.id), server.id);
+      await kv.put("key", "after");
+      assert.equal(await levelsOf(cluster), [FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL]);
+    });
+  },
+);
+
+testThatNeeds(
+  lack,
+  "an upgraded follower keeps serving when such a peer comes back from an outage",
+  async () => {
+    const baseline = await BASELINE.program("kv_server");
+    await withCluster({ executable: baseline }, async (cluster) => {
+      const [upgraded, leader, returning] = cluster.servers as [RealServer, RealServer, RealServer];
+      const kv = cluster.client();
+      await kv.put("key", "before");
+      assert.is(await moveLeader(kv.cluster, leader.id), leader.id);
+      await returning.kill("SIGTERM");
+      await restart(upgraded, KV_SERVER, []);
+      await kv.put("key", "meanwhile");
+      returning.flags = ["--compatible-with=1.1.0"];
+      returning.start();
+      const identity = join(upgraded.dataDir, "identity.json");
+      await eventually(
+        "the upgraded server has met the peer",
+        () => readFileSync(identity, "utf8").includes("--compatible-with=1.1.0") || undefined,
+      );
+      assert.is(await moveLeader(kv.cluster, upgraded.id), upgraded.id);
       await kv.put("key", "after");
       assert.equal(await levelsOf(cluster), [FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL]);
     });

@@ -98,6 +98,7 @@ function obstacleTo(machine: StateMachine, args: KvLogArgs): Result | undefined 
   const { oldestRevision, changes } = machine.store;
   if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   if (args.revision > machine.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
+  if (needsStamps(args) && !machine.recordsStamps) return refusal(KvStatus.KV_NO_STAMPS);
   if ((args.flags & KV_LOG_COMPLETE) === 0) return undefined;
   if (args.after < oldestRevision) return compacted(oldestRevision);
   const isLost = changes.leapOver(args.after) !== undefined;

@@ -9,7 +9,6 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { SETTINGS } from "../../protocol/argument-checks.ts";
-import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { limitOf } from "../state/limits.ts";
 import { countChangesAfter } from "../store/change-counts.ts";
@@ -33,10 +32,8 @@ export function settingsAnswers(parts: HandlerContext): Pick<KvHandlers, "settin
       });
       for (const server of machine.settings.preferredLeaders)
         settings.push({ setting: { name: KV_PREFERRED_LEADER, limit: server }, isDefault: false, used: 0 });
-      // Recording is off only in data below that level, until a server of this release leads.
-      const isRecording = machine.featureLevel >= STAMP_LEVEL || !machine.hasTime;
       settings.push({
-        setting: { name: KV_TIME_AND_AUTHOR, limit: Number(isRecording) },
+        setting: { name: KV_TIME_AND_AUTHOR, limit: Number(machine.recordsStamps) },
         isDefault: machine.settings.limitOf(KV_TIME_AND_AUTHOR) === undefined,
         used: 0,
       });

@@ -69,6 +69,7 @@ export function revisionAt(
 ): KvRevisionAtRes["result"] {
   const { store, stamps } = machine;
   if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
+  if (!machine.recordsStamps) return refusal(KvStatus.KV_NO_STAMPS);
   const nowMs = Math.max(stamper.nowMs(), stamps.clock.latestMs);
   if (timeMs > nowMs + SKEW_MS)
     return refusal(

@@ -9,7 +9,7 @@ import { decodeXdr, uint32Codec } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import { InvariantError, noteApplying, violated } from "../../platform/invariant.ts";
 import { hasSession } from "../../protocol/arguments.ts";
-import { COMPACTION_LEVEL } from "../../protocol/feature-level.ts";
+import { COMPACTION_LEVEL, STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import { type Access, RIGHTS_CHANGED } from "../../protocol/model/access.ts";
 import { carryOut, type Decision, Effect, resultOf } from "../../protocol/model/decision.ts";
 import type { WriteName } from "../../protocol/procedures.ts";
@@ -120,6 +120,11 @@ export class StateMachine {
   /** The cluster's feature level, which limits the entries that the log may contain. See `feature-level.ts`. */
   get featureLevel(): number {
     return this.parts.featureLevel.value;
+  }
+
+  /** Whether the next change gets a time and an author. An upgraded cluster lacks them until a server of this release leads. */
+  get recordsStamps(): boolean {
+    return this.featureLevel >= STAMP_LEVEL || !this.hasTime;
   }
 
   /** What a release must support to run this server's data. */

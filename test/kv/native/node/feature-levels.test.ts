@@ -10,8 +10,12 @@ import { decodeXdr, encodeXdr, uint32Codec } from "../../../../src/xdr/index.ts"
 import { applyEntry } from "../../../support/entries.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 
-const PEER = { server: 3, address: "s3:9" };
 const OLD = { software: "sundial 1.1.0", level: 15 };
+const BASELINE = { software: "sundial 1.4.0", level: FEATURE_LEVEL };
+
+function report(server: number, version: typeof OLD, wasDown = false) {
+  return { server, address: `s${server}:9`, version, wasDown };
+}
 
 /** The leader of term 1 in a cluster at level 1. The test decides what is accepted and applied. */
 class Bench {
@@ -23,6 +27,7 @@ class Bench {
   readonly raft = {
     role: "leader" as "leader" | "follower",
     term: 1,
+    configuration: { voters: [1, 2, 3], learners: [4] },
     propose: ([data]: readonly Uint8Array[], kind?: EntryKind) => {
       if (this.isBusy) return { outcome: "busy" } as const;
       assert.is(kind, EntryKind.LEVEL);
@@ -32,6 +37,7 @@ class Bench {
   };
   readonly levels = new FeatureLevels({
     raft: this.raft,
+    self: 1,
     machine: this.machine,
     health: { lackFor: () => (this.isFull ? "memory" : null) },
     wake: () => {},
@@ -82,26 +88,40 @@ test("without a write, only a leader with an applied entry of its term and with 
 
 test("a peer that cannot run the level stops this server, which names the peer and the remedy", () => {
   const { levels, failures } = new Bench();
-  levels.checkPeer(PEER, { software: "sundial 1.4.0", level: FEATURE_LEVEL });
-  levels.checkPeer(PEER, { software: "sundial 9.0.0", level: FEATURE_LEVEL + 1 });
+  levels.checkPeer(report(3, BASELINE));
+  levels.checkPeer(report(3, { software: "sundial 9.0.0", level: FEATURE_LEVEL + 1 }));
   assert.equal(failures, []);
-  levels.checkPeer(PEER, OLD);
+  levels.checkPeer(report(3, OLD));
   assert.match(
     failures[0]!,
     /^server 3 \(s3:9\) runs sundial 1\.1\.0, .*: upgrade all servers to 1\.4 first/,
   );
-  levels.checkPeer(PEER, { software: "sundial 1.4.0 with --compatible-with=1.1.0", level: 15 });
+  levels.checkPeer(report(3, { software: "sundial 1.4.0 with --compatible-with=1.1.0", level: 15 }));
   assert.match(failures[1]!, ": restart the other servers without --compatible-with");
 });
 
 test("an old peer that returns after the level has risen does not stop this server", () => {
   const bench = new Bench();
   bench.levels.raise();
-  bench.levels.checkPeer(PEER, OLD);
+  bench.levels.checkPeer(report(3, OLD));
   bench.applyLevel(FEATURE_LEVEL);
   bench.raft.role = "follower";
-  bench.levels.checkPeer(PEER, OLD);
+  bench.levels.checkPeer(report(3, OLD));
   assert.equal(bench.failures, []);
+});
+
+test("an old peer that was down stops this server only if a quorum needs it", () => {
+  const { levels, failures } = new Bench();
+  levels.checkPeer(report(4, BASELINE));
+  levels.checkPeer(report(3, OLD, true));
+  assert.is(failures.length, 1, "a learner is no part of a quorum");
+  levels.checkPeer(report(2, BASELINE));
+  levels.checkPeer(report(3, OLD, true));
+  assert.is(failures.length, 1);
+  levels.checkPeer(report(3, OLD));
+  assert.is(failures.length, 2, "this peer was running when the server started");
+  levels.checkPeer(report(2, OLD, true));
+  assert.is(failures.length, 3, "this peer was downgraded");
 });
 
 test("a server that finds the cluster at a level above its own does not go on", () => {
