@@ -55,6 +55,8 @@ export class LineReader {
       });
       reader.on("SIGINT", () => resolve(null)).on("close", () => resolve(undefined));
     });
+    // readline pauses its input when the process continues after Ctrl-Z.
+    reader.on("SIGCONT", () => reader.resume());
     reader.prompt();
     reader.write(this.begun);
     const end = await ended;

@@ -33,6 +33,23 @@ test("Ctrl-C discards the line that is being typed, and Ctrl-D ends the input", 
     assert.is(await typed("\x04"), undefined);
   }));
 
+test("the line can be completed after Ctrl-Z and fg", () =>
+  withTerminal(async (keyboard) => {
+    const { kill } = process;
+    const suspended = Promise.withResolvers<void>();
+    process.kill = () => {
+      suspended.resolve();
+      return true;
+    };
+    const reading = new LineReader().read("> ");
+    keyboard.write("get\x1a");
+    await suspended.promise;
+    process.kill = kill;
+    process.emit("SIGCONT", "SIGCONT");
+    keyboard.write(" k\r");
+    assert.is(await reading, "get k");
+  }));
+
 test("a history file of more than 2,000 lines is cut to the latest 1,000", async () => {
   const XDG_STATE_HOME = scratchDirectory();
   const file = join(XDG_STATE_HOME, "sundial", "history");
