@@ -10,6 +10,9 @@
  * await cluster.close();
  * ```
  */
+
+import "../base/require-node.ts";
+
 export type { EmbeddedClientOptions } from "./clients.ts";
 export { type EmbeddedCluster, startCluster } from "./cluster.ts";
 export { EmbeddedServerError, type EmbeddedServerErrorCode } from "./errors.ts";

@@ -7,4 +7,7 @@
  * const server = new RpcServer({ services, gss: { accept: () => gss.accept() } });
  * ```
  */
+
+import "../base/require-node.ts";
+
 export { Gssapi, type GssInitiateOptions } from "./gssapi.ts";

@@ -7,6 +7,9 @@
  * const exports = await rpc.call(schema.procedure("MOUNTPROC_EXPORT"), null);
  * ```
  */
+
+import "../base/require-node.ts";
+
 export { JsonPathError } from "./misfit.ts";
 export type { Json } from "./part.ts";
 export { JsonCodec, type JsonProcedure, Schema, SchemaError, type SchemaOptions } from "./schema.ts";

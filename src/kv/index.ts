@@ -16,6 +16,9 @@
  * This folder contains the whole store: the `client`, the shared `protocol`, the server's `front`, the two engines
  * (`native` and `etcd`) and `platform` support. Start reading at `client/kv-client.ts`.
  */
+
+import "../base/require-node.ts";
+
 export { RpcAddressError } from "../oncrpc/errors.ts";
 export { KvAccess, type KvAccessChange } from "./client/admin/kv-access.ts";
 export {

@@ -7,6 +7,9 @@
  * const mount = await mountNfs(await fromPromises(fs.promises, "/srv/data"), "/mnt/data");
  * ```
  */
+
+import "../base/require-node.ts";
+
 export { type FromPromisesOptions, fromPromises } from "./adapter/adapter.ts";
 export { blockingFs } from "./adapter/blocking-fs.ts";
 export type { PromisesFile, PromisesFs, PromisesStats } from "./adapter/promises-fs.ts";

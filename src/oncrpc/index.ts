@@ -10,6 +10,9 @@
  * const kv = new KvV1Client(rpc);
  * ```
  */
+
+import "../base/require-node.ts";
+
 export { formatAddress, type HostPort, parseAddress } from "./address.ts";
 export { type AuthSysCredential, authSys } from "./auth-sys.ts";
 export type { BackoffOptions } from "./client/backoff.ts";

@@ -7,5 +7,8 @@
  * rpcbind.register({ prog: CALC, vers: CALC_V1, netid: "tcp", at: await server.listen({ host: "0.0.0.0" }) });
  * ```
  */
+
+import "../base/require-node.ts";
+
 export { RpcbindServer } from "./rpcbind-server.ts";
 export type { RpcbindServerOptions } from "./server-options.ts";

@@ -7,6 +7,8 @@
  *     compile("const KEY_MAX = 1024;")
  */
 
+import "../base/require-node.ts";
+
 export { type Diagnostic, formatDiagnostic, type RelatedPlace, RpcgenError } from "./errors.ts";
 export type { CompileOptions } from "./options.ts";
 export { type Compilation, compile, compileModule, compileModules } from "./project/compile.ts";

@@ -27,7 +27,7 @@ class Bench {
   readonly raft = {
     role: "leader" as "leader" | "follower",
     term: 1,
-    configuration: { voters: [1, 2, 3], learners: [4] },
+    configuration: { voters: [1, 2, 3], learners: [4], index: 0, data: new Uint8Array(0) },
     propose: ([data]: readonly Uint8Array[], kind?: EntryKind) => {
       if (this.isBusy) return { outcome: "busy" } as const;
       assert.is(kind, EntryKind.LEVEL);
