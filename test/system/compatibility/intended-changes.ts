@@ -24,6 +24,13 @@ export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
+    changelog: "The first upgraded leader raises the level to 16",
+    kind: "command",
+    at: "snapshot status backup.sundial --output=json",
+    released: '"featureLevel":12,"oldestRelease":"0.5.0"',
+    today: '"featureLevel":16,"oldestRelease":"1.2.0"',
+  },
+  {
     changelog: "the alarm `history_waits`",
     kind: "task",
     at: "metrics",
