@@ -23,6 +23,7 @@ import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { loopback, TlsEcho, trusted } from "../../support/tls-echo.ts";
 import { AUTH_TLS, secureServer, startTlsReply } from "../../support/tls-peer.ts";
 import { turns, until } from "../../support/until.ts";
+import { warningsOf } from "../../support/with-mocks.ts";
 
 const LACK = lackOf(CERTIFICATE_TOOLS_MISSING);
 const A = bytes("61");
@@ -380,8 +381,11 @@ testThatNeeds(
     TlsEcho.serve(async (echo) => {
       process.env["NODE_TLS_REJECT_UNAUTHORIZED"] = "0";
       try {
-        const error = await failureOfClass(RpcTransportError, echo.client({ ca: [] }).call(ECHO, A));
-        assert.is(error.code, "TLS_FAILED");
+        const warnings = await warningsOf(async () => {
+          const error = await failureOfClass(RpcTransportError, echo.client({ ca: [] }).call(ECHO, A));
+          assert.is(error.code, "TLS_FAILED");
+        });
+        assert.match(warnings.join(), "NODE_TLS_REJECT_UNAUTHORIZED", "Node.js has seen the variable");
       } finally {
         delete process.env["NODE_TLS_REJECT_UNAUTHORIZED"];
       }
