@@ -22,6 +22,8 @@ const PORTS = [9001, 9002, 9003] as const;
 const HTTP_PORT_STEP = 100;
 const BIN = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "bin");
 const END_WITH_PARENT = new URL("./end-with-parent.js", import.meta.url).href;
+/** The etcd of a Linux distribution is often too old for production, but good enough for a trial. */
+const ACCEPT_UNSAFE_ETCD = "--etcd-accept-unsafe-version";
 const LEADER_POLL_MS = 50;
 const PARENT_POLL_MS = 1_000;
 
@@ -43,7 +45,7 @@ function startServer(port: number, index: number): Server {
   const peers = PORTS.map((one) => `localhost:${one}`);
   const http = `--http=${port + HTTP_PORT_STEP}`;
   const engine = WITH_ETCD
-    ? [ENGINE, `--etcd=${LOCAL_ETCD_URL}`, `--port=${port}`]
+    ? [ENGINE, `--etcd=${LOCAL_ETCD_URL}`, ACCEPT_UNSAFE_ETCD, `--port=${port}`]
     : [`--id=${id}`, `--port=${port}`, `--peers=${peers.join(",")}`];
   const args = [join(BIN, "kv_server"), ...engine, http, "--http-data"];
   const child = spawn(process.execPath, ["--import", END_WITH_PARENT, ...args], {
@@ -130,6 +132,9 @@ function sayWhatNext(servers: readonly Server[]): void {
     ? "Three gateways are up, in front of an etcd with its data in ./kv_data"
     : "Three servers are up, with their data in ./kv_data";
   const etcdctl = WITH_ETCD ? `\n  etcdctl --endpoints=${LOCAL_ETCD_URL} get mykey` : "";
+  const risk = WITH_ETCD
+    ? `\nFor this trial, they accept a release of etcd with known bugs (${ACCEPT_UNSAFE_ETCD}).`
+    : "";
   console.log(`
 ${what}. In another terminal, try:
 
@@ -143,7 +148,7 @@ ${what}. In another terminal, try:
 
 The kill command crashes server 3; the others keep running.
 See how they are doing at http://localhost:${PORTS[0] + HTTP_PORT_STEP}/
-Their keys can be read and changed there too, by anybody on this machine (--http-data).
+Their keys can be read and changed there too, by anybody on this machine (--http-data).${risk}
 Ctrl-C stops all three.
 `);
 }

@@ -99,6 +99,7 @@ export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
   etcdUser: STRING,
   etcdPassword: STRING,
   etcdLockValidityMs: INTEGER,
+  etcdAcceptUnsafeVersion: BOOLEAN,
   ...COMMON_OPTIONS,
 };
 

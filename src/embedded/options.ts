@@ -121,4 +121,6 @@ export interface ServerOptions extends CommonOptions {
   readonly etcdPassword?: string | undefined;
   /** The longest time that a lock stays valid without a renewal, and the pause of locks after a restore of etcd. */
   readonly etcdLockValidityMs?: number | undefined;
+  /** Serves from a release of etcd with known bugs that cause stale reads or break locks. */
+  readonly etcdAcceptUnsafeVersion?: boolean | undefined;
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import type { KvStatusRes } from "../../src/kv/gen/kv.ts";
 import { KvV1Client } from "../../src/kv/gen/kv.ts";
 import { certificates } from "../../src/kv/index.ts";
@@ -87,10 +88,25 @@ export class RealServer extends KvServer {
   }
 }
 
-/** A gateway in front of etcd. */
+const ACCEPT_UNSAFE_ETCD = "--etcd-accept-unsafe-version";
+const knowsAcceptFlag = new Map([[KV_SERVER, true]]);
+
+/** Releases before 2.0 accept every etcd, and reject the flag. */
+function flagsToAcceptAnyEtcd(executable: string): string[] {
+  const isKnown = knowsAcceptFlag.getOrInsertComputed(executable, () =>
+    execFileSync(process.execPath, [executable, "--help"], { encoding: "utf8" }).includes(ACCEPT_UNSAFE_ETCD),
+  );
+  return isKnown ? [ACCEPT_UNSAFE_ETCD] : [];
+}
+
+/** A gateway in front of etcd. It accepts an unsafe version, such as Debian's. */
 export class RealGateway extends KvServer {
   /** @param etcd  etcd's endpoints, separated by commas */
   constructor(etcd: string, options: KvServerOptions) {
     super("the gateway", ["--engine=etcd", `--etcd=${etcd}`, `--port=${options.port}`], options);
+  }
+
+  protected override get unwrappedCommand(): string[] {
+    return [...super.unwrappedCommand, ...flagsToAcceptAnyEtcd(this.executable)];
   }
 }

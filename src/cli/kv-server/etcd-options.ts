@@ -21,6 +21,7 @@ export interface EtcdFlags {
   readonly etcdUser?: string;
   readonly etcdPassword?: string;
   readonly etcdLockValidityMs?: number;
+  readonly etcdAcceptUnsafeVersion?: boolean;
 }
 
 /** The highest value of `--etcd-lock-validity-ms`. A restore of etcd then pauses all locks for a day. */
@@ -66,6 +67,10 @@ export function addEtcdFlags(program: Command): Command {
       "longest time that a lock stays valid without a renewal, and the pause of all locks after a restore of etcd; all gateways use the highest value among them",
       integerParser(GATEWAY_VALIDITY_MS, LOCK_VALIDITY_MAX_MS),
       GATEWAY_VALIDITY_MS,
+    )
+    .option(
+      "--etcd-accept-unsafe-version",
+      "serve from a release of etcd with known bugs that cause stale reads or break locks",
     );
 }
 

@@ -134,6 +134,7 @@ export function gatewayOptions(flags: ServerFlags): Omit<EtcdGatewayOptions, "on
   return {
     etcd: etcdOptions(flags, process.env),
     lockValidityMs: flags.etcdLockValidityMs,
+    acceptsUnsafeVersion: flags.etcdAcceptUnsafeVersion,
     ...portOptions(flags, advertise),
   };
 }

@@ -12,6 +12,7 @@ import { EtcdCall } from "./etcd-call.ts";
 import { PING_AFTER_SHARE, PROXY_PERIOD_MS, ROUND_PAUSE_MS } from "./policy.ts";
 import type { Method } from "./protocol.ts";
 import { RequestMeter } from "./request-meter.ts";
+import type { VersionCheck } from "./version-check.ts";
 
 /** How to reach etcd. */
 export interface EtcdOptions {
@@ -45,6 +46,8 @@ export class EtcdClient {
   readonly meter: RequestMeter = new RequestMeter();
   /** The header of etcd's latest response. */
   header: Header__Output = { clusterId: "0", memberId: "0", revision: "0", raftTerm: "0" };
+  /** The check that must pass before any request is sent. It is undefined if unsafe versions are accepted. */
+  versionCheck: VersionCheck | undefined;
   private readonly endpointOptions: EndpointOptions;
   private readonly timeoutMs: number;
   private preferred = 0;
@@ -148,6 +151,8 @@ export class EtcdClient {
         const connection = connectionFor(endpoint, requestKind);
         if (!connection.isVerified || !endpoint.isLoggedIn)
           await this.prepare(call, endpoint, this.pin.verify(endpoint, connection));
+        if (this.versionCheck?.hasPassed === false)
+          await this.prepare(call, endpoint, this.versionCheck.run());
         if (requestKind !== "local" && this.pin.timeline.isSuspect(connection))
           await this.prepare(call, endpoint, this.examine(endpoint, connection));
         if (!endpoint.isLoggedIn) throw notSent(timedOut(endpoint.url));

@@ -46,6 +46,7 @@ import { RestoreGuard } from "./restore-guard.ts";
 import { logAnswers } from "./revision-log.ts";
 import { GatewaySecrets } from "./secrets.ts";
 import { transactionAnswers } from "./transactions.ts";
+import { VersionCheck } from "./version-check.ts";
 import { STOPPING, Waits } from "./waits.ts";
 import { EtcdWatchers } from "./watchers.ts";
 import type { WriterParts } from "./writer.ts";
@@ -53,6 +54,8 @@ import type { WriterParts } from "./writer.ts";
 export interface EtcdEngineOptions {
   readonly etcd: EtcdOptions;
   readonly lockValidityMs?: number | undefined;
+  /** Whether to serve from a version of etcd that is known to break the guarantees. See `VersionCheck`. */
+  readonly acceptsUnsafeVersion?: boolean | undefined;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
   readonly watcherSlots: WatcherSlots;
@@ -97,6 +100,8 @@ export class EtcdEngine implements KnownRights {
       keyLeases: new KeyLeases(basics),
       mutex: new KeyedMutex(),
     };
+    if (!options.acceptsUnsafeVersion)
+      etcd.versionCheck = new VersionCheck(async () => (await parts.members.look()).memberVersions);
     this.parts = parts;
     this.limits = limits;
     this.memory = new CallMemory(etcd, options.memory);

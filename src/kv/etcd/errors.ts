@@ -14,6 +14,7 @@ export type EtcdErrorCode =
   | "DENIED"
   | "NO_SPACE"
   | "CORRUPT"
+  | "UNSAFE_VERSION"
   | "REQUEST_TOO_LARGE"
   | "RESPONSE_TOO_LARGE"
   | "COMPACTED"

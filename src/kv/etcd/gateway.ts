@@ -8,6 +8,8 @@ export interface EtcdGatewayOptions extends PortOptions {
   readonly etcd: EtcdOptions;
   /** The cap on a lock's `valid_ms`, and the length of the grace period after a restore. See `LockValidity`. */
   readonly lockValidityMs?: number | undefined;
+  /** Whether to serve from a version of etcd that is known to break the guarantees. See `VersionCheck`. */
+  readonly acceptsUnsafeVersion?: boolean | undefined;
   readonly onEvent: OnEvent;
 }
 

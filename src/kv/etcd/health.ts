@@ -9,10 +9,14 @@ import { NO_KEY } from "./keys.ts";
 import { type BarrierParts, shortenVoidEntries } from "./lock-barriers.ts";
 import { alarmsOf } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
-import { TESTED_VERSIONS, traitsOf } from "./versions.ts";
+import { type MemberVersion, unsafeVersionText } from "./version-check.ts";
+import { safeVersionFor, TESTED_VERSIONS, traitsOf } from "./versions.ts";
 
 const PROXY_WITH_PASSWORD =
   "with password authentication, etcd grpc-proxy can stall watches, and cannot renew leases on recent versions of etcd; locks and renewals are then refused unless --etcd also lists a member; list etcd's members instead of the proxy";
+
+const HIDDEN_VERSION =
+  "etcd denies the gateway its version, so the gateway cannot reject a release with known bugs; check that etcd is at least 3.4.42, 3.5.28 or 3.6.9";
 
 const LOOK_MS = 1_000;
 /** The maximum share of the time spent on counting keys, for which etcd has to visit every key. */
@@ -40,7 +44,7 @@ export class EtcdHealth {
 
   /**
    * Starts the periodic checks, even if etcd is down. Rejects with `KvServerError` (`USAGE`) if etcd denies the gateway
-   * access.
+   * access, or has an unsafe version. If etcd is down, a later check reports an unsafe version as the event `failed`.
    */
   async start(): Promise<void> {
     const failure = await this.read();
@@ -81,8 +85,10 @@ export class EtcdHealth {
       reachable: false,
       matchIndex: 0,
     }));
+    const isAccepted = this.parts.etcd.versionCheck === undefined;
+    const shownVersions = versions.map((version) => shownVersion(version, isAccepted));
     return {
-      software: `${SOFTWARE} on etcd ${versions.map(shownVersion).join(" and ")}`.trim(),
+      software: `${SOFTWARE} on etcd ${shownVersions.join(" and ")}`.trim(),
       role: KvRole.KV_FOLLOWER,
       leader,
       lastIndex: index,
@@ -136,6 +142,15 @@ export class EtcdHealth {
     );
   }
 
+  /** Warns about the versions that the check at the start could not see. */
+  private warnIfUnsafe(members: readonly MemberVersion[]): void {
+    if (this.parts.etcd.versionCheck?.hasPassed !== true) return;
+    const problem = unsafeVersionText(members);
+    if (problem !== undefined)
+      this.warnOnce(`${problem}; this gateway keeps serving, but would not start again`);
+    if (members.some(({ version }) => version === "")) this.warnOnce(HIDDEN_VERSION);
+  }
+
   private warnOnce(message: string): void {
     if (this.warnings.has(message)) return;
     this.warnings.add(message);
@@ -159,6 +174,7 @@ export class EtcdHealth {
   }
 
   private async report(failure: EtcdError | undefined): Promise<void> {
+    if (failure?.code === "UNSAFE_VERSION") throw new KvServerError("USAGE", failure.message);
     const cluster = await this.parts.members.look();
     if (failure === undefined) {
       await this.checkForRestore();
@@ -166,6 +182,7 @@ export class EtcdHealth {
     }
     if (this.isStopped) return;
     for (const version of cluster.versions) this.warnIfUntested(version);
+    this.warnIfUnsafe(cluster.memberVersions);
     if (this.parts.etcd.endpoints.some(({ isProxyWithPassword }) => isProxyWithPassword))
       this.warnOnce(PROXY_WITH_PASSWORD);
     const version = cluster.versions.join(" and ");
@@ -197,6 +214,8 @@ export class EtcdHealth {
   }
 }
 
-function shownVersion(version: string): string {
+function shownVersion(version: string, isAccepted: boolean): string {
+  if (safeVersionFor(version) !== undefined)
+    return `${version} (${isAccepted ? "unsafe, accepted" : "unsafe"})`;
   return traitsOf(version).isTested ? version : `${version} (untested)`;
 }

@@ -11,6 +11,7 @@ import {
 import type { EtcdClient } from "./client.ts";
 import { type EtcdEndpoint, type MemberReport, UNKNOWN_LEADER } from "./endpoint.ts";
 import { ETCD_CORRUPT, ETCD_FULL } from "./errors.ts";
+import type { MemberVersion } from "./version-check.ts";
 
 /** An etcd member and its reported status, which is undefined if the member did not respond. */
 export interface SeenMember {
@@ -26,6 +27,8 @@ export interface SeenCluster {
   readonly latest: StatusResponse__Output | undefined;
   /** The distinct versions of the members that responded. */
   readonly versions: readonly string[];
+  /** Each member that responded, even if the member list is hidden. */
+  readonly memberVersions: readonly MemberVersion[];
   /** The URLs at which another cluster responded. */
   readonly strays: readonly string[];
 }
@@ -105,8 +108,20 @@ export class EtcdMembers {
       leader: number,
       latest: statuses[0],
       versions,
+      memberVersions: this.versionsIn(reports),
       strays: strays.map(({ url }) => url).sort(),
     };
+  }
+
+  private versionsIn(reports: ReadonlyMap<EtcdEndpoint, MemberReport>): MemberVersion[] {
+    const byId = new Map<string, MemberVersion>();
+    for (const [endpoint, { status }] of reports) {
+      const { memberId } = status.header!;
+      const known = this.known.find(({ id }) => id === memberId);
+      const url = known?.clientUrls[0] ?? endpoint.url;
+      byId.set(memberId, { member: `${known?.name ?? ""} at ${url}`.trim(), version: status.version });
+    }
+    return [...byId.values()].sort((a, b) => a.member.localeCompare(b.member, "en", { numeric: true }));
   }
 
   private unnamed(): EtcdEndpoint[] {

@@ -19,6 +19,17 @@ const OLDEST_TESTED = "3.4.0";
 const FIRST_UNTESTED = "3.8.0";
 export const TESTED_VERSIONS = "3.4 to 3.7";
 
+/**
+ * For each branch, the first release without a known bug that breaks Sundial's guarantees. These releases fix stale
+ * reads after a pause (etcd #20418), the latest of the bugs in docs/reference/etcd-gateway.md. 3.7 has had that fix
+ * from its first release.
+ */
+const FIRST_SAFE_RELEASES = [
+  { release: "3.4.42", nextBranch: "3.5" },
+  { release: "3.5.28", nextBranch: "3.6" },
+  { release: "3.6.9", nextBranch: "3.7" },
+] as const;
+
 /** What the gateway may assume about one version. */
 export interface VersionTraits {
   readonly isTested: boolean;
@@ -36,11 +47,22 @@ export interface VersionTraits {
 
 /** @param version  empty if the member denies access to its status, which only recent releases of 3.4 to 3.6 do */
 export function traitsOf(version: string): VersionTraits {
-  const isAtLeast = (other: string): boolean => version.localeCompare(other, "en", { numeric: true }) >= 0;
+  const isAtLeast = (other: string): boolean => !isBefore(version, other);
   const isTested = version === "" || (isAtLeast(OLDEST_TESTED) && !isAtLeast(FIRST_UNTESTED));
   return {
     isTested,
     readsInTransactions: version === "" || isAtLeast("3.5.7") || (isAtLeast("3.4.20") && !isAtLeast("3.5.0")),
     withLease: isTested ? { sortTarget: "VALUE" } : { keysOnly: false },
   };
+}
+
+/** Returns the release that an unsafe version must be upgraded to, or undefined if it is not known to be unsafe. */
+export function safeVersionFor(version: string): string | undefined {
+  if (version === "") return undefined;
+  const release = FIRST_SAFE_RELEASES.find(({ nextBranch }) => isBefore(version, nextBranch))?.release;
+  return release !== undefined && isBefore(version, release) ? release : undefined;
+}
+
+function isBefore(version: string, other: string): boolean {
+  return version.localeCompare(other, "en", { numeric: true }) < 0;
 }

@@ -38,6 +38,7 @@ async function withGateway(
   let measuredBytes = 0;
   const memory = new MemoryAccount(memoryPlan(256 * MIB, "gateway"), () => measuredBytes);
   const engine = new EtcdEngine({
+    acceptsUnsafeVersion: true,
     etcd: { urls, tls: {}, user: undefined },
     requestTimeoutMs: 60_000,
     limits: { valueBytes: MIB, rangeBytes: MIB },

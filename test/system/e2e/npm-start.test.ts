@@ -165,6 +165,7 @@ testThatNeeds(
           "Hello World\n",
         ]);
         assert.match(outputs[5]!, /localhost:9002\s+gateway/);
+        assert.match(program.stdout(), "--etcd-accept-unsafe-version");
         program.process.kill("SIGKILL");
         await eventually(
           "nothing listens any more",
