@@ -106,6 +106,7 @@ func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() && c.feed.job.d
 
 // Changes yields the changes of each revision after the cache has applied them. It starts with the call of Changes, not
 // with the iteration. After a reload, or if the consumer falls behind, a batch has the net changes of several revisions.
+// The loop ends without an error when ctx ends, as Lead does.
 func (c *Cache[T]) Changes(ctx context.Context) iter.Seq2[ItemBatch[T], error] {
 	backlog := &changeBacklog{ready: newWakeup()}
 	c.state.subscribe(backlog)
@@ -115,8 +116,8 @@ func (c *Cache[T]) Changes(ctx context.Context) iter.Seq2[ItemBatch[T], error] {
 		// An earlier loop over this iterator has unsubscribed.
 		c.state.subscribe(backlog)
 		defer c.state.unsubscribe(backlog)
-		for {
-			if err := cmp.Or(contextError(ctx), c.state.err()); err != nil {
+		for ctx.Err() == nil {
+			if err := c.state.err(); err != nil {
 				yield(ItemBatch[T]{}, err)
 				return
 			}

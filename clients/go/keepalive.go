@@ -35,6 +35,8 @@ type kept struct {
 	deletions atomic.Int32
 	// isGone is true once a server has reported the lease or the entry as missing.
 	isGone atomic.Bool
+	// deleted is set if the release found that somebody else had deleted the lock's entry.
+	deleted atomic.Pointer[lostError]
 
 	mu sync.Mutex
 	// Nobody else can have it for ttl after since, which was taken before the call was sent.
@@ -145,9 +147,9 @@ func (k *kept) endCause() error {
 	return context.Cause(k.signal())
 }
 
-// Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, a lease expires
-// after its TTL, and a lock's release is repeated in the background for that long. Release may be called more than
-// once, and from any goroutine. It first waits for the writes that the client began earlier.
+// Release revokes the lease, even if ctx is already canceled. If the request fails, the lease expires after its TTL.
+// Release may be called more than once, and from any goroutine. It first waits for the writes that the client began
+// earlier.
 func (k *kept) Release(ctx context.Context) error {
 	return k.release(ctx, k.releaseCause())
 }

@@ -73,7 +73,7 @@ func (c *Client) serveTerm(
 		return false, err
 	}
 	err = c.runAndRelease(ctx, lock, section, work)
-	wasLost = lock.loss() != nil || section.wasDeleted.Load()
+	wasLost = lock.loss() != nil
 	if (wasLost || isDisruption(err) || isRejection(err)) && !lock.isReleased.Load() && ctx.Err() == nil {
 		// On a gateway, the entry can outlast an outage by its whole TTL, and would block every candidate.
 		_, _ = retryWhile(campaigning, c, isOutageOrFull, func() (any, error) { return nil, lock.giveBack(campaigning) })

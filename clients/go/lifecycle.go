@@ -16,8 +16,9 @@ const cleanupGrace = 2 * time.Second
 // lifecycle tracks a client's operations, so that Close and Shutdown can cancel them or wait for them.
 type lifecycle struct {
 	// These contexts end in this order. Shutdown ends accepting first, and Close ends connected after its cleanup.
-	accepting, open, connected           context.Context
-	stopAccepting, cancelAll, disconnect context.CancelFunc
+	accepting, open, connected context.Context
+	stopAccepting, cancelAll   context.CancelFunc
+	disconnect                 context.CancelCauseFunc
 
 	// admission prevents an operation from starting while a context above is being canceled.
 	admission  sync.RWMutex
@@ -38,7 +39,7 @@ type lifecycle struct {
 
 func newLifecycle() *lifecycle {
 	l := &lifecycle{overdue: make(chan struct{}), drained: make(chan struct{})}
-	l.connected, l.disconnect = context.WithCancel(context.Background())
+	l.connected, l.disconnect = context.WithCancelCause(context.Background())
 	l.open, l.cancelAll = context.WithCancel(l.connected)
 	l.accepting, l.stopAccepting = context.WithCancel(l.open)
 	return l
@@ -55,7 +56,7 @@ func (c *Client) Close() error {
 	c.operations.Wait()
 	c.lateCalls.Wait()
 	c.releases.Wait()
-	c.disconnect()
+	c.disconnect(nil)
 	return nil
 }
 
@@ -66,7 +67,23 @@ func (c *Client) Close() error {
 // While such a function runs, the client accepts calls and renews all its locks and leases. That continues after
 // Shutdown has returned, which it does when ctx ends, or when a function of WithLock has run for its lock's TTL. If ctx
 // ends while no such function runs, Shutdown continues like Close. It returns an error if ctx has ended.
+//
+// If ctx has already ended at the call, as after a signal, Shutdown has 2 seconds. During an outage, it closes the
+// client within 5 seconds, and returns ErrUnavailable.
 func (c *Client) Shutdown(ctx context.Context) error {
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), cleanupGrace)
+		defer cancel()
+	}
+	err := c.shutDown(ctx)
+	if context.Cause(c.connected) == errShutdownInOutage {
+		return errShutdownInOutage
+	}
+	return err
+}
+
+func (c *Client) shutDown(ctx context.Context) error {
 	if c.open.Err() != nil {
 		c.Close()
 		return ctx.Err()
@@ -97,6 +114,7 @@ func (c *Client) startDrain() {
 	c.admission.Lock()
 	c.stopAccepting()
 	c.admission.Unlock()
+	go c.closeOnOutage()
 	go func() {
 		defer close(c.drained)
 		defer c.Close()

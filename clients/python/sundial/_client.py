@@ -40,7 +40,7 @@ class Client(BaseClient):
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
+        self.shutdown()
 
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...

@@ -11,7 +11,7 @@ from ._recipes.registration import RegistrationHandle
 from ._recipes.scope import Scope
 from ._recipes.typed import KeyValue
 from ._recipes.update_attempt import UpdateAttempt, UpdateHandle
-from ._stream import Stream
+from ._stream import JobStream, Stream
 
 
 class Cache[V](CacheHandle[V]):
@@ -32,9 +32,9 @@ class Cache[V](CacheHandle[V]):
         self.close()
 
     def changes(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> Stream[CacheChanges[V]]:
-        """Yields the changes of each revision from now on. For a slow consumer, revisions are merged by key."""
+        """Yields the changes of each revision from now on, until `cancel`. A slow consumer gets merged revisions."""
         self._resume_after_fork()
-        return Stream(self._inner.changes(timeout=timeout), cancel)
+        return JobStream(self._inner.changes(timeout=timeout), cancel)
 
     def wait_for(self, revision: int, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
         """Waits until the cache has reached a revision. Raises WaitTimeoutError after `timeout`."""

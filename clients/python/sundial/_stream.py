@@ -2,6 +2,7 @@ from collections.abc import Iterator
 
 from . import aio
 from ._blocking import Cancellation, raise_if_cancelled, run, run_cleanup
+from ._errors import CancelledError
 
 
 class Stream[T](Iterator[T]):
@@ -34,3 +35,13 @@ class Stream[T](Iterator[T]):
     def close(self) -> None:
         """Ends the stream. A loop over it in another thread ends normally."""
         run_cleanup(self._stream.aclose())
+
+
+class JobStream[T](Stream[T]):
+    """The notifications of a job. A cancellation ends the loop without an error, as it ends `lead` (rule 13.7)."""
+
+    def __next__(self) -> T:
+        try:
+            return super().__next__()
+        except CancelledError:
+            raise StopIteration from None

@@ -79,7 +79,7 @@ class BaseClient:
         await self._close_with(Keeper.close)
 
     async def shutdown(self, *, timeout: float | None = None) -> None:
-        """Lets `async with` blocks of locks and calls in flight finish, releases the locks and leases, and closes."""
+        """Cancels the work under locks, waits for it and for calls, releases the locks and leases, and closes."""
         await self._shut_down(timeout, calling_tasks())
 
     async def get(

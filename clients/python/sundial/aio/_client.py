@@ -22,7 +22,7 @@ class Client(BaseClient):
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self.close()
+        await self.shutdown()
 
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...
@@ -71,7 +71,10 @@ class Client(BaseClient):
     async def lead[T](
         self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
     ) -> T | None:
-        """Runs `work` while holding a lock, and campaigns again after a loss or an outage."""
+        """Runs `work` while holding a lock, and campaigns again after a loss or an outage.
+
+        A loss or a shutdown cancels `work`. Returns the result of `work`, or None if stopped without one.
+        """
         return await self.namespace("").lead(name, work, ttl=ttl, value=value)
 
     async def update[T](self, work: Callable[[Update[bytes]], Awaitable[T]], *, timeout: float | None = None) -> T:

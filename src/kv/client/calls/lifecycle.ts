@@ -3,7 +3,7 @@ import { Deadline } from "../../platform/deadline.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvCancelledError } from "../errors.ts";
 import type { KeepAlive } from "../locks/keep-alive.ts";
-import { CLEANUP_WAIT_MS } from "../policy.ts";
+import { CLEANUP_WAIT_MS, SHUTDOWN_CHECK_PAUSE_MS } from "../policy.ts";
 import type { Connections } from "./connections.ts";
 import { Tasks } from "./tasks.ts";
 
@@ -97,15 +97,16 @@ export class Lifecycle {
   }
 
   /** Resolves at the timeout at the latest. While a callback runs, the client stays open even after that (rule 8.5). */
-  async shutdown(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    this.drained ??= this.drain();
+  async shutdown(
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    isClusterDown: () => Promise<boolean>,
+  ): Promise<void> {
+    this.drained ??= this.unlessOutage(this.drain(), isClusterDown);
     const { drained, criticalSections } = this;
     const waitForDrain = (ms: number, stop?: AbortSignal): Promise<unknown> =>
       new Deadline(this.world, ms, stop).race(drained).catch(() => {});
-    const finish = (): void => {
-      this.close();
-      this.connections.closeControl();
-    };
+    const finish = (): void => this.disconnect();
     await waitForDrain(timeoutMs, signal);
     if (criticalSections.isIdle) finish();
     else
@@ -113,6 +114,25 @@ export class Lifecycle {
         .idle()
         .then(() => waitForDrain(Math.max(timeoutMs, CLEANUP_WAIT_MS)))
         .then(finish);
+  }
+
+  /** Waits for `draining`, but closes the client as soon as the cluster is unavailable (rule 8.8). */
+  private async unlessOutage(draining: Promise<void>, isClusterDown: () => Promise<boolean>): Promise<void> {
+    const drained = draining.then(() => "drained" as const);
+    for (;;) {
+      if (await new Deadline(this.world, SHUTDOWN_CHECK_PAUSE_MS).race(drained)) return;
+      // A closed client cannot check the cluster.
+      if (this.closed.aborted) return draining;
+      const outcome = await Promise.race([drained, isClusterDown()]);
+      if (outcome === "drained") return;
+      if (outcome) return this.disconnect();
+    }
+  }
+
+  /** Closes the client without waiting for its cleanups. */
+  private disconnect(): void {
+    this.close();
+    this.connections.closeControl();
   }
 
   private stopWaits(): void {

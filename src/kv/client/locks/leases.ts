@@ -5,10 +5,11 @@ import { LEASE_OPTIONS } from "../arguments/known-options.ts";
 import { checkedTtl, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
+import { isOutage } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError } from "../errors.ts";
-import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS, RENEW_PART } from "../policy.ts";
+import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS, RENEW_PART, SHUTDOWN_CHECK_TIMEOUT_MS } from "../policy.ts";
 import { renewWithBackup } from "./backup-renewal.ts";
 import { type Held, isFresh, KeepAlive, now } from "./keep-alive.ts";
 import { leaseBytes } from "./lease-id.ts";
@@ -221,6 +222,15 @@ export class KvLeases {
   renewInTime(id: string, ttlMs: number, timeoutMs: number): Promise<number | undefined> {
     return renewWithBackup(this.core, { ttlMs, timeoutMs }, ({ isBackup, ...limits }) =>
       (isBackup ? this.backups : this.renewals).add({ lease: leaseBytes(id), inBackground: true, ...limits }),
+    );
+  }
+
+  /** @internal Renews a lease that does not exist. That needs a leader, changes nothing, and waits in no queue. */
+  isClusterDown(): Promise<boolean> {
+    const id = newLeaseId(this.core.world).toString("hex");
+    return this.renewInTime(id, SHUTDOWN_CHECK_TIMEOUT_MS, SHUTDOWN_CHECK_TIMEOUT_MS).then(
+      () => false,
+      isOutage,
     );
   }
 

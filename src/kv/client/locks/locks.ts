@@ -143,16 +143,21 @@ export class KvLock {
 
   /**
    * Releases the lock, after the writes that this client has already started. If no server responds, the client keeps
-   * trying in the background until it is closed. The lock otherwise expires after its TTL.
+   * trying in the background until it is closed. The lock otherwise expires after its TTL. It does not report a loss.
    */
   release(): Promise<void> {
     this.released ??= this.leave();
     return this.released;
   }
 
-  /** Calls `release()` at the end of an `await using` block. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.release();
+  /**
+   * Calls `release()` at the end of an `await using` block.
+   * @throws KvLostError if the lock was lost before the release, so the block was not protected to its end
+   */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+    if (this.signal.reason instanceof KvLostError) throw this.signal.reason;
+    this.throwIfDeleted();
   }
 
   /** @internal Deletes the entry of a released lock again, and waits for that through an outage. */
@@ -203,7 +208,7 @@ export class KvLock {
       const result = await work(this);
       this.alive.throwIfExpired();
       await this.release();
-      if (this.wasDeleted) throw new KvLostError(`the lock ${this.name} is lost: it was deleted or revoked`);
+      this.throwIfDeleted();
       return result;
     } catch (error) {
       const wasLost = !this.isHeld && this.signal.reason instanceof KvLostError;
@@ -213,6 +218,10 @@ export class KvLock {
     } finally {
       criticalSections.end();
     }
+  }
+
+  private throwIfDeleted(): void {
+    if (this.wasDeleted) throw new KvLostError(`the lock ${this.name} is lost: it was deleted or revoked`);
   }
 
   private async leave(): Promise<void> {

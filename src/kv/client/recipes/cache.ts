@@ -6,7 +6,7 @@ import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
-import { boundsOf, checkedInteger, limitsOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import { boundsOf, checkedInteger, limitsOf, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { Job } from "../calls/job.ts";
 import { Pauses } from "../calls/pauses.ts";
 import { hasCode } from "../calls/try-failure.ts";
@@ -127,15 +127,25 @@ export class KvCache<Value = Buffer> {
 
   /**
    * Yields the changes of each revision that the cache applies after this call. Revisions are merged after a
-   * compaction, and if the cache or the consumer falls far behind. The loop ends when the cache or its client is
-   * closed.
+   * compaction, and if the cache or the consumer falls far behind. The loop ends without an error when `signal`
+   * is aborted, or the cache or its client is closed.
    */
   changes(options: Pick<KvCallOptions, "signal"> = {}): AsyncGenerator<KvCacheChanges<Value>, void> {
-    return leavable(CALL_OPTIONS.check(options), (signal) => {
+    const signal = signalOf(CALL_OPTIONS.check(options));
+    return leavable({}, (left) => {
       const backlog = new ChangeBacklog();
+      const ended = new AbortController();
       this.backlogs.add(backlog);
-      onAbort(signal, () => this.backlogs.delete(backlog));
-      return this.deliver(backlog, signal);
+      onAbort(ended.signal, () => this.backlogs.delete(backlog));
+      for (const source of [left, signal, this.stop.signal]) {
+        if (source?.aborted) ended.abort();
+        if (source !== undefined && !ended.signal.aborted)
+          onAbort(
+            ended.signal,
+            onAbort(source, () => ended.abort()),
+          );
+      }
+      return this.deliver(backlog, ended.signal);
     });
   }
 
@@ -213,9 +223,7 @@ export class KvCache<Value = Buffer> {
     backlog: ChangeBacklog,
     signal: AbortSignal,
   ): AsyncGenerator<KvCacheChanges<Value>, void> {
-    while (!(this.stop.signal.reason instanceof KvCancelledError)) {
-      this.stop.signal.throwIfAborted();
-      throwIfAborted({ signal });
+    while (!signal.aborted) {
       const batch = backlog.take();
       if (batch === undefined) {
         await this.waits.wait(WATCH_WAIT_MS, signal);
@@ -226,6 +234,7 @@ export class KvCache<Value = Buffer> {
       );
       if (changes.length > 0) yield { revision: batch.revision, changes };
     }
+    if (!(this.stop.signal.reason instanceof KvCancelledError)) this.stop.signal.throwIfAborted();
   }
 
   private end(reason: unknown): void {

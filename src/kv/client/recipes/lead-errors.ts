@@ -37,10 +37,15 @@ function isAbort(error: unknown, { reason }: AbortSignal): boolean {
 /** Returns, for each chain of causes that starts at `error`, whether it has an error that passes `test`. */
 function matchCauses(error: unknown, test: Test, wrappers: readonly unknown[] = []): boolean[] {
   if (test(error)) return [true];
-  const members: unknown[] = error instanceof AggregateError ? error.errors : [];
-  const causes = [...members, (error as Error | undefined)?.cause].filter(
+  const causes = [...membersOf(error), (error as Error | undefined)?.cause].filter(
     (cause) => cause !== undefined && !wrappers.includes(cause),
   );
   if (causes.length === 0) return [false];
   return causes.flatMap((cause) => matchCauses(cause, test, [...wrappers, error]));
+}
+
+function membersOf(error: unknown): unknown[] {
+  // An `await using` block that fails and has also lost its lock throws both errors in this form.
+  if (error instanceof SuppressedError) return [error.error, error.suppressed];
+  return error instanceof AggregateError ? error.errors : [];
 }

@@ -125,6 +125,23 @@ simulated(
   },
 );
 
+for (const crashes of [2, 3]) {
+  simulated(
+    `a shutdown ends within 5 s if ${crashes} of 3 servers are down`,
+    async ({ cluster, kv, sleep }) => {
+      await kv.register("web/1", "", { ttlMs: 60_000 });
+      const leading = kv.lead("locks/cron", () => sleep(1_000).then(() => kv.put("k", "v")), {
+        ttlMs: 60_000,
+      });
+      await sleep(500);
+      for (const server of cluster.servers.slice(0, crashes)) server.crash();
+      const startMs = cluster.clock.nowMs;
+      await Promise.all([kv.shutdown(), leading]);
+      assert.ok(cluster.clock.nowMs - startMs < 5_000);
+    },
+  );
+}
+
 simulated("withLock fails if its release finds the lock deleted", async ({ kv, other }) => {
   const working = kv.withLock("jobs", (lock) => other.delete(lock.place));
   await failureOfClass(KvLostError, working);

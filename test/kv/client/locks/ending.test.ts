@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvConditionsError } from "../../../../src/kv/index.ts";
+import { KvConditionsError, KvLostError } from "../../../../src/kv/index.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { simulated } from "../stage.ts";
 
@@ -21,6 +21,39 @@ simulated(
       () => cache.get("leased"),
       (error: { code: string }) => error.code === "ABORTED",
     );
+  },
+);
+
+simulated("a block fails if its lock has expired, but release() does not", async ({ kv, sleep, cutOff }) => {
+  const released = await kv.lock("released", { ttlMs: 2_000 });
+  const block = async (): Promise<void> => {
+    await using _lock = await kv.lock("job", { ttlMs: 2_000 });
+    cutOff();
+    await sleep(3_000);
+  };
+  await failureOfClass(KvLostError, block());
+  await released.release();
+});
+
+simulated("a block succeeds if it outlasts the TTL after its own release", async ({ kv, sleep }) => {
+  await using lock = await kv.lock("job", { ttlMs: 2_000 });
+  await lock.release();
+  await sleep(3_000);
+  assert.is(await kv.count(), 0);
+});
+
+simulated(
+  "a block's own error is kept, and ends a leader unless the block's lock was lost",
+  async ({ kv, other }) => {
+    const bug = new Error("a bug");
+    let runs = 0;
+    const leading = kv.lead("locks/cron", async () => {
+      await using inner = await kv.lock("locks/inner");
+      if (++runs === 1) await other.delete(inner.place);
+      throw bug;
+    });
+    assert.is(await leading.catch((error: unknown) => error), bug);
+    assert.is(runs, 2);
   },
 );
 

@@ -310,7 +310,17 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		done, err := scope().Txn(ctx, kv.If(kv.Exists(lock.Place)).Then(kv.Put(key, nil)))
 		return done.Revision, err
 	case "release":
-		err = lock.Release(ctx)
+		// Only in Go does an explicit release report a loss. The command "scoped" checks that.
+		hasEnded := lock.Err() != nil
+		if err = lock.Release(ctx); hasEnded && errors.Is(err, kv.ErrLost) {
+			err = nil
+		}
+	case "scoped":
+		err = holdInScope(ctx, key, w[0])
+	case "leave":
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		err = client.Shutdown(ended)
 	case "observe":
 		nextHolder, _ = iter.Pull2(client.Holders(ctx, key))
 	case "holder":
@@ -719,6 +729,23 @@ func getMany(ctx context.Context, keys []string) (string, error) {
 	return strings.Join(texts, " "), err
 }
 
+// holdInScope acquires and releases a lock. In between, deleter ("nobody", "holder" or "other") deletes its entry.
+func holdInScope(ctx context.Context, name, deleter string) error {
+	other, err := kv.New(config)
+	if err != nil {
+		return err
+	}
+	defer other.Close()
+	own, err := client.Lock(ctx, name, kv.LockOptions{TTL: 10 * time.Minute})
+	if err != nil {
+		return err
+	}
+	if by := map[string]*kv.Client{"holder": client, "other": other}[deleter]; by != nil {
+		_, err = by.Delete(ctx, own.Place)
+	}
+	return errors.Join(err, own.Release(ctx))
+}
+
 // doRecipe runs the commands for namespaces, caches, registrations, leaders and updates.
 func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err error) {
 	arguments := strings.Fields(key + " " + strings.Join(w, " "))
@@ -754,6 +781,11 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		brief, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 		defer cancel()
 		return cache.WaitFor(brief, uint64(number(key))) == nil, nil
+	case "cache-follow":
+		runs.Store(0)
+		for _, err = range cache.Changes(ctx) {
+			runs.Add(1)
+		}
 	case "cache-next":
 		batch, err, _ := nextChanges()
 		texts := textsOf(batch.Changes, func(change kv.ItemChange[[]byte]) string { return string(change.Kind) + "," + change.Key })

@@ -109,6 +109,8 @@ class Driver:
                 await call(self.kv.close)
             case ["shutdown"]:
                 await call(self.kv.shutdown)
+            case ["leave"]:
+                await call(self.kv.__exit__ if IS_BLOCKING else self.kv.__aexit__, None, None, None)
             case ["shutdown-soon"]:
                 self.shutting_down = asyncio.create_task(call(self.kv.shutdown))
             case ["shutdown-within", milliseconds]:
@@ -258,6 +260,14 @@ class Driver:
             case ["resign", name, how]:
                 async with kv.lock(name) as lock:
                     return await self.resign(lock, how)
+            case ["scoped", name, deleter] if IS_BLOCKING:
+                with new_client() as other, await call(kv.lock, name, ttl=600) as lock:
+                    if deleter != "nobody":
+                        await call((kv if deleter == "holder" else other).delete, lock.place)
+            case ["scoped", name, deleter]:
+                async with new_client() as other, kv.lock(name, ttl=600) as lock:
+                    if deleter != "nobody":
+                        await (kv if deleter == "holder" else other).delete(lock.place)
             case ["fenced", key]:
                 fenced = Branch(when=[check.exists(self.lock.place)], then=[op.put(key, "")])
                 return (await call(kv.txn, fenced)).revision

@@ -202,6 +202,14 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   "put-keeping": async (key, value) => (await kv.put(key, value, { keepLease: true })).revision,
   "add-expiring": (key, ttlMs) => kv.add(key, 1, { ttlMs: Number(ttlMs) }),
   shutdown: () => kv.shutdown(),
+  /** Ends the client as a program in this language usually does. */
+  leave: () => kv[Symbol.asyncDispose](),
+  /** Holds a lock until the end of a block, in which `deleter` ("nobody", "holder" or "other") deletes its entry. */
+  async scoped(name, deleter) {
+    await using other = new KvClient(clientOptions);
+    await using own = await kv.lock(name, { ttlMs: 600_000 });
+    if (deleter !== "nobody") await (deleter === "holder" ? kv : other).delete(own.place);
+  },
   "shutdown-soon": async () => void kv.shutdown(),
   /** Runs concurrent loops of additions, each until its first error. */
   async writers(key, count) {

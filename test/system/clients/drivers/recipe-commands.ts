@@ -83,6 +83,11 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
       () => false,
     ),
   /** The next notification, with its words sorted. */
+  /** Loops over the cache's changes until the command is cancelled. `runs` counts them. */
+  async "cache-follow"() {
+    runs = 0;
+    for await (const _ of cache.changes({ signal: limits().signal })) runs += 1;
+  },
   async "cache-next"() {
     const batch = (await changes.next()).value!;
     return batch.changes

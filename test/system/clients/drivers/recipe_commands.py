@@ -76,6 +76,9 @@ class RecipeCommands:
                 except sundial.WaitTimeoutError:
                     return False
                 return True
+            case ["cache-follow"]:
+                self.runs = 0
+                await self.follow_cache()
             case ["cache-next"]:
                 batch = await next_of(self.changes)
                 changes = [b"delete," + key for key in batch.deleted] + [b"put," + pair.key for pair in batch.updated]
@@ -143,6 +146,19 @@ class RecipeCommands:
             case _:
                 raise ValueError(words)
         return None
+
+    async def follow_cache(self) -> None:
+        def follow(cancel: sundial.Cancellation) -> None:
+            for _ in self.cache.changes(cancel=cancel):
+                self.runs += 1
+
+        if IS_BLOCKING:
+            await call(follow)
+            return
+        # A cancelled task always ends with this exception, as in the command "lead".
+        with contextlib.suppress(asyncio.CancelledError):
+            async for _ in self.cache.changes():
+                self.runs += 1
 
     async def pause(self) -> None:
         self.resumed.clear()

@@ -44,7 +44,11 @@ class Shutdown(unittest.TestCase):
         async def work(client: sundial.aio.Client, entered: asyncio.Event) -> None:
             async with client.lock("shutdown/cancelled", ttl=LONG):
                 entered.set()
-                await asyncio.Event().wait()
+                # The shutdown cancels the first wait, and the end of `asyncio.run` cancels the second.
+                try:
+                    await asyncio.Event().wait()
+                finally:
+                    await asyncio.Event().wait()
 
         async def main() -> None:
             client = sundial.aio.Client([ADDRESS], timeout=60)

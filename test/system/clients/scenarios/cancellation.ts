@@ -84,6 +84,36 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     assert.equal([await kv.count({ prefix: "own" }), await kv.count({ prefix: "foreign" })], [0, 1]);
   },
 
+  async "8.4: the usual way to end a client releases its locks, leases and registrations"({ drive, kv }) {
+    const client = drive();
+    await client.says(`lock leaving/lock ${LONG} me → #`, `lease ${LONG} → -`, "leased leaving/leased → #");
+    await client.says(`register leaving/registered me ${LONG} → -`);
+    await queueLength(kv, "leaving", 3);
+    await client.says("leave → -");
+    await queueLength(kv, "leaving", 0);
+  },
+
+  async "8.8: during an outage, a shutdown does not wait for any timeout"({ drive, proxy }) {
+    const client = drive(NO_TIMEOUTS);
+    await client.says(`lock stranded/lock ${LONG} me → #`, `lease ${LONG} → -`);
+    await client.says(`register stranded/registered me ${LONG} → -`);
+    proxy.isHung = true;
+    await client.says("start put stranded/key v → -");
+    // Only Go's shutdown has a result.
+    assert.match(await client.ask("shutdown"), /^(-|error UNAVAILABLE)$/);
+    await client.says("held → false", "get k → error CLOSED");
+  },
+
+  async "13.7: a cancellation ends a loop over a cache's changes without an error"({ drive, kv }) {
+    const client = drive();
+    await client.says("cache followed/ → -", "start cache-follow → -");
+    await eventually("the loop runs", async () => {
+      await kv.add("followed/n");
+      return (await client.ask("runs")) !== "0" || undefined;
+    });
+    await client.says("cancel → -", "result → -");
+  },
+
   async "8.4: shutdown cancels a lock wait, and has left the queue when it returns"({ drive, kv }) {
     const client = drive(NO_TIMEOUTS);
     await kv.lock("awaited", { ttlMs: LONG });

@@ -223,6 +223,14 @@ export const LEASE_SCENARIOS: Scenarios = {
     await client.says("result → error GONE");
   },
 
+  async "6.5, 6.12: the end of a lock's scope reports a loss, but not the holder's own deletion"({ drive }) {
+    await drive().says(
+      "scoped locks/scoped nobody → -",
+      "scoped locks/scoped holder → -",
+      "scoped locks/scoped other → error GONE",
+    );
+  },
+
   async "6.6: a put with a TTL replaces a lease that ended before the put arrived"({ drive, proxy, kv }) {
     const ttlMs = LONG + 2_000;
     const client = drive();
