@@ -75,7 +75,7 @@ paths:
         - {
             name: keepTtl,
             in: query,
-            description: "Keeps the key's expiry. Send `If-Match: *` too, or an expired key is created again and never expires.",
+            description: "Keeps the key's expiry. A missing key is not created: the status is 409, or 412 if the request has a precondition.",
             schema: { type: boolean },
           }
         - $ref: "#/components/parameters/ifMatch"
@@ -902,7 +902,9 @@ components:
         value: { type: string }
         valueHex: { $ref: "#/components/schemas/Hex" }
         lease: { $ref: "#/components/schemas/LeaseId" }
-        keepTtl: { type: boolean }
+        keepTtl:
+          type: boolean
+          description: Keeps the key's expiry. If the key is missing, the transaction changes nothing, and the status is 409.
         withoutLocks:
           type: boolean
           description: >-

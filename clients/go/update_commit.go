@@ -16,9 +16,9 @@ func (a *updateAttempt) commit(rangesRevision uint64) (isApplied bool, latest *s
 	if len(keys) > 0 && len(keys)+len(a.writes) <= wire.KV_OPS_MAX {
 		branches = append(branches, Do(mapSlice(keys, Get)...))
 	}
-	done, err := a.client.Txn(a.ctx, branches...)
+	done, err := a.send(branches)
 	if errors.Is(err, ErrTooLarge) && len(branches) > 1 {
-		done, err = a.client.Txn(a.ctx, branches[0])
+		done, err = a.send(branches[:1])
 	}
 	switch {
 	case errors.Is(err, ErrConflict), errors.Is(err, ErrCompacted) && !errors.Is(err, ErrUncertain):
@@ -74,4 +74,10 @@ func modRevisionOf(pair *Pair) uint64 {
 		return 0
 	}
 	return pair.ModRevision
+}
+
+// send is like Client.Txn, but a put that keeps a lease also creates a missing key.
+func (a *updateAttempt) send(branches []Branch) (Done, error) {
+	defer a.client.writes.end(a.client.writes.begin())
+	return a.client.txn(a.ctx, branches, false)
 }

@@ -12,7 +12,10 @@ def _of_key(kind: KvOpKind, key: Bytes, value: Bytes = b"", number: int = 0, lea
 
 
 def put(key: Bytes, value: Bytes, *, lease: LeaseLike | None = None, keep_lease: bool = False) -> KvOp:
-    """Sets a key to a value, and attaches it to `lease` if given. With `keep_lease`, the key keeps its expiry."""
+    """Sets a key to a value, and attaches it to `lease` if given.
+
+    With `keep_lease`, the key keeps its expiry. If the key is missing, the transaction raises ConflictError.
+    """
     if keep_lease and lease is not None:
         raise ValueError("keep_lease and lease cannot be combined")
     return _of_key(KvOpKind.KV_OP_PUT_KEEP_LEASE if keep_lease else KvOpKind.KV_OP_PUT, key, value, lease=lease)

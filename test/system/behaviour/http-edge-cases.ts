@@ -48,17 +48,17 @@ export const EDGE_CASES: Record<string, HttpBehaviour> = {
     assert.equal(await sendAll(a), first);
   },
 
-  async "a repeated grant or revocation gets its first response, and the granted lease exists"(a, b) {
+  async "a repeated grant or revocation gets its first response, but an ended lease stays ended"(a, b) {
     const grant = keyed("grant", { ttlMs: 600_000 });
     const { json: lease } = await a.ask("POST leases", grant);
+    assert.equal((await b.ask("POST leases", grant)).json, lease);
     assert.is(await b.outcome("POST leases", keyed("grant", { ttlMs: 500_000 })), "422 INVALID");
     assert.is(await b.outcome(`DELETE leases/${lease.id}`, keyed("grant")), "422 INVALID");
     for (const key of "abcde") await a.ask(`PUT keys/granted/${key}?lease=${lease.id}`);
     for (const server of [a, b]) {
       assert.equal((await server.ask(`DELETE leases/${lease.id}`, keyed("revoke"))).json, { deleted: 5 });
+      assert.is(await server.outcome("POST leases", grant), "410 GONE");
       assert.is(await server.outcome(`POST leases/${lease.id}`), "410 GONE");
-      assert.equal((await server.ask("POST leases", grant)).json, lease);
-      assert.is(await server.outcome(`POST leases/${lease.id}`), "200");
       assert.is(await server.outcome("GET keys/granted/a"), "404 NOT_FOUND");
     }
   },
@@ -74,6 +74,21 @@ export const EDGE_CASES: Record<string, HttpBehaviour> = {
     await kv.delete("reused");
     assert.is(await put(b, "reused"), "201");
     assert.is(await kv.entry("reused"), undefined);
+  },
+
+  async "keepTtl creates no key"(a) {
+    assert.is(await a.outcome("PUT keys/unkept?keepTtl"), "409 CONFLICT");
+    assert.is(
+      await a.outcome("PUT keys/unkept?keepTtl", { headers: { "if-none-match": "*" } }),
+      "412 CONFLICT",
+    );
+    const put = '{"op": "put", "key": "unkept", "value": "", "keepTtl": true}';
+    const txn = (exists: boolean) =>
+      a.ask("POST txn", { body: `{"if": [{"key": "unkept-flag", "exists": ${exists}}], "then": [${put}]}` });
+    const missing = await txn(false);
+    assert.equal([missing.status, missing.json.failed], [409, undefined]);
+    assert.equal((await txn(true)).json.failed, [0]);
+    assert.is(await a.outcome("GET keys/unkept"), "404 NOT_FOUND");
   },
 
   async "a rejected put with an Idempotency-Key leaves no lease"(a, b) {

@@ -12,6 +12,11 @@ export interface TextChange extends Announced {
   readonly at: string;
   readonly released: string;
   readonly today: string;
+  /**
+   * For a recorded command that no longer writes: the arguments of a command that runs next, and is not compared. It
+   * makes the write unless that has happened, so that the later commands find the recorded keys and revisions.
+   */
+  readonly followUp?: string;
 }
 
 /** A name in a client that was removed or changed incompatibly, or an alert whose released rule no longer works. */
@@ -29,6 +34,14 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     at: "snapshot status backup.sundial --output=json",
     released: '"featureLevel":12,"oldestRelease":"0.5.0"',
     today: '"featureLevel":16,"oldestRelease":"1.2.0"',
+  },
+  {
+    changelog: "A missing key is a conflict, and nothing is written",
+    kind: "command",
+    at: "put cfg/kept new --keep-ttl --no-wait",
+    released: "OK\n\n[exit 0]",
+    today: "\n[exit 1]",
+    followUp: "put cfg/kept new --if-absent --no-wait",
   },
   {
     changelog: "the alarm `history_waits`",

@@ -20,9 +20,9 @@ test.before(async () => {
 
 test.after(async () => void (await site.cluster.stop()));
 
-test("keepLease with ifExists updates a live key and rejects an expired one", async () => {
+test("keepLease updates a live key and rejects an expired one", async () => {
   for (const kv of [admin, writer]) {
-    const options = { keepLease: true, ifExists: true };
+    const options = { keepLease: true };
     const lease = await kv.leases.grant(ttlMs);
     await kv.put("w/session", "one", { lease });
     await kv.put("w/session", "two", options);
@@ -57,6 +57,7 @@ test("write permission reveals no value, and no revision of another key", async 
 test("HTTP writes with a TTL, a condition or an Idempotency-Key need no read permission", async () => {
   for (const [line, headers, outcome] of [
     ["PUT keys/w/http?keepTtl", { "if-match": "*" }, "412 CONFLICT"],
+    ["PUT keys/w/http?keepTtl", {}, "409 CONFLICT"],
     [`PUT keys/w/http?ttlMs=${ttlMs}`, { "idempotency-key": "1" }, "201"],
     [`PUT keys/w/http?ttlMs=${ttlMs}`, { "idempotency-key": "1" }, "201"],
     [`PUT keys/w/http?ttlMs=${ttlMs}`, {}, "200"],
@@ -68,12 +69,13 @@ test("HTTP writes with a TTL, a condition or an Idempotency-Key need no read per
     assert.is(await site.ann.outcome(line, { headers }), outcome, line);
 });
 
-test("kv_client takes --if-exists, and warns when --keep-ttl creates a permanent key", async () => {
+test("kv_client takes --if-exists, and --keep-ttl creates no key", async () => {
   const as = (user: string, ...args: string[]) =>
     site.cluster.kvClient(`--certs=${join(site.home, user)}`, "--timeout=60s", ...args);
   assert.is((await as("ann", "put", "w/cli", "1", "--keep-ttl", "--if-exists")).code, 1);
   assert.is((await as("root", "incr", "w/cli", "--if-exists")).code, 1);
-  assert.match((await as("root", "put", "w/cli", "1", "--keep-ttl")).stderr, "--if-exists");
+  assert.match((await as("ann", "put", "w/cli", "1", "--keep-ttl")).stderr, "there is no key");
+  await admin.put("w/cli", "1");
   const { stdout } = await as("ann", "put", "w/cli", "2", "--ttl=1h", "--if-exists", "--output=json");
   assert.is(JSON.parse(stdout).prevRevision, null);
   assert.is((await as("ann", "del", "--prefix", "w/cli")).code, 0);

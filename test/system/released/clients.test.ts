@@ -34,12 +34,26 @@ function requireNone(differences: readonly string[]): void {
   assert.ok(differences.length === 0, differences.join("\n\n"));
 }
 
+/** A recorded command with its result, and the follow-ups of its intended changes, which have none. */
+function stepsFor(released: Exchange): { command: readonly string[]; released?: Exchange }[] {
+  const followUps = textChanges("command")
+    .filter(({ at }) => at === released.command.join(" "))
+    .flatMap(({ followUp }) => followUp ?? []);
+  return [
+    { command: released.command, released },
+    ...followUps.map((line) => ({ command: line.split(" ") })),
+  ];
+}
+
 /** Runs each command that the baseline ran against its own servers. */
 async function requireSame(kvClient: string, executable: string): Promise<void> {
   await withCluster({ executable, seats: seatsFrom9001() }, async (cluster) => {
-    const { transcript } = BASELINE;
-    const differencesAt = (today: Exchange, at: number): string[] => differencesOf(transcript[at]!, today);
-    const commands = transcript.map(({ command }) => command);
+    const steps = BASELINE.transcript.flatMap(stepsFor);
+    const differencesAt = (today: Exchange, at: number): string[] => {
+      const { released } = steps[at]!;
+      return released === undefined ? [] : differencesOf(released, today);
+    };
+    const commands = steps.map(({ command }) => command);
     const exchanges = await converse(cluster, kvClient, commands, (report, at) =>
       requireNone(differencesAt(report, at)),
     );

@@ -15,6 +15,7 @@ from .._core.engine import Engine, Operation, Write
 from .._core.holders import Holders
 from .._core.job import Job
 from .._core.keeper import Keeper
+from .._core.kept_leases import transact_requiring_kept_keys
 from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version
 from .._core.locks import LockWaiter
 from .._core.log import Log, LogChange, LogEntry, LogPage
@@ -117,13 +118,15 @@ class BaseClient:
             raise ValueError("lease and ttl cannot be combined")
         if keep_lease and ttl is not None:
             raise ValueError("keep_lease and ttl cannot be combined")
+        if keep_lease and if_revision == 0:
+            raise ValueError("keep_lease needs an existing key, so it cannot be combined with if_revision=0")
         key = key_bytes(key)
         with self._operation(timeout, Write) as operation:
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
             if lease is not None or if_exists or keep_lease:
                 write = op.put(key, value, lease=lease, keep_lease=keep_lease)
-                return await writes.put_in_transaction(operation, write, if_revision, if_exists)
+                return await writes.put_in_transaction(operation, write, if_revision, if_exists or keep_lease)
             return await writes.put(operation, key, to_bytes(value), if_revision)
 
     async def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
@@ -134,7 +137,7 @@ class BaseClient:
     async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
         """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none."""
         with self._operation(timeout, Write) as operation:
-            return await transactions.transact(operation, *branches)
+            return await transact_requiring_kept_keys(operation, *branches)
 
     async def add(
         self,

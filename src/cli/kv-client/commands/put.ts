@@ -76,10 +76,6 @@ export async function put(
   // Add the write's duration to the timeout for counting its replicas, because both requests use the same network.
   const timeoutMs =
     REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), REPLICAS_DISTANCE_MAX_MS);
-  if (keepLease && ok.prevRevision === 0)
-    await context.note(
-      "the key did not exist, so it was created and never expires; --if-exists prevents this",
-    );
   const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait, timeoutMs);
   if (replicas.problem !== undefined) {
     await context.note(`the write succeeded, but its replicas could not be counted: ${replicas.problem}`);

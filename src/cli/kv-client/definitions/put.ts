@@ -41,8 +41,8 @@ export function addPut(program: Command, run: Runner): void {
     .addOption(
       new Option(
         "--keep-ttl",
-        "keep the key's expiry, which a plain put removes; add --if-exists so that an expired key is not created again",
-      ).conflicts(["ttl", "lease"]),
+        "keep the key's expiry, which a plain put removes; fails if the key is missing or has expired",
+      ).conflicts(["ttl", "lease", "ifAbsent"]),
     )
     .action(run(() => import("../commands/put.ts"), "put"));
 }

@@ -30,7 +30,7 @@ Commands:
   del ... --without-locks            keeps the keys of all locks in the prefix or range
   put --numbered KEY VALUE           creates KEY followed by an increasing 16-digit hex number
   put KEY VALUE --ttl TIME           also --lease ID
-  put KEY VALUE --keep-ttl           use after "if KEY exists", or an expired key returns without a TTL
+  put KEY VALUE --keep-ttl           keep the key's expiry; nothing is written if the key is missing
 
 Put text that contains spaces or starts with # in 'single' or "double" quotes.
 Double quotes support the escape sequences \\n, \\t, \\", \\\\ and \\xff.

@@ -40,7 +40,7 @@ export interface KvPutOptions extends KvWriteOptions {
   readonly ttlMs?: number | undefined;
   /**
    * Keeps the key's lease, so that its expiry does not change. Cannot be combined with `lease` or `ttlMs`.
-   * Use it with `ifExists`: otherwise, a key that has just expired is created again and never expires.
+   * The key must exist. If it is missing or has expired, nothing is written, and a `KvConflictError` is thrown.
    */
   readonly keepLease?: boolean | undefined;
   /** If true, the write is applied only if the key does not exist. Equivalent to `ifRevision: 0`. */

@@ -37,6 +37,7 @@ import { KvLimitError, KvUncertainError } from "../errors.ts";
 import { leaseBytes } from "../locks/lease-id.ts";
 import type { KvInput } from "./codecs.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
+import { sendRequiringKeptKeys } from "./kept-leases.ts";
 import { type KvPair, ownPair } from "./results.ts";
 import { type Scope, WHOLE_STORE } from "./scope.ts";
 
@@ -275,6 +276,7 @@ export class KvTransaction<
    * `KvClient.put`.
    * @param options  overrides the options that were passed to `KvClient.txn`
    * @throws KvConditionsError if a condition fails in every branch
+   * @throws KvConflictError if that branch has a put with `keepLease` of a missing key
    */
   async commit(options?: KvCallOptions): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
     checkOptions(TRANSACTION_OPTIONS, options);
@@ -282,8 +284,10 @@ export class KvTransaction<
     this.requireCompleteCondition();
     const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
     const stepsByBranch = this.branches.map(({ steps }) => [...steps]);
-    requireLimits(branches);
-    const { branch, revision, results } = await sendForResults(this.send, branches, limits);
+    const { branch, revision, results } = await sendRequiringKeptKeys(branches, (sent) => {
+      requireLimits(sent);
+      return sendForResults(this.send, sent, limits);
+    });
     const stepResults: unknown[] = [];
     let next = 0;
     for (const { ops, resultOf } of stepsByBranch[branch]!) {

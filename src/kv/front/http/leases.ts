@@ -32,10 +32,22 @@ async function grant(request: ApiRequest): Promise<Reply> {
   const ttlMs = checkedTtl(fields.required("ttlMs", fields.integer("ttlMs")));
   fields.end();
   await idempotency?.claim(`grant ${ttlMs}`);
-  // Grant the lease. A retry with the same Idempotency-Key uses the same id, which restarts the TTL
-  // or recreates an ended lease.
-  const id = await create(request, newLeaseId(request, ttlMs, false), ttlMs, false);
+  const id = await grantOnce(request, ttlMs);
   return { status: 201, headers: { location: leftoverOf(id).url }, json: { id, ttlMs } };
+}
+
+/** Creates a lease, and returns its id. A retry of a successful request only renews it, so an ended lease stays ended. */
+async function grantOnce(request: ApiRequest, ttlMs: number): Promise<string> {
+  const { kv, idempotency, timeoutMs } = request;
+  const firstId = newLeaseId(request, ttlMs, false);
+  const fact = `granted ${firstId}`;
+  if (await idempotency?.isMarked(fact)) {
+    if ((await kv.leases.renew(firstId, { timeoutMs })) === undefined) throw new Problem("GONE", GONE);
+    return firstId;
+  }
+  const id = await create(request, firstId, ttlMs, false);
+  await idempotency?.mark(fact);
+  return id;
 }
 
 /** Runs a put with a lease of its own. If the put fails, the lease is revoked or named in the response. */

@@ -7,7 +7,7 @@ import {
   type KvTransactionRange,
   onlyReads,
 } from "../../client/keys/transaction.ts";
-import type { KvBranch } from "../../gen/kv.ts";
+import type { KvBranch, KvCheck } from "../../gen/kv.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
@@ -72,12 +72,19 @@ async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise
 /** Sets the revisions of the conditions that were given as times. */
 async function withRevisions(
   kv: Store,
-  [first, ...others]: readonly KvBranch[],
+  branches: readonly KvBranch[],
   times: ConditionTimes,
 ): Promise<KvBranch[]> {
-  const checks = [...first!.checks];
-  for (const [at, timeMs] of times) checks[at] = { ...checks[at]!, number: await kv.revisionAt(timeMs) };
-  return [{ ...first!, checks }, ...others];
+  // A put with keepTtl makes the builder repeat the first branch's conditions in a second branch.
+  const resolved = new Map<KvCheck, KvCheck>();
+  for (const [at, timeMs] of times) {
+    const check = branches[0]!.checks[at]!;
+    resolved.set(check, { ...check, number: await kv.revisionAt(timeMs) });
+  }
+  return branches.map(({ checks, ops }) => ({
+    checks: checks.map((check) => resolved.get(check) ?? check),
+    ops,
+  }));
 }
 
 /** Adds the body's conditions and operations to `txn`. Returns the views for each branch, and the times to resolve. */

@@ -17,6 +17,13 @@ export const TTL: CommandTests = {
     assert.is(await output(site, "ttl t/b"), "none\n");
   },
 
+  async "--keep-ttl creates no key, and its transaction writes nothing"(site) {
+    await exitsWith(1, site, "put unkept/a late --keep-ttl");
+    await exitsWith(1, site, `txn ${file("put unkept/b x --ttl 2d\nput unkept/a late --keep-ttl")}`);
+    assert.equal(await contents(site.client(), "unkept/"), []);
+    assert.not.match(await output(site, "lease list"), "172800s");
+  },
+
   async "txn leaves no lease behind when its condition fails"(site) {
     await site.client().put("taken", "");
     await exitsWith(1, site, `txn ${file("if taken missing\nput taken x --ttl 1d")}`);

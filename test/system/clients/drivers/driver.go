@@ -388,6 +388,10 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return writeUntilFailure(ctx, key, number(w[0])), nil
 	case "outages":
 		return outages.Load(), nil
+	case "txn-keeping":
+		flagged := kv.If(kv.Exists(key)).Then(kv.PutKeepingExpiry(w[0], []byte("first")))
+		done, err := client.Txn(ctx, flagged, kv.Do(kv.PutKeepingExpiry(w[1], []byte("second"))))
+		return done.Branch, err
 	case "put-keeping":
 		return client.Put(ctx, key, []byte(w[0]), kv.KeepExpiry)
 	case "add-expiring":

@@ -143,6 +143,9 @@ class Driver:
                 return value_of(await call(kv.get, key, revision=number(revision) or 0, timeout=timeout))
             case ["get-many", *keys]:
                 return " ".join(value_of(pair) or "-" for pair in await call(kv.get_many, keys))
+            case ["txn-keeping", flag, first, second]:
+                flagged = Branch(when=[check.exists(flag)], then=[op.put(first, "first", keep_lease=True)])
+                return (await call(kv.txn, flagged, Branch(then=[op.put(second, "second", keep_lease=True)]))).branch
             case ["put-keeping", key, value]:
                 return await call(kv.put, key, value, keep_lease=True)
             case ["add-expiring", key, ttl_ms]:

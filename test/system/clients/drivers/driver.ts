@@ -199,6 +199,12 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     namespace = scope().namespace(prefix);
   },
   "get-many": async (...keys) => (await scope().getMany(keys)).map((pair) => pair?.value ?? "-").join(" "),
+  /** A transaction whose first branch needs the key `flag`. It returns the branch that ran. */
+  async "txn-keeping"(flag, first, second) {
+    const keepLease = true;
+    const txn = kv.txn().if(flag).exists().put(first, "first", { keepLease });
+    return (await txn.else().put(second, "second", { keepLease }).commit()).branch;
+  },
   "put-keeping": async (key, value) => (await kv.put(key, value, { keepLease: true })).revision,
   "add-expiring": (key, ttlMs) => kv.add(key, 1, { ttlMs: Number(ttlMs) }),
   shutdown: () => kv.shutdown(),

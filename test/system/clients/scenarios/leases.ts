@@ -253,4 +253,23 @@ export const LEASE_SCENARIOS: Scenarios = {
     );
     assert.is((await kv.entry("hits"))?.lease?.ttlMs, LONG);
   },
+
+  async "6.13: keeping the expiry of a missing key is a conflict, and selects no other branch"({
+    drive,
+    kv,
+  }) {
+    await kv.put("kept/live", "old", { ttlMs: LONG });
+    await drive().says(
+      "put-keeping kept/gone late → error CONFLICT",
+      "txn-keeping kept/live kept/gone kept/live → error CONFLICT",
+      "txn-keeping kept/gone kept/live kept/gone → error CONFLICT",
+      "get kept/gone → -",
+      "get kept/live → old",
+      "txn-keeping kept/live kept/live kept/gone → 0",
+      "get kept/live → first",
+      "txn-keeping kept/gone kept/gone kept/live → 1",
+      "get kept/live → second",
+    );
+    assert.is((await kv.entry("kept/live"))?.lease?.ttlMs, LONG);
+  },
 };

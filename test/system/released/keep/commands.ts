@@ -93,6 +93,7 @@ put cfg/a one --no-wait
 put cfg/a two --no-wait
 put web/1 there --keep-ttl --no-wait
 put cfg/kept new --keep-ttl --no-wait
+put cfg/kept new --no-wait
 incr hits --ttl=1h
 ttl cfg/a
 ttl none
