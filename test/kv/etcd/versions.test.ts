@@ -167,6 +167,23 @@ testWithEtcd(
     ),
 );
 
+testWithEtcd("a member that --etcd does not list is checked too", { size: 2 }, async (etcd) => {
+  const unlisted = await EtcdRelay.listen(etcd.ports[1]!);
+  unlisted.version = "3.5.4";
+  await etcd.kill(1);
+  etcd.startMember(1, [`--advertise-client-urls=${unlisted.url}`]);
+  await eventually("the relay is advertised", async () =>
+    (await etcd.ctl("member", "list")).includes(unlisted.url) ? etcd.ctl("endpoint", "health") : undefined,
+  );
+  await withDefaultGateway(
+    etcd,
+    (relay) => (relay.version = "3.5.28"),
+    async ({ program }) => {
+      assert.match((await program.ended).stderr, `etcd member m1 at ${unlisted.url} runs version 3.5.4`);
+    },
+  ).finally(() => unlisted.close());
+});
+
 testWithEtcd("status shows that an unsafe version was accepted", {}, async (etcd) => {
   const relay = await EtcdRelay.listen(etcd.ports[0]!);
   try {
