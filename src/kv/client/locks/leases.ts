@@ -1,4 +1,7 @@
-/** Grants, renews and revokes leases. Tested in `test/kv/etcd/leases.test.ts`. */
+/**
+ * Grants, renews and revokes leases.
+ * Tested in `test/kv/client/locks/ending.test.ts` and `test/system/clients/typescript.test.ts`.
+ */
 import { KV_LEASE_GRANT, KV_LEASE_REVOKE, KV_LEASES, KvConsistency, KvStatus } from "../../gen/kv.ts";
 import type { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
