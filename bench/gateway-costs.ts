@@ -167,7 +167,8 @@ async function idleWaiters({ kv, etcd, gateway }: Setup, waiters: number): Promi
     kv.lock("lock").catch(() => {});
     await sleep(10);
   }
-  const isComplete = async (): Promise<boolean> => (await kv.count({ prefix: "lock/" })) === waiters + 1;
+  const isComplete = async (): Promise<boolean> =>
+    (await kv.count({ prefix: "lock/", withLocks: true })) === waiters + 1;
   await poll("all waiters to join", 120_000, async () => (await isComplete()) || undefined);
   const used = (): number => cpuSeconds(etcd.pid).own + cpuSeconds(gateway.pid).own;
   const before = used();

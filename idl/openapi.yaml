@@ -104,6 +104,7 @@ paths:
       summary: List keys, a page at a time
       parameters:
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withLocks"
         - $ref: "#/components/parameters/withoutLocks"
         - {
             name: separator,
@@ -162,6 +163,7 @@ paths:
           description: The text to find, in any letter case. If it is not UTF-8, its bytes must match exactly.
           schema: { type: string }
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withLocks"
         - $ref: "#/components/parameters/withoutLocks"
         - name: separator
           in: query
@@ -349,6 +351,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/watchedKey"
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withLocks"
         - $ref: "#/components/parameters/withoutLocks"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/after"
@@ -373,6 +376,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/watchedKey"
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withLocks"
         - $ref: "#/components/parameters/withoutLocks"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/after"
@@ -482,8 +486,7 @@ paths:
       operationId: lock
       summary: Acquire a lock
       description: >-
-        If another client still holds the lock after waitMs, the status is 409. To keep the lock while
-        you delete a prefix that contains its entry, set `withoutLocks` in that operation.
+        If another client still holds the lock after waitMs, the status is 409.
       parameters:
         - name: entry
           in: query
@@ -584,10 +587,15 @@ components:
     watchedValues: { name: values, in: query, schema: { type: boolean, default: true } }
     prefix:
       { name: prefix, in: query, description: Selects the keys with this prefix., schema: { type: string } }
+    withLocks:
+      name: withLocks
+      in: query
+      description: Includes the entries of locks. By default, they are left out, and so are levels that contain nothing else.
+      schema: { type: boolean }
     withoutLocks:
       name: withoutLocks
       in: query
-      description: Leaves out the entries of locks, and levels that contain nothing else.
+      description: Leaves out the entries of locks, which is the default. Cannot be combined with withLocks.
       schema: { type: boolean }
     limit: { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000, default: 1000 } }
     cursor:
@@ -905,11 +913,14 @@ components:
         keepTtl:
           type: boolean
           description: Keeps the key's expiry. If the key is missing, the transaction changes nothing, and the status is 409.
-        withoutLocks:
+        withLocks:
           type: boolean
           description: >-
-            Only for delete with a prefix. Keeps the entries of all locks. Set it if you hold a lock under the prefix,
-            because the deletion would otherwise end your lock.
+            Only for delete with a prefix. Also deletes the entries of locks, so their holders lose the locks, including
+            the caller.
+        withoutLocks:
+          type: boolean
+          description: Only for delete with a prefix. Keeps the entries of locks, which is the default.
         number: { type: integer, description: The amount for an add operation. The default is 1. }
         limit:
           type: integer

@@ -85,7 +85,7 @@ async function readableLocks(rights, signal) {
   /** @type {string | undefined} */
   let cursor;
   for (let searches = 0; searches < SEARCHES_MAX; searches++) {
-    const page = await ask("search", { contains: "/00", cursor }, { signal });
+    const page = await ask("search", { contains: "/00", withLocks: true, cursor }, { signal });
     for (const entry of page.entries) {
       // This only finds candidates. The server reports which of them are locks.
       const name = /^(.*)\/00[0-9a-f]{14}$/s.exec(field(entry, "key"))?.[1];

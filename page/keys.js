@@ -114,7 +114,8 @@ async function draw(signal) {
   const revision = search === "" ? await list.draw(key, signal) : undefined;
   await view.draw(signal);
   if (revision === undefined) return later;
-  const asked = { prefix, from: revision + 1, values: false, waitMs: REFRESH_MS };
+  // Lock keys are not listed, but the selected key can be one.
+  const asked = { prefix, withLocks: true, from: revision + 1, values: false, waitMs: REFRESH_MS };
   return () => ask("watch", asked, { signal }).catch(unless("COMPACTED", "TOO_LARGE", "DENIED"));
 }
 

@@ -28,7 +28,7 @@ export class PrefixDeletion {
     /** @type {string | undefined} */
     let cursor;
     do {
-      const page = await ask("keys", { prefix, cursor }, { signal });
+      const page = await ask("keys", { prefix, withLocks: true, cursor }, { signal });
       this.revision ??= Number(page.revision);
       const keys = [];
       for (const entry of page.entries) {

@@ -20,7 +20,9 @@ const (
 type CacheOptions struct {
 	// MaxBytes limits the total size of the keys and values. The default is 64 MiB.
 	MaxBytes int
-	// WithoutLocks leaves out the keys of lock holders and waiters.
+	// WithLocks includes the keys of lock holders and waiters.
+	WithLocks bool
+	// WithoutLocks leaves them out, which is the default. It cannot be combined with WithLocks.
 	WithoutLocks bool
 	// WaitForCluster repeats the first load until a server responds or the context ends, so the program can start
 	// before its cluster.
@@ -49,8 +51,11 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	if options.MaxBytes < 0 {
 		return nil, fmt.Errorf("%w: MaxBytes must not be negative; got %d", ErrInvalid, options.MaxBytes)
 	}
+	if options.WithLocks && options.WithoutLocks {
+		return nil, errBothLockOptions
+	}
 	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes))
-	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withoutLocks: options.WithoutLocks, state: state, hurry: newWakeup()}
+	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withLocks: options.WithLocks, state: state, hurry: newWakeup()}
 	feed.job.waitsForCluster = options.WaitForCluster
 	if err := feed.start(ctx); err != nil {
 		return nil, err

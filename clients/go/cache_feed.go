@@ -10,11 +10,11 @@ import (
 
 // cacheFeed makes the requests that load a cache and keep it up to date.
 type cacheFeed struct {
-	client       *Client
-	span         Span
-	withoutLocks bool
-	state        *cacheState
-	job          job
+	client    *Client
+	span      Span
+	withLocks bool
+	state     *cacheState
+	job       job
 	// hurry requests an extra poll, because a long poll does not return for a revision that changed only other keys.
 	hurry wakeup
 }
@@ -73,7 +73,7 @@ func (f *cacheFeed) pollOnRequest() {
 
 func (f *cacheFeed) poll(wait time.Duration) error {
 	revision, _ := f.state.position()
-	w := watch{client: f.client, span: f.span, withoutLocks: f.withoutLocks, next: revision + 1, onFailure: f.state.markStale}
+	w := watch{client: f.client, span: f.span, withLocks: f.withLocks, next: revision + 1, onFailure: f.state.markStale}
 	sentAt := now()
 	answer, err := w.ask(withJob(f.state.ctx, &f.job), wait)
 	if err == nil {
@@ -113,8 +113,8 @@ func (f *cacheFeed) load(ctx context.Context, outlasts bool) error {
 func (f *cacheFeed) readAll(ctx context.Context, outlasts bool) (*cachedPairs, error) {
 	loaded := newCachedPairs()
 	args := listArgs(f.span, wire.KV_LIST_PAIRS, nil)
-	if f.withoutLocks {
-		WithoutLocks()(&args)
+	if f.withLocks {
+		WithLocks()(&args)
 	}
 	for page, err := range f.client.pages(ctx, args, outlasts) {
 		if err != nil {

@@ -31,8 +31,8 @@ func (c *Client) History(ctx context.Context, key string, options ...ReadOption)
 func (c *Client) HistoryPages(ctx context.Context, key string, options ...ReadOption) iter.Seq2[HistoryPage, error] {
 	read := listArgs(Span{}, wire.KV_LIST_KEYS, options)
 	invalid := checkPair(key, nil)
-	if read.Backwards || read.What == wire.KV_LIST_LEVELS || omitsLocks(read) {
-		invalid = fmt.Errorf("%w: Reverse, Levels and WithoutLocks do not apply to the history of a key", ErrInvalid)
+	if read.Backwards || read.What == wire.KV_LIST_LEVELS || includesLocks(read) {
+		invalid = fmt.Errorf("%w: Reverse, Levels and WithLocks do not apply to the history of a key", ErrInvalid)
 	}
 	return func(yield func(HistoryPage, error) bool) {
 		if invalid != nil {

@@ -16,7 +16,7 @@ const fallback = -1
 // missing key, which KV_OP_PUT_KEEP_LEASE alone would create (rule 6.13).
 func (c *Client) txnRequiringKeptKeys(ctx context.Context, branches []Branch) (Done, error) {
 	if !slices.ContainsFunc(branches, func(branch Branch) bool { return slices.ContainsFunc(branch.Ops, keepsLease) }) {
-		return c.txn(ctx, branches, false)
+		return c.txn(ctx, branches)
 	}
 	last := len(branches) - 1
 	var sent []Branch
@@ -31,7 +31,7 @@ func (c *Client) txnRequiringKeptKeys(ctx context.Context, branches []Branch) (D
 			origins = append(origins, fallback)
 		}
 	}
-	done, err := c.txn(ctx, sent, false)
+	done, err := c.txn(ctx, sent)
 	if conflict, ok := errors.AsType[*ConflictError](err); ok {
 		var failed []uint32
 		for at, index := range conflict.Failed {

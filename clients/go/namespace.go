@@ -85,9 +85,14 @@ func (n *Namespace[T]) DeleteSpan(ctx context.Context, span Span) (deleted int64
 	return n.client.DeleteSpan(ctx, n.prefix.deletedSpan(span))
 }
 
-// DeleteSpanWithoutLocks is like Client.DeleteSpanWithoutLocks. It rejects an empty prefix.
+// DeleteSpanWithLocks is like Client.DeleteSpanWithLocks. It rejects an empty prefix.
+func (n *Namespace[T]) DeleteSpanWithLocks(ctx context.Context, span Span) (deleted int64, _ error) {
+	return n.client.DeleteSpanWithLocks(ctx, n.prefix.deletedSpan(span))
+}
+
+// DeleteSpanWithoutLocks is the same as DeleteSpan.
 func (n *Namespace[T]) DeleteSpanWithoutLocks(ctx context.Context, span Span) (deleted int64, _ error) {
-	return n.client.DeleteSpanWithoutLocks(ctx, n.prefix.deletedSpan(span))
+	return n.DeleteSpan(ctx, span)
 }
 
 // Txn is like Client.Txn. Its values are bytes: convert them with Encode and Decode.

@@ -12,7 +12,7 @@ func TestARenewalThatOverlapsADeletionIsALossOnlyIfTheDeletionFails(t *testing.T
 		client.preferred.Store(&server{})
 		lock := &kept{client: client, since: now() - time.Hour/2, ttl: time.Hour}
 		lock.ctx, lock.end = context.WithCancelCause(context.Background())
-		client.locks.add("place", heldLock{kept: lock})
+		client.locks.add("place", lock)
 		deletion := client.locks.beginKeyDeletion(Delete("place"))
 		if lock.Err() == nil {
 			t.Error("the lock counts as held during its deletion")
@@ -28,21 +28,6 @@ func TestARenewalThatOverlapsADeletionIsALossOnlyIfTheDeletionFails(t *testing.T
 	}
 }
 
-func TestALockWaitsForEarlierDeletionsAndIsSparedByLaterOnes(t *testing.T) {
-	locks := newOwnLocks()
-	branches := []Branch{Do(DeleteSpan(Prefix("a/"), 0))}
-	locks.beginRangeDeletion(branches)
-	locks.beginAcquiring(context.Background(), &lockQueue{name: "elsewhere"})
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
-	defer cancel()
-	if locks.beginAcquiring(ctx, &lockQueue{name: "a"}); ctx.Err() == nil {
-		t.Error("the lock did not wait")
-	}
-	if queues, _ := locks.beginRangeDeletion(branches); len(queues) != 1 {
-		t.Errorf("spared %v", queues)
-	}
-}
-
 func TestAReleaseWaitsForEarlierWritesOnly(t *testing.T) {
 	var writes pendingWrites
 	earlier := writes.begin()
@@ -53,12 +38,5 @@ func TestAReleaseWaitsForEarlierWritesOnly(t *testing.T) {
 	}
 	if writes.end(earlier); !isClosed(finished) {
 		t.Error("the release waits for a later write")
-	}
-}
-
-func TestADeletionKeepsItsLimit(t *testing.T) {
-	parts := splitter{queues: []lockQueue{{name: "a/b"}}}.split(DeleteSpan(Prefix("a/"), 2))
-	if len(parts) != 1 || parts[0].Number != 2 || deletesLocks(parts[0]) {
-		t.Error(parts)
 	}
 }

@@ -73,7 +73,7 @@ func (k *leasedKey) conflictText(other *keyExpiry) string {
 
 // readExpiry returns nil if the key does not exist.
 func (k *leasedKey) readExpiry(ctx context.Context) (*keyExpiry, error) {
-	args := entriesArgs(Key(k.key), wire.KV_WITH_VALUES, nil)
+	args := entriesArgs(Key(k.key), wire.KV_WITH_VALUES, []ReadOption{WithLocks()})
 	res, err := call(ctx, k.client, procEntries, args, callOptions{})
 	if err != nil || len(res.Result.Ok.Entries) == 0 {
 		return nil, err

@@ -114,7 +114,7 @@ func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 	pairs := map[string]*Pair{}
 	modRevisions := map[string]uint64{}
 	err := a.read(func(at ReadOption) (revision uint64, _ error) {
-		for page, err := range a.client.entryPages(a.ctx, entriesArgs(span, wire.KV_WITH_VALUES, []ReadOption{at})) {
+		for page, err := range a.client.entryPages(a.ctx, entriesArgs(span, wire.KV_WITH_VALUES, []ReadOption{at, WithLocks()})) {
 			if err != nil {
 				return 0, err
 			}

@@ -35,7 +35,7 @@ func (a *updateAttempt) mayBeRangeConflict(latest *snapshot) bool {
 func (a *updateAttempt) confirmRanges() (revision uint64, _ error) {
 	for _, read := range a.ranges {
 		modRevisions := map[string]uint64{}
-		for page, err := range a.client.entryPages(a.ctx, entriesArgs(read.Span, 0, []ReadOption{AtRevision(revision)})) {
+		for page, err := range a.client.entryPages(a.ctx, entriesArgs(read.Span, 0, []ReadOption{AtRevision(revision), WithLocks()})) {
 			if isRevisionUnreadable(err) {
 				return 0, nil
 			} else if err != nil {

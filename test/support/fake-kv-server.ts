@@ -178,6 +178,7 @@ export class FakeKvServer {
   private readonly scripts: Scripts = {
     range: (args, context) => this.store.call("range", this.paged(args), context),
     list: (args, context) => this.store.call("list", this.paged(args), context),
+    listData: (args, context) => this.store.call("listData", this.paged(args), context),
     // The real server does not know the scripted id of the cluster.
     watch: (args, context) => this.store.call("watch", { ...args, cluster: 0 }, context),
     members: () => succeeded(this.membership.now),

@@ -55,6 +55,7 @@ class Client(BaseClient):
         span: Span = EVERYTHING,
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
+        with_locks: bool = False,
         without_locks: bool = False,
         wait_for_cluster: bool = False,
         timeout: float | None = None,
@@ -68,6 +69,7 @@ class Client(BaseClient):
         return self.namespace("").cache(
             span,
             max_bytes=max_bytes,
+            with_locks=with_locks,
             without_locks=without_locks,
             wait_for_cluster=wait_for_cluster,
             timeout=timeout,

@@ -19,7 +19,9 @@ class ReadOptions(TypedDict, total=False):
 class ListOptions(ReadOptions, total=False):
     #: Start with the last key.
     reverse: bool
-    #: Leave out the keys of lock holders and waiters.
+    #: Include the keys of lock holders and waiters.
+    with_locks: bool
+    #: Leave them out, which is the default.
     without_locks: bool
 
 
@@ -61,6 +63,7 @@ class WatchOptions(_CallOptions, total=False):
     from_revision: int
     after: str | None
     with_state: bool
+    with_locks: bool
     without_locks: bool
 
 

@@ -1,6 +1,6 @@
 """The operations of a transaction's `Branch`. Each has a result with `pairs`, `more` and `number`."""
 
-from ._keys import Bytes, Span, bounds, to_bytes
+from ._keys import Bytes, Span, bounds, includes_locks, to_bytes
 from ._lease_ids import LeaseLike, lease_id
 from .gen.kv import KV_SPARE_LOCKS, KvOp, KvOpKind
 
@@ -42,15 +42,15 @@ def add(key: Bytes, number: int) -> KvOp:
 
 
 def get_span(span: Span, *, limit: int = 0) -> KvOp:
-    """Reads up to 1000 `pairs` of a key range. The result's `more` is True if the range has more pairs."""
+    """Reads up to 1000 `pairs` of a key range, including lock entries. The result's `more` is True if more follow."""
     return KvOp(KvOpKind.KV_OP_RANGE, *bounds(span), b"", limit, _NO_LEASE)
 
 
-def delete_span(span: Span, *, limit: int = 0, without_locks: bool = False) -> KvOp:
+def delete_span(span: Span, *, limit: int = 0, with_locks: bool = False, without_locks: bool = False) -> KvOp:
     """Deletes a key range. The result's `number` is the number of deleted keys.
 
     The range must have an end, so an empty prefix cannot delete the whole store by accident.
-    The client's own locks are never deleted. `without_locks` spares the entries of all locks.
+    Lock entries are spared. `with_locks` deletes them too, and their holders lose the locks, even this client.
     """
-    value = bytes([KV_SPARE_LOCKS]) if without_locks else b""
+    value = b"" if includes_locks(with_locks, without_locks) else bytes([KV_SPARE_LOCKS])
     return KvOp(KvOpKind.KV_OP_DELETE_SPAN, *bounds(span), value, limit, _NO_LEASE)

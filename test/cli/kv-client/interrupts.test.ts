@@ -49,7 +49,7 @@ test("a lock that is granted at the moment of Ctrl-C is released, and its comman
     };
     const argv = ["node", "kv_client", `--server=${addresses[0]}`, "lock", "--ttl=600s", "job", "--", "true"];
     assert.is(await runClient(argv, { io }), 130);
-    assert.is(await kv.count({ prefix: "job/" }), 0);
+    assert.is(await kv.count({ prefix: "job/", withLocks: true }), 0);
   }));
 
 test("Ctrl-C ends the wait for a lock that another client holds", () =>

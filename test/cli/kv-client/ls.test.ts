@@ -49,7 +49,7 @@ test("ls goes on where it was when its revision is compacted, and says so", asyn
   const { list } = server!;
   server!.list = async function (args) {
     const res = await list.call(this, args);
-    if (this.calls.filter((name) => name === "KV_LIST").length === 2) {
+    if (this.calls.filter((name) => name === "KV_LIST_DATA").length === 2) {
       await runKvClient(cluster, ["put", "zz", "", "--no-wait"]);
       this.oldest = 7;
     }

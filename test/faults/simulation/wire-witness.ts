@@ -3,6 +3,7 @@ import {
   KV_CHANGE_MEMBERS,
   KV_DELETE,
   KV_GET,
+  KV_LIST_DATA,
   KV_PROGRAM,
   KV_PUT,
   KV_RANGE,
@@ -170,7 +171,8 @@ export class WireWitness implements NetworkObserver {
 }
 
 function isLinearizableRead({ procedure: { prog, proc }, args }: SeenCall): boolean {
-  if (prog !== KV_PROGRAM || (proc !== KV_GET.proc && proc !== KV_RANGE.proc)) return false;
+  if (prog !== KV_PROGRAM || ![KV_GET, KV_RANGE, KV_LIST_DATA].some((read) => read.proc === proc))
+    return false;
   return (args as KvGetArgs | KvRangeArgs).consistency === KvConsistency.KV_LINEARIZABLE;
 }
 

@@ -121,7 +121,7 @@ class Contest {
   /** Waits until the queue has `count` entries, and returns their limits. */
   private queuedLimits(count: number): Promise<number[]> {
     return eventually(`${count} programs have joined`, async () => {
-      const { pairs } = await this.clients[0]!.range({ prefix: "pool/" });
+      const { pairs } = await this.clients[0]!.range({ prefix: "pool/", withLocks: true });
       return pairs.length === count ? pairs.map(({ value }) => Number(String(value))) : undefined;
     });
   }

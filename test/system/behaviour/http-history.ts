@@ -101,7 +101,7 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.equal(await skippedBy((await a.ask(`DELETE ${url.slice("/v1/".length)}`)).json.revision), [
       "lock",
     ]);
-    assert.is(await kv.count({ prefix: "skip/" }), 0);
+    assert.is(await kv.count({ prefix: "skip/", withLocks: true }), 0);
   },
 
   async "an undo that is too large or compacted is refused"(a, _b, kv) {

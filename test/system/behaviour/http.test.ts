@@ -59,15 +59,17 @@ const BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.is(await b.outcome("GET search?separator=ab"), "400 INVALID");
   },
 
-  async "lock entries are marked, and withoutLocks leaves them out"(a, b) {
+  async "lock entries are left out of ranges, and withLocks includes and marks them"(a, b) {
     const { place, ticket, url } = (await a.ask("POST locks/marked/a", { body: { ttlMs: 600_000 } })).json;
     const data = "marked/b/0000000000000001";
     await a.ask(`PUT keys/${data}?ttlMs=600000`);
-    const { entries } = (await b.ask("GET keys?prefix=marked/")).json;
+    const { entries } = (await b.ask("GET keys?prefix=marked/&withLocks")).json;
     assert.equal([entries[0].isLock, entries[1].isLock], [true, undefined]);
     assert.is((await b.ask(`GET keys/${place}?metadata`)).json.isLock, true);
     for (const route of ["keys?", "search?", `watch?from=${ticket}&`]) {
-      const { json } = await b.ask(`GET ${route}prefix=marked/&withoutLocks`);
+      const { json } = await b.ask(`GET ${route}prefix=marked/`);
+      assert.match(JSON.stringify((await b.ask(`GET ${route}prefix=marked/&withLocks`)).json), place);
+      assert.is((await b.ask(`GET ${route}prefix=marked/&withLocks&withoutLocks`)).status, 400);
       assert.equal(
         (json.entries ?? json.changes).map(({ key }: Json) => key),
         [data],
@@ -77,12 +79,12 @@ const BEHAVIOURS: Record<string, HttpBehaviour> = {
     const txn = (fields: string) =>
       a.ask("POST txn", { body: JSON.parse(`{"then": [{"prefix": "marked/", ${fields}}]}`) });
     assert.is((await txn('"op": "range", "withoutLocks": true')).status, 400);
-    assert.equal((await txn('"op": "delete", "withoutLocks": true')).json.results, [{ deleted: 1 }]);
+    assert.equal((await txn('"op": "delete"')).json.results, [{ deleted: 1 }]);
     assert.equal((await txn('"op": "delete", "withoutLocks": true, "limit": 1')).json.results, [
       { deleted: 0, more: false },
     ]);
     assert.is((await b.ask(`POST ${url.slice("/v1/".length)}`)).json.held, true);
-    assert.equal((await txn('"op": "delete"')).json.results, [{ deleted: 1 }]);
+    assert.equal((await txn('"op": "delete", "withLocks": true')).json.results, [{ deleted: 1 }]);
   },
 
   async "metadata and history can omit values"(a, b) {

@@ -74,7 +74,7 @@ onBothEngines({
       (await site.command("lock", "cron", "--wait=0", "--min-hold=300ms", "--", "true").ended).code,
       0,
     );
-    assert.is(await site.client().count({ prefix: "cron/" }), 0);
+    assert.is(await site.client().count({ prefix: "cron/", withLocks: true }), 0);
   },
 
   async "--leave-background releases the lock while a daemon keeps running"(site) {
@@ -82,7 +82,7 @@ onBothEngines({
     const holder = site.command("lock", "daemon", "--leave-background", "--", "sh", "-c", script);
     const pids = await pidsOf(holder, 1);
     assert.is((await holder.ended).code, 0);
-    assert.is(await site.client().count({ prefix: "daemon/" }), 0);
+    assert.is(await site.client().count({ prefix: "daemon/", withLocks: true }), 0);
     assert.is(alive(pids).length, 1);
     process.kill(pids[0]!);
   },
@@ -102,14 +102,7 @@ onBothEngines({
   async "a job's range deletion keeps every lock that the job runs under"(site) {
     await site.client().put("nested/data", "");
     const inner = [process.execPath, KV_CLIENT, "elect", "nested/in\tner", "me", "--ttl=10m"];
-    const deletion = [
-      process.execPath,
-      KV_CLIENT,
-      "del",
-      "--prefix=nested/",
-      "--with-locks",
-      "--timeout=60s",
-    ];
+    const deletion = [process.execPath, KV_CLIENT, "del", "--prefix=nested/", "--timeout=60s"];
     const { code, stdout } = await site.command(
       "lock",
       "nested",
@@ -126,20 +119,12 @@ onBothEngines({
     const kv = site.client();
     const { place } = await kv.lock("pooled/lock", { ttlMs: 600_000, limit: 2 });
     await kv.put("pooled/data", "");
-    // An inner lock must pass the protection on.
     const inner = [process.execPath, KV_CLIENT, "lock", "pooled-inner", "--ttl=10m", "--"];
-    const deletion = [
-      process.execPath,
-      KV_CLIENT,
-      "del",
-      "--prefix=pooled/",
-      "--with-locks",
-      "--timeout=60s",
-    ];
+    const deletion = [process.execPath, KV_CLIENT, "del", "--prefix=pooled/", "--timeout=60s"];
     const job = site.command("lock", "pooled/lock", "--limit=2", "--ttl=10m", "--", ...inner, ...deletion);
     const { code, stdout } = await job.ended;
     assert.equal([code, stdout], [0, "OK 1 key is gone\n"]);
-    const { pairs } = await kv.range({ prefix: "pooled/" });
+    const { pairs } = await kv.range({ prefix: "pooled/", withLocks: true });
     assert.equal(
       pairs.map(({ key }) => key),
       [place],
@@ -153,7 +138,7 @@ onBothEngines({
     const [pid] = await pidsOf(outer, 1);
     for (const one of [pid!, outer.pid]) process.kill(one, "SIGINT");
     assert.match((await outer.ended).stdout, "cleaned");
-    assert.is(await site.client().count({ prefix: "inner/" }), 0);
+    assert.is(await site.client().count({ prefix: "inner/", withLocks: true }), 0);
   },
 
   async "elect leads for as long as its command runs"(site) {

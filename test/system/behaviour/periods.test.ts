@@ -186,11 +186,11 @@ test("the log's revision is that of its newest entry behind other traffic, and n
   assert.equal(await json("log --prefix none/"), { revision: null, entries: [], more: false, cutOff: false });
 });
 
-test("diff can leave out lock keys, and a patch on a terminal marks a TTL", async () => {
+test("diff leaves out lock keys, and a patch on a terminal marks a TTL", async () => {
   const { revision } = await put("marks/a", "1");
   const lock = await kv.lock("marks/job", { ttlMs: 600_000 });
-  assert.match((await run(`diff --prefix marks/ ${revision}`)).stdout, "marks/job");
-  assert.is((await run(`diff --prefix marks/ ${revision} --without-locks`)).stdout, "");
+  assert.match((await run(`diff --prefix marks/ ${revision} --with-locks`)).stdout, "marks/job");
+  assert.is((await run(`diff --prefix marks/ ${revision}`)).stdout, "");
   await lock.release();
   await run("put marks/a 1 --ttl 10m");
   const patch = ["log", "marks/a", "--patch", "--limit=1"];

@@ -49,7 +49,7 @@ onBothEngines({
     for (let at = 10; at < 150; at++) await kv.lock(`own/${at}`, { ttlMs: 600_000 });
     await fill(200);
     assert.is(await kv.deleteRange(range), 200);
-    assert.is(await site.client().deleteRange(range), 141);
+    assert.is(await site.client().deleteRange({ ...range, withLocks: true }), 141);
   },
 
   async "recipes: a cache follows registrations and updates, and leaves out locks"(site) {
@@ -244,7 +244,10 @@ onBothEngines({
     const waiting = Promise.all([changeOf(batches), holders.next(), kv.lock("standby", { ttlMs: 2_000 })]);
     waiting.catch(() => {});
     const givingUp = failureOfClass(KvUnavailableError, changeOf(limited));
-    await eventually("it waits", async () => (await patient.count({ prefix: "standby/" })) > 1 || undefined);
+    await eventually(
+      "it waits",
+      async () => (await patient.count({ prefix: "standby/", withLocks: true })) > 1 || undefined,
+    );
     await site.engine.fail();
     await Promise.all([givingUp, ...commands.map((one) => printed(one, /waiting for the servers\n/))]);
     assert.equal(told, [false]);

@@ -109,7 +109,7 @@ func TestAWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
 			panic(err)
 		}
 	}()
-	for change, err := range client.Watch(ctx, kv.Prefix("wanted/"), kv.WatchOptions{From: lock.Ticket + 1}) {
+	for change, err := range client.Watch(ctx, kv.Prefix("wanted/"), kv.WatchOptions{From: lock.Ticket + 1, WithLocks: true}) {
 		is(t, err, nil)
 		if cancel(); change.Kind == kv.KindDelete {
 			break
@@ -389,11 +389,11 @@ func TestCloseLeavesNoQueueEntryAndNoGoroutine(t *testing.T) {
 	for range 200 {
 		go client.Lock(ctx, "crowded", options)
 	}
-	for range holder.Watch(ctx, kv.Prefix("crowded/"), kv.WatchOptions{From: lock.Ticket + 1}) {
+	for range holder.Watch(ctx, kv.Prefix("crowded/"), kv.WatchOptions{From: lock.Ticket + 1, WithLocks: true}) {
 		break
 	}
 	client.Close()
-	if count, err := holder.Count(ctx, kv.Prefix("crowded/")); count != 1 {
+	if count, err := holder.Count(ctx, kv.Prefix("crowded/"), kv.WithLocks()); count != 1 {
 		t.Fatal(count, err)
 	}
 	holder.Close()
@@ -445,7 +445,7 @@ func TestADeletionSparesManyLocks(t *testing.T) {
 	deleted, err := client.DeleteSpan(ctx, kv.Prefix("spared/"))
 	is(t, err, nil)
 	locks := 0
-	for entry := range client.Entries(ctx, kv.Prefix("spared/")) {
+	for entry := range client.Entries(ctx, kv.Prefix("spared/"), kv.WithLocks()) {
 		if entry.IsLock {
 			locks++
 		}
@@ -455,7 +455,7 @@ func TestADeletionSparesManyLocks(t *testing.T) {
 	}
 }
 
-func TestWithoutLocksIsRejectedForASingleKey(t *testing.T) {
-	_, err := connect(t, os.Getenv("SUNDIAL_SERVERS")).Get(ctx, "k", kv.WithoutLocks())
+func TestWithLocksIsRejectedForASingleKey(t *testing.T) {
+	_, err := connect(t, os.Getenv("SUNDIAL_SERVERS")).Get(ctx, "k", kv.WithLocks())
 	is(t, err, kv.ErrInvalid)
 }

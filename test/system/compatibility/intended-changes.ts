@@ -44,6 +44,22 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     followUp: "put cfg/kept new --if-absent --no-wait",
   },
   {
+    changelog: "They leave lock entries out",
+    kind: "task",
+    at: "kv_client ls -l locks/nightly/ -o json | shape",
+    released:
+      '{"key":"string","createRevision":"number","modRevision":"number","keyVersion":"number","size":"number","lease":{"ttlMs":"number","leftMs":"number"},"isLock":"boolean"}',
+    today: "",
+  },
+  {
+    changelog: "They leave lock entries out",
+    kind: "http",
+    at: "GET /v1/keys?prefix=held/",
+    released:
+      '{"key":"held/job/0000000000000014","createRevision":20,"modRevision":20,"keyVersion":1,"size":0,"lease":{"ttlMs":600000,"leftMs":"number"},"isLock":true}',
+    today: "",
+  },
+  {
     changelog: "the alarm `history_waits`",
     kind: "task",
     at: "metrics",

@@ -9,7 +9,6 @@ import * as assert from "uvu/assert";
 import { KvDeniedError } from "../../../src/kv/index.ts";
 import { certificates } from "../../../src/kv/platform/certs/transport.ts";
 import { AuthStat } from "../../../src/oncrpc/index.ts";
-import { asJobOf } from "../../support/as-job.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
@@ -55,16 +54,16 @@ test("leaving a queue does not let a write-only user count other keys", async ()
   await failureOfClass(KvDeniedError, leave(lowest, place, 2));
 });
 
-test("a write-only user's range deletion keeps a lock in its job, or with --without-locks", async () => {
+test("a write-only user's range deletion keeps a lock, unless --with-locks is given", async () => {
   const kv = secure.cluster.client({ transport: certificates(join(secure.home, "ann")) });
-  const { place } = await kv.lock("drop/j", { ttlMs: 600_000 });
+  await kv.lock("drop/j", { ttlMs: 600_000 });
   const deleteAll = async (...flags: string[]): Promise<string> => {
     await kv.put("drop/j/a", "");
     return (await runAs("ann", "del", "--prefix=drop/j/", ...flags)).stdout;
   };
-  assert.is(await asJobOf(place, deleteAll), "OK 1 key is gone\n");
+  assert.is(await deleteAll(), "OK 1 key is gone\n");
   assert.is(await deleteAll("--without-locks"), "OK 1 key is gone\n");
-  assert.is(await deleteAll(), "OK 2 keys are gone\n");
+  assert.is(await deleteAll("--with-locks"), "OK 2 keys are gone\n");
 });
 
 test("an expiring numbered key is data for a user who may not see lease ids", async () => {

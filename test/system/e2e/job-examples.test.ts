@@ -135,7 +135,8 @@ async function expireAndCompact(examples: Examples): Promise<void> {
   await examples.waitUntil(
     "the registrations and locks expire",
     async () =>
-      (await kv.count({ prefix: "services/" })) === 1 && (await kv.count({ prefix: "locks/" })) === 0,
+      (await kv.count({ prefix: "services/" })) === 1 &&
+      (await kv.count({ prefix: "locks/", withLocks: true })) === 0,
   );
   await examples.addInput();
   await kv.compact(await examples.addInput());
@@ -165,7 +166,7 @@ async function terminateExamples(examples: Examples): Promise<void> {
     lastLineOf(programs.discovery[1]!)!.startsWith("instances: b:80"),
   );
   await Promise.all([...examples.running].map((program) => examples.terminate(program)));
-  assert.is(await kv.count({ prefix: "locks/cron" }), 0, "the shutdown releases the lock");
+  assert.is(await kv.count({ prefix: "locks/cron", withLocks: true }), 0, "the shutdown releases the lock");
 }
 
 function checkFlags({ programs }: Examples): void {

@@ -53,7 +53,7 @@ for (const [name, text] of [
       const pid = Number((await printed(holder, /pid (\d+)/))[1]);
       holder.process.kill("SIGTERM");
       await printed(holder, new RegExp(`waiting for .*${pid}`));
-      assert.is(await server.kv.count({ prefix: "l/" }), 1);
+      assert.is(await server.kv.count({ prefix: "l/", withLocks: true }), 1);
       holder.process.kill("SIGKILL");
       await exited(pid);
     }));
@@ -102,7 +102,10 @@ for (const [signal, exitCode] of [
       await printed(shell, /ready/);
       shell.process.kill(signal);
       const { code, stdout } = await shell.ended;
-      assert.equal([code, stdout, await server.kv.count({})], [exitCode, "ready\ncleaned\n", 0]);
+      assert.equal(
+        [code, stdout, await server.kv.count({ withLocks: true })],
+        [exitCode, "ready\ncleaned\n", 0],
+      );
     }));
 
 test("a job inherits files and pipes, also through two locks, but no connection to a server", () =>

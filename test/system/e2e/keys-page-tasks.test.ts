@@ -170,7 +170,9 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     await (await held()).continue();
     await user.sees("Deleted 200 keys. Skipped: 1 lock key, 2 keys that changed");
     await user.press("Close");
-    const left = (await kv.range({ prefix: "old" })).pairs.map(({ key }) => key.toString().slice(0, 8));
+    const left = (await kv.range({ prefix: "old", withLocks: true })).pairs.map(({ key }) =>
+      key.toString().slice(0, 8),
+    );
     assert.equal(left, ["old/1150", "old/job/", "old/new", "older"]);
     await lock.release();
   },

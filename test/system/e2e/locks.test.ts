@@ -64,7 +64,7 @@ test("lock and elect delete an entry that would outlast the lost lock, unless th
       await interrupted.ended;
       proxy.redirect(port);
       for (const holder of holders) assert.is((await holder.ended).code, 5);
-      assert.is(await cluster.client().count({ prefix: "locks/" }), 0);
+      assert.is(await cluster.client().count({ prefix: "locks/", withLocks: true }), 0);
     } finally {
       await proxy.close();
     }
@@ -83,7 +83,7 @@ testThatNeeds(lackOf(missingCPackages()), "a C program takes a lock with three c
       start([program, "127.0.0.1", String(port), "jobs", "report", `by ${i}`]),
     );
     await eventually("all wait", async () =>
-      (await client.count({ prefix: "jobs/" })) === others.length + 1 ? true : undefined,
+      (await client.count({ prefix: "jobs/", withLocks: true })) === others.length + 1 ? true : undefined,
     );
     await mine.release();
     const tickets: number[] = [];
@@ -94,7 +94,7 @@ testThatNeeds(lackOf(missingCPackages()), "a C program takes a lock with three c
       tickets.push(Number(ticket));
     }
     assert.ok(tickets.every((ticket) => ticket > mine.ticket));
-    assert.is(await client.count({ prefix: "jobs/" }), 0);
+    assert.is(await client.count({ prefix: "jobs/", withLocks: true }), 0);
     const last = others.findIndex((_, i) => tickets[i] === Math.max(...tickets));
     assert.is((await client.get("report"))?.value.toString(), `by ${last}`);
   }),

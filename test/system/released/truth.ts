@@ -138,7 +138,7 @@ export function toBytes(text: string): Buffer {
 /** All keys as they are, or as they were at a revision. */
 export async function pairsOf(kv: KvClient, revision = 0): Promise<[key: string, pair: Pair][]> {
   const pairs: [string, Pair][] = [];
-  for await (const { key, value, ...revisions } of kv.scan({ revision }))
+  for await (const { key, value, ...revisions } of kv.scan({ revision, withLocks: true }))
     pairs.push([toText(key), { value: toText(value), ...revisions }]);
   return pairs;
 }

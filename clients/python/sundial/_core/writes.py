@@ -37,8 +37,7 @@ async def delete(operation: Operation, key: bytes, if_revision: int | None) -> b
             hold.note_deleted(existed=result.ok is not None)
     if holds and result.ok is not None:
         logging.getLogger("sundial").warning(
-            "deleting %r has released this client's lock; if the key came from a listing, "
-            "pass without_locks to that listing, and otherwise call release()",
+            "deleting %r has released this client's lock; call release() instead",
             key,
         )
     return result.ok is not None

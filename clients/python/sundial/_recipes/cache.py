@@ -66,7 +66,7 @@ class _Lag:
 class CacheFeed(Service):
     """Loads the pairs and keeps them up to date. Other threads read them without a mutex."""
 
-    def __init__(self, engine: Engine, span: Span, max_bytes: int, *, without_locks: bool) -> None:
+    def __init__(self, engine: Engine, span: Span, max_bytes: int, *, with_locks: bool) -> None:
         if not max_bytes > 0:
             raise ValueError(f"max_bytes must be greater than 0; got {max_bytes}")
         if span.end and span.start >= span.end:
@@ -81,7 +81,7 @@ class CacheFeed(Service):
         self._was_overdue_at = -math.inf
         self.backlogs: set[weakref.ref[Backlog[Any]]] = set()
         self.span = span
-        self._without_locks = without_locks
+        self._with_locks = with_locks
         self._bytes = 0
         self._max_bytes = max_bytes
         self.lag = _Lag()
@@ -108,7 +108,7 @@ class CacheFeed(Service):
 
     def resumed_on(self, engine: Engine) -> CacheFeed:
         """Returns a feed for a forked child, which continues at this feed's revision."""
-        feed = CacheFeed(engine, self.span, self._max_bytes, without_locks=self._without_locks)
+        feed = CacheFeed(engine, self.span, self._max_bytes, with_locks=self._with_locks)
         # The fork may have interrupted `_apply`. Applying that revision again does no harm.
         feed.pairs = {key: pair for key, pair in self.pairs.items() if pair is not None}
         feed._bytes = sum(map(_size, feed.pairs.values()))
@@ -175,9 +175,7 @@ class CacheFeed(Service):
         """Applies the next changes, and returns False if the cache must be reloaded. Polls may overlap."""
         sent_at = lease_clock()
         try:
-            header, polled = await poll(
-                operation, self.span, self.revision + 1, wait, without_locks=self._without_locks
-            )
+            header, polled = await poll(operation, self.span, self.revision + 1, wait, with_locks=self._with_locks)
         except RefusedError as error:
             # A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
             if error.code in ("COMPACTED", "TOO_LARGE"):
@@ -219,7 +217,7 @@ class CacheFeed(Service):
         self.lag = _Lag()
 
     async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
-        listing = Listing(self.span, kv.KvListWhat.KV_LIST_PAIRS, without_locks=self._without_locks)
+        listing = Listing(self.span, kv.KvListWhat.KV_LIST_PAIRS, with_locks=self._with_locks)
         loaded: Pairs = {}
         size = 0
         while not listing.is_done:

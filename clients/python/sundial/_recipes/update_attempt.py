@@ -175,7 +175,7 @@ class UpdateAttempt:
     async def _list(self, span: Span, revision: int | None, *, values: bool) -> tuple[list[Entry], int | None]:
         """Returns a range without its lock entries, and its revision. None selects the latest revision."""
         entries: list[Entry] = []
-        listing = Entries(span, values=values, separator=b"", revision=revision or 0)
+        listing = Entries(span, values=values, separator=b"", revision=revision or 0, with_locks=True)
         while not listing.is_done and revision != reads.EMPTY_STORE:
             with self._new_operation(Operation) as operation:
                 entries += [entry for entry in await listing.fetch(operation) if not entry.is_lock]

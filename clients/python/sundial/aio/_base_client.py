@@ -26,7 +26,7 @@ from .._core.stamps import KeyAt, Stamp, keys_at
 from .._core.transactions import Branch
 from .._core.watch import Batch, Change, Watch
 from .._errors import ClosedError
-from .._keys import EVERYTHING, Bytes, Span, key_bytes, key_list, to_bytes
+from .._keys import EVERYTHING, Bytes, Span, includes_locks, key_bytes, key_list, to_bytes
 from .._lease_ids import LeaseLike, lease_id
 from .._options import ListOptions, LogOptions, ReadOptions
 from ..gen import kv
@@ -156,10 +156,12 @@ class BaseClient:
                 return await writes.add_expiring(operation, key_bytes(key), number, ttl)
             return (await writes.apply(operation, op.add(key_bytes(key), number), if_exists)).results[0].number
 
-    async def delete_span(self, span: Span, *, without_locks: bool = False, timeout: float | None = None) -> int:
+    async def delete_span(
+        self, span: Span, *, with_locks: bool = False, without_locks: bool = False, timeout: float | None = None
+    ) -> int:
         """Deletes a key range in batches of 1000 keys, and returns the number of deleted keys."""
         with self._operation(timeout, Write) as operation:
-            return await transactions.delete_span(operation, span, without_locks)
+            return await transactions.delete_span(operation, span, includes_locks(with_locks, without_locks))
 
     def pages(
         self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
@@ -245,6 +247,7 @@ class BaseClient:
         from_revision: int = 0,
         after: str | None = None,
         with_state: bool = False,
+        with_locks: bool = False,
         without_locks: bool = False,
         timeout: float | None = None,
     ) -> Stream[Batch]:
@@ -252,7 +255,15 @@ class BaseClient:
 
         The watch starts with the first iteration. Await it first if it must include changes that are made earlier.
         """
-        batches = Watch(span, from_revision, after, with_state, _PROGRESS_INTERVAL, without_locks=without_locks)
+        batches = Watch(
+            span,
+            from_revision,
+            after,
+            with_state,
+            _PROGRESS_INTERVAL,
+            with_locks=with_locks,
+            without_locks=without_locks,
+        )
         return Stream(self._engine, batches, timeout)
 
     def watch(
@@ -262,11 +273,12 @@ class BaseClient:
         from_revision: int = 0,
         after: str | None = None,
         with_state: bool = False,
+        with_locks: bool = False,
         without_locks: bool = False,
         timeout: float | None = None,
     ) -> Stream[Change]:
         """Like `watch_batches`, but yields the changes one by one."""
-        batches = Watch(span, from_revision, after, with_state, without_locks=without_locks)
+        batches = Watch(span, from_revision, after, with_state, with_locks=with_locks, without_locks=without_locks)
         return Stream(self._engine, Flattened(batches, lambda batch: batch.changes), timeout)
 
     def lease(self, ttl: float = 10, *, timeout: float | None = None) -> Acquisition[Lease]:

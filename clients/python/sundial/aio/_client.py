@@ -37,13 +37,19 @@ class Client(BaseClient):
         span: Span = EVERYTHING,
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
+        with_locks: bool = False,
         without_locks: bool = False,
         wait_for_cluster: bool = False,
         timeout: float | None = None,
     ) -> Acquisition[Cache[bytes]]:
         """Loads a key range into a local copy that follows the store. Use it with `async with` or `await`."""
         return self.namespace("").cache(
-            span, max_bytes=max_bytes, without_locks=without_locks, wait_for_cluster=wait_for_cluster, timeout=timeout
+            span,
+            max_bytes=max_bytes,
+            with_locks=with_locks,
+            without_locks=without_locks,
+            wait_for_cluster=wait_for_cluster,
+            timeout=timeout,
         )
 
     def register(

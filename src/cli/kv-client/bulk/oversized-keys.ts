@@ -26,7 +26,7 @@ export async function* deleteOversized(
   let { start, end } = boundsOf(range);
   for (;;) {
     try {
-      for await (const { pairs } of kv.pages({ start, end }))
+      for await (const { pairs } of kv.pages({ start, end, withLocks: true }))
         if (pairs.length > 0) start = keyAfter(pairs.at(-1)!.key);
       return;
     } catch (error) {
@@ -35,7 +35,12 @@ export async function* deleteOversized(
     const { gap, revision } = await leadingGap(kv, { start, end });
     // Start again if the first key is no longer oversized, because another client has changed it since the read above.
     if (await canReadFirstKey(kv, gap, revision)) continue;
-    const deletion = await kv.txn().if(gap).isUnchangedSince(revision).deleteRange(gap).commit();
+    const deletion = await kv
+      .txn()
+      .if(gap)
+      .isUnchangedSince(revision)
+      .deleteRange({ ...gap, withLocks: true })
+      .commit();
     yield { keys: deletion.results[0], revision: deletion.revision };
   }
 }
@@ -76,7 +81,7 @@ async function leadingGap(kv: KvClient, span: KeySpan): Promise<{ gap: KeySpan; 
 
 async function canReadFirstKey(kv: KvClient, span: KeySpan, revision: number): Promise<boolean> {
   try {
-    await kv.pages({ ...span, revision, limit: 1 }).next();
+    await kv.pages({ ...span, revision, limit: 1, withLocks: true }).next();
     return true;
   } catch (error) {
     if (hasCode(error, "TOO_LARGE")) return false;

@@ -25,7 +25,7 @@ export async function* dataKeys(
   let count = 0;
   let followsLock = false;
   let revision = 0;
-  for await (const page of readAhead(reader.kv.list({ ...span, acrossCompaction: true }))) {
+  for await (const page of readAhead(reader.kv.list({ ...span, acrossCompaction: true, withLocks: true }))) {
     const keys = page.entries.map(({ key }) => key);
     // To find the locks, fetch details only for keys that are named like lock keys. Details cost far more than names.
     const candidates = keys.filter(hasLockForm);
@@ -67,24 +67,6 @@ export async function* deleteListed(
       yield* deleteEach(kv, page.runs.flat());
     }
   }
-}
-
-/** Deletes every key of several ranges. The deletion is atomic if it fits in one transaction. */
-export async function* deleteSpans(
-  kv: KvClient,
-  spans: readonly KvSpanOptions[],
-): AsyncGenerator<KvKeysDeleted, void> {
-  if (spans.length > 1) {
-    const txn: AnyTransaction = kv.txn();
-    for (const span of spans) txn.deleteRange(span);
-    try {
-      yield await commit(txn);
-      return;
-    } catch (error) {
-      if (!isTooLarge(error)) throw error;
-    }
-  }
-  for (const span of spans) yield* kv.deletions(span);
 }
 
 /** Deletes each run of adjacent keys with one range deletion, so that 1,000 keys fit in a transaction on etcd too. */

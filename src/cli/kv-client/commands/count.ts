@@ -6,6 +6,7 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface CountOptions {
   readonly prefix?: string;
+  readonly withLocks?: boolean;
   readonly withoutLocks?: boolean;
   readonly revision?: RevisionOrTime;
   readonly serializable?: boolean;

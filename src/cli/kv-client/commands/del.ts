@@ -45,7 +45,7 @@ export async function del(
   const start = parseData(keyText, context.options.hex);
   if (start.length === 0) throw new CommandFailure(ExitCode.USAGE, "name the key to remove");
   const { showKeys } = await import("./del-range.ts");
-  await showKeys(context, { start, end: keyAfter(start) });
+  await showKeys(context, { start, end: keyAfter(start), withLocks: true });
 }
 
 async function delKey(context: CommandContext, keyText: string, options: DelOptions): Promise<void> {

@@ -14,6 +14,7 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 export interface DiffOptions extends ExcludeOptions {
   readonly prefix?: boolean;
   readonly at?: RevisionOrTime;
+  readonly withLocks?: boolean;
   readonly withoutLocks?: boolean;
 }
 
@@ -22,7 +23,14 @@ export async function diff(
   keyText: string,
   older: RevisionOrTime | undefined,
   newer: RevisionOrTime | undefined,
-  { prefix = false, at, exclude, excludeOptional, withoutLocks }: DiffOptions,
+  {
+    prefix = false,
+    at,
+    exclude,
+    excludeOptional,
+    withoutLocks,
+    withLocks = !prefix && !withoutLocks,
+  }: DiffOptions,
 ): Promise<void> {
   const { stdout } = context.io;
   const { hex, output } = context.options;
@@ -42,7 +50,7 @@ export async function diff(
   const to = newer === undefined ? undefined : await resolve(newer);
   const span = prefix ? { prefix: start } : { start, end: keyAfter(start) };
   const exclusions = new Exclusions(exclude, excludeOptional);
-  const ranges = (await exclusions.rangesToRead(kv, span)).map((range) => ({ ...range, withoutLocks }));
+  const ranges = (await exclusions.rangesToRead(kv, span)).map((range) => ({ ...range, withLocks }));
   let hasKeys = false;
   for await (const difference of versions(kv, ranges, from, to)) {
     hasKeys = true;

@@ -16,6 +16,7 @@ import type { Lister } from "./ls-excluding.ts";
 
 export interface LsOptions {
   readonly separator?: string;
+  readonly withLocks?: boolean;
   readonly withoutLocks?: boolean;
   readonly exclude?: readonly string[];
   readonly long?: boolean;

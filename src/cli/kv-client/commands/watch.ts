@@ -18,6 +18,7 @@ const VARIABLE_MAX_BYTES = 1 << 16;
 
 export interface WatchOptions {
   readonly prefix?: string;
+  readonly withLocks?: boolean;
   readonly withoutLocks?: boolean;
   readonly from?: RevisionOrTime;
   readonly withState?: boolean;

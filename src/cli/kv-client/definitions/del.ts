@@ -19,13 +19,10 @@ export function addDel(program: Command, run: Runner): void {
     )
     .option(
       "--with-locks",
-      "also delete lock keys in the prefix or range; their holders lose the locks, but a job keeps the locks that it runs under",
+      "also delete lock keys in the prefix or range; their holders lose the locks, even the job that runs this command",
     )
     .addOption(
-      new Option(
-        "--without-locks",
-        "let the servers skip the lock keys, which needs no read permission",
-      ).conflicts("withLocks"),
+      new Option("--without-locks", "skip the lock keys without listing them").conflicts("withLocks"),
     )
     .addOption(ifRevisionOption())
     .addOption(new Option("--dry-run", "print the keys instead of deleting them").conflicts("ifRevision"))

@@ -5,6 +5,7 @@ import {
   excludeOption,
   excludeOptionalOption,
   REVISION_OR_TIME,
+  withLocksOption,
   withoutLocksOption,
 } from "./shared-options.ts";
 
@@ -29,6 +30,7 @@ export function addDiff(program: Command, run: Runner): void {
     )
     .addOption(excludeOption("leave out matching keys"))
     .addOption(excludeOptionalOption())
+    .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .action(run(() => import("../commands/diff.ts"), "diff"));
 }

@@ -30,7 +30,7 @@ export function addExport(program: Command, run: Runner): void {
         "read this backup file, or standard input with -, instead of a cluster",
       ).conflicts(["revision", "serializable"]),
     )
-    .addOption(withoutLocksOption())
+    .addOption(withoutLocksOption("leave out the keys of locks and elections, instead of marking them"))
     .addOption(revisionOption())
     .addOption(serializableOption())
     .action(run(() => import("../commands/export.ts"), "exportPairs"));

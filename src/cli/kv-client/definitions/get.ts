@@ -1,6 +1,6 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
+import { revisionOption, serializableOption, withLocksOption, withoutLocksOption } from "./shared-options.ts";
 
 export function addGet(program: Command, run: Runner): void {
   program
@@ -10,6 +10,7 @@ export function addGet(program: Command, run: Runner): void {
     .description(
       "Print the value of a key, followed by a newline. Several keys are read at the same revision and printed in the format of range.",
     )
+    .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(serializableOption())

@@ -1,7 +1,13 @@
 import { integerParser } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { excludeOption, revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
+import {
+  excludeOption,
+  revisionOption,
+  serializableOption,
+  withLocksOption,
+  withoutLocksOption,
+} from "./shared-options.ts";
 
 export function addLs(program: Command, run: Runner): void {
   program
@@ -17,6 +23,7 @@ export function addLs(program: Command, run: Runner): void {
     .option("--reverse", "list in descending key order")
     .option("--limit <number>", "print at most this many lines", integerParser(1))
     .addOption(excludeOption("leave out matching keys and levels"))
+    .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(serializableOption())

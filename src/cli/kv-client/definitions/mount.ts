@@ -1,7 +1,7 @@
 import { integerParser } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { revisionOption, withoutLocksOption } from "./shared-options.ts";
+import { revisionOption, withLocksOption, withoutLocksOption } from "./shared-options.ts";
 
 export function addMount(program: Command, run: Runner): void {
   program
@@ -14,6 +14,7 @@ export function addMount(program: Command, run: Runner): void {
       "--prefix <text>",
       "show only the keys with this prefix, such as app/, and remove it from the file names",
     )
+    .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(

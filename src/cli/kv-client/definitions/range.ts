@@ -1,7 +1,7 @@
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
+import { revisionOption, serializableOption, withLocksOption, withoutLocksOption } from "./shared-options.ts";
 
 export function addRange(program: Command, run: Runner): void {
   program
@@ -15,6 +15,7 @@ export function addRange(program: Command, run: Runner): void {
     .option("--limit <number>", "print at most this many keys", integerParser(1))
     .option("--keys-only", "print the keys without their values")
     .option("--reverse", "print in descending key order")
+    .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(serializableOption())

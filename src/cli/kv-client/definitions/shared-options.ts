@@ -22,8 +22,14 @@ export function serializableOption(): Option<"--serializable"> {
   );
 }
 
-export function withoutLocksOption(): Option<"--without-locks"> {
-  return new Option("--without-locks", "leave out the keys of locks and elections");
+export function withLocksOption(): Option<"--with-locks"> {
+  return new Option("--with-locks", "include the keys of locks and elections").conflicts("withoutLocks");
+}
+
+export function withoutLocksOption(
+  description: string = "leave out the keys of locks and elections, which is the default",
+): Option<"--without-locks"> {
+  return new Option("--without-locks", description);
 }
 
 export function excludeOption(text: string): Option<"--exclude <pattern>", readonly string[]> {

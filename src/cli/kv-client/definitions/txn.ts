@@ -27,7 +27,7 @@ Commands:
   put KEY VALUE        get KEY       del KEY             add KEY [NUMBER]
   range --prefix PREFIX              del --prefix PREFIX
   range --range START END            del --range START END
-  del ... --without-locks            keeps the keys of all locks in the prefix or range
+  del ... --with-locks               also deletes the keys of locks in the prefix or range
   put --numbered KEY VALUE           creates KEY followed by an increasing 16-digit hex number
   put KEY VALUE --ttl TIME           also --lease ID
   put KEY VALUE --keep-ttl           keep the key's expiry; nothing is written if the key is missing

@@ -2,7 +2,7 @@ import { durationParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
-import { withoutLocksOption } from "./shared-options.ts";
+import { withLocksOption, withoutLocksOption } from "./shared-options.ts";
 
 const DEBOUNCE_MAX_MS = 3_600_000;
 
@@ -21,6 +21,7 @@ With a command after --, run the command for each change instead. It receives th
   SUNDIAL_POSITION                          pass it to --after to resume after this run`,
     )
     .option("--prefix <prefix>", "watch the keys with this prefix")
+    .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .option(
       "--from <revision>",

@@ -21,8 +21,6 @@ export interface Operation {
   readonly kind: "put" | "putNumbered" | "del" | "delSpan" | "add" | "get" | "range";
   /** The operation's key, or the start of its key range. */
   readonly key: Uint8Array;
-  /** The key range of a deletion that also deletes lock keys. */
-  readonly spanWithLocks?: KvSpanOptions;
   /** The `--ttl` of a put, which needs a new lease. */
   readonly ttlMs?: number | undefined;
   /** Adds the operation to a transaction. `granted` is the id of the lease that was created for `ttlMs`. */
@@ -110,22 +108,23 @@ export class TransactionText {
     }
   }
 
-  /** Parses a deletion. `--without-locks` can come before or after a key range. */
+  /** Parses a deletion. `--with-locks` or `--without-locks` can come before or after a key range. */
   private del(command: Word, words: readonly Word[]): Operation {
     if (!isOption(words[0])) {
       const [key] = this.take(command, words, "del KEY, del --prefix PREFIX or del --range START END", 1);
       return { kind: "del", key, addTo: (txn) => txn.delete(key) };
     }
     const afterSpan = words[words[0]!.text === "--range" ? 3 : 2];
-    const option = [words[0], afterSpan].find((word) => isOption(word) && word!.text === "--without-locks");
+    const option = [words[0], afterSpan].find(
+      (word) => isOption(word) && /^--with(out)?-locks$/.test(word!.text),
+    );
     const [span, key] = this.span(
       command,
       words.filter((word) => word !== option),
       "del",
     );
-    if (option === undefined)
-      return { kind: "delSpan", key, spanWithLocks: span, addTo: (txn) => txn.deleteRange(span) };
-    return { kind: "delSpan", key, addTo: (txn) => txn.deleteRange({ ...span, withoutLocks: true }) };
+    const withLocks = option?.text === "--with-locks";
+    return { kind: "delSpan", key, addTo: (txn) => txn.deleteRange({ ...span, withLocks }) };
   }
 
   /** Parses a put. Its options can come before the key or after the value. */

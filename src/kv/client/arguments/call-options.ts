@@ -80,7 +80,9 @@ export interface KvRangeOptions extends KvReadOptions {
   readonly limit?: number | undefined;
   /** If true, keys are returned in descending order. */
   readonly reverse?: boolean | undefined;
-  /** If true, the keys of lock holders and waiters are left out. */
+  /** If true, the keys of lock holders and waiters are included. By default, a range leaves them out. */
+  readonly withLocks?: boolean | undefined;
+  /** Leaves out the keys of lock holders and waiters, which is the default. Cannot be combined with `withLocks`. */
   readonly withoutLocks?: boolean | undefined;
 }
 

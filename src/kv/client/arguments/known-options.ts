@@ -11,7 +11,7 @@ import { kindOf } from "./key-value-bytes.ts";
 const CALL_OPTION_NAMES = ["timeoutMs", "signal"];
 const READ_OPTION_NAMES = [...CALL_OPTION_NAMES, "revision", "serializable"];
 const SPAN_OPTION_NAMES = ["prefix", "start", "end"];
-const FILTERED_SPAN_OPTION_NAMES = [...SPAN_OPTION_NAMES, "withoutLocks"];
+const FILTERED_SPAN_OPTION_NAMES = [...SPAN_OPTION_NAMES, "withLocks", "withoutLocks"];
 const EXTENDED_PUT_OPTION_NAMES = ["ifAbsent", "ifExists", "lease", "ttlMs", "keepLease"];
 const FLAGS: ReadonlySet<string> = new Set([
   "serializable",
@@ -66,7 +66,10 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
 
 const CONDITION = "this method does not accept conditions; use txn().if(…)";
 const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
-const NO_LOCK_FILTER = { withoutLocks: "pass it as part of a range, as in { prefix, withoutLocks: true }" };
+const NO_LOCK_FILTER = {
+  withLocks: "pass it as part of a range, as in { prefix, withLocks: true }",
+  withoutLocks: "pass it as part of a range, as in { prefix, withoutLocks: true }",
+};
 const NO_KEY = { key: "specify a range as { prefix } or { start, end }" };
 
 /** Validates and copies the options of one client method. */
@@ -261,6 +264,7 @@ export const NAMESPACE_OPTIONS: KnownOptions = new KnownOptions(["codec"], {
 const NOT_IN_UPDATE = "not supported in an update";
 export const RANGE_IN_UPDATE_OPTIONS: KnownOptions = new KnownOptions(SPAN_OPTION_NAMES, {
   ...NO_KEY,
+  withLocks: NOT_IN_UPDATE,
   withoutLocks: NOT_IN_UPDATE,
   limit: NOT_IN_UPDATE,
   reverse: NOT_IN_UPDATE,

@@ -81,3 +81,13 @@ export function millisecondsOf(name: string, value: number | string): number {
   const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
   throw new ArgumentError(`${name} must be a number of milliseconds; got ${shown}`);
 }
+
+/** Whether a range includes lock entries. */
+export function includesLocks({
+  withLocks,
+  withoutLocks,
+}: Pick<KvRangeOptions, "withLocks" | "withoutLocks">): boolean {
+  if (withLocks === true && withoutLocks === true)
+    throw new ArgumentError("withLocks cannot be combined with withoutLocks");
+  return withLocks === true;
+}

@@ -1,5 +1,4 @@
 import { KV_OPS_MAX, type KvOp } from "../../gen/kv.ts";
-import { SplitTooLargeError } from "../locks/own-locks.ts";
 import {
   countDeleted,
   deletionsOf,
@@ -22,17 +21,10 @@ export async function* deleteKeys(
 }
 
 async function* deleteBatches(send: SendTransaction, batch: KvOp): AsyncGenerator<KvKeysDeleted, void> {
-  try {
-    let isDone = false;
-    while (!isDone) {
-      const { revision, results } = await sendForResults(send, [{ checks: [], ops: [batch] }]);
-      isDone = !results[0]!.more;
-      yield { keys: countDeleted(results), revision };
-    }
-  } catch (error) {
-    if (!(error instanceof SplitTooLargeError)) throw error;
-    // Delete the sub-ranges one by one. The range was split to spare this client's locks, and the key limit applies to
-    // each part, so together they were too large for one transaction.
-    for (const { key, end } of error.parts) yield* deleteBatches(send, { ...batch, key, end });
+  let isDone = false;
+  while (!isDone) {
+    const { revision, results } = await sendForResults(send, [{ checks: [], ops: [batch] }]);
+    isDone = !results[0]!.more;
+    yield { keys: countDeleted(results), revision };
   }
 }

@@ -32,7 +32,7 @@ import {
   STEP_OPTIONS,
   TRANSACTION_OPTIONS,
 } from "../arguments/known-options.ts";
-import { boundsOf, limitOf, limitsOf } from "../arguments/read-arguments.ts";
+import { boundsOf, includesLocks, limitOf, limitsOf } from "../arguments/read-arguments.ts";
 import { KvLimitError, KvUncertainError } from "../errors.ts";
 import { leaseBytes } from "../locks/lease-id.ts";
 import type { KvInput } from "./codecs.ts";
@@ -44,8 +44,11 @@ import { type Scope, WHOLE_STORE } from "./scope.ts";
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
 
-/** A key range to delete. With `withoutLocks`, the entries of all locks remain. */
-export type KvDeleteRangeOptions = Pick<KvRangeOptions, "prefix" | "start" | "end" | "withoutLocks">;
+/** A key range to delete. The entries of locks remain, unless `withLocks` is set. */
+export type KvDeleteRangeOptions = Pick<
+  KvRangeOptions,
+  "prefix" | "start" | "end" | "withLocks" | "withoutLocks"
+>;
 
 /** The lease options of a put in a transaction. */
 export type Binding = Pick<KvPutOptions, "lease" | "keepLease">;
@@ -259,7 +262,7 @@ export class KvTransaction<
     });
   }
 
-  /** Reads a key range. The result has at most `limit` pairs. */
+  /** Reads a key range, including its lock entries. The result has at most `limit` pairs. */
   range(
     range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
   ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange<Value>], Value> {
@@ -394,7 +397,7 @@ export function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
   const op = opOf(
     KvOpKind.KV_OP_DELETE_SPAN,
     start,
-    range.withoutLocks === true ? Uint8Array.of(KV_SPARE_LOCKS) : EMPTY,
+    includesLocks(range) ? EMPTY : Uint8Array.of(KV_SPARE_LOCKS),
   );
   if (end.length > 0) return [{ ...op, end }];
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];

@@ -75,7 +75,7 @@ export class KvLock {
   /** @internal See `KvClient.lock`. */
   constructor(
     core: ClientCore,
-    { name, ttlMs, limit }: LockRequest,
+    { name, ttlMs }: LockRequest,
     { place, ticket }: KvLockOk,
     held: Held,
     scope: KeyScope,
@@ -99,7 +99,7 @@ export class KvLock {
       return ok?.validMs;
     });
     const forget = (): void => core.locks.remove(this.entry);
-    this.entry = new OwnEntry(ownPlace, limit, this.alive, forget);
+    this.entry = new OwnEntry(ownPlace, this.alive, forget);
     core.locks.add(this.entry);
     this.alive.onLost = () => {
       forget();

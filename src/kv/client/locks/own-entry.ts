@@ -8,8 +8,6 @@ export type EntryOutcome = "deleted" | "kept" | "missing";
 /** The queue entry of a lock that this client holds. If the client deletes it by key, the lock is released and not lost. */
 export class OwnEntry {
   readonly place: Uint8Array;
-  /** The lock's maximum number of holders. */
-  readonly limit: number;
   /** The client's writes in flight that may delete the entry. */
   readonly deletions: Tasks = new Tasks();
   /** Whether a write of this client has deleted the lock's queue entry. */
@@ -19,9 +17,8 @@ export class OwnEntry {
   /** Why the lock is lost, unless another deletion in flight turns out to have released it. */
   private problem: string | undefined;
 
-  constructor(place: Uint8Array, limit: number, alive: KeepAlive, onDeleted: () => void) {
+  constructor(place: Uint8Array, alive: KeepAlive, onDeleted: () => void) {
     this.place = place;
-    this.limit = limit;
     this.alive = alive;
     this.onDeleted = onDeleted;
   }

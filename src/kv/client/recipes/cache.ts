@@ -6,7 +6,14 @@ import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
-import { boundsOf, checkedInteger, limitsOf, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import {
+  boundsOf,
+  checkedInteger,
+  includesLocks,
+  limitsOf,
+  signalOf,
+  throwIfAborted,
+} from "../arguments/read-arguments.ts";
 import { Job } from "../calls/job.ts";
 import { Pauses } from "../calls/pauses.ts";
 import { hasCode } from "../calls/try-failure.ts";
@@ -23,7 +30,7 @@ import type { Store } from "./store.ts";
 /** Selects the keys to cache. `timeoutMs` and `signal` apply only to the first load. */
 export interface KvCacheOptions
   extends KvCallOptions,
-    Pick<KvRangeOptions, "prefix" | "start" | "end" | "withoutLocks"> {
+    Pick<KvRangeOptions, "prefix" | "start" | "end" | "withLocks" | "withoutLocks"> {
   /** The cache fails with `KvLimitError` if its keys and values exceed this size. Default: 64 MiB. */
   readonly maxBytes?: number | undefined;
   /**
@@ -82,7 +89,7 @@ export class KvCache<Value = Buffer> {
     this.job = new Job(options.waitForCluster);
     this.feed = new CacheFeed(store, {
       job: this.job,
-      range: { ...this.bounds, withoutLocks: options.withoutLocks },
+      range: { ...this.bounds, withLocks: includesLocks(options) },
       maxBytes: checkedInteger("maxBytes", options.maxBytes ?? DEFAULT_MAX_BYTES),
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),

@@ -42,6 +42,7 @@ async function confirmRanges(
     for (const { start, end, modRevisions } of ranges) {
       let count = 0;
       for await (const page of store.entries({
+        withLocks: true,
         start: bytesOf(start),
         end: bytesOf(end),
         revision,

@@ -177,7 +177,7 @@ function entryReply(kv: Store, entry: QueueEntry, startMs: number): Reply {
 /** Refuses a waiter that could not leave the queue again, because `leaveUnlessHeld` must count the entries ahead. */
 async function requireReadableQueue({ kv, name }: ApiRequest): Promise<void> {
   try {
-    await kv.count({ ...placesOf(keyBytes(name)), limit: 1 });
+    await kv.count({ ...placesOf(keyBytes(name)), limit: 1, withLocks: true });
   } catch (error) {
     if (problemOf(error)?.code !== "DENIED") throw error;
     throw new Problem(
@@ -241,7 +241,8 @@ async function leaveUnlessHeld(
     // Fewer entries can block the lock, such as one with a lower limit or a gateway's barrier, so ask the server.
     // Count first: entries join only at the end, so its response stays true for as long as the count does.
     // A plain lock needs no count, so its caller needs no read permission.
-    blockers = blockers === 1 ? 0 : await retryWhileBusy(request, () => kv.count(ahead));
+    blockers =
+      blockers === 1 ? 0 : await retryWhileBusy(request, () => kv.count({ ...ahead, withLocks: true }));
     const entry = await retryWhileBusy(request, () => kv.renewPlace(place));
     if (entry === undefined || entry.held) return entry;
   }
@@ -327,7 +328,7 @@ async function queueJson(
   const holders = await kv.lockHolders(keyBytes(name));
   const limit = Math.max(1, holders.limit);
   const range = { ...placesOf(name), values: true, limit: limit + WAITERS_SHOWN };
-  const { entries, next } = (await kv.entries(range).next()).value!;
+  const { entries, next } = (await kv.entries({ ...range, withLocks: true }).next()).value!;
   const places = entries.filter((entry) => entry.isLock && name.equals(lockOf(entry.key)));
   const queue = places.map(({ createRevision: ticket, value, lease }) => ({
     ticket,
@@ -343,7 +344,12 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
   const start = cursorOf(query)?.from ?? prefix;
   const names = new Map<string, Buffer>();
   let next: Buffer | undefined;
-  for await (const { entries, more } of kv.list({ start, end: endOfPrefix(prefix), limit: SEARCH.keys })) {
+  for await (const { entries, more } of kv.list({
+    start,
+    end: endOfPrefix(prefix),
+    limit: SEARCH.keys,
+    withLocks: true,
+  })) {
     for (const { key } of entries)
       if (looksLikePlace(key)) names.set(toLatin1(lockOf(key)), Buffer.from(lockOf(key)));
     const last = entries.at(-1)?.key;

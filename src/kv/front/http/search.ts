@@ -16,7 +16,7 @@ export const SEARCH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "search",
-    parameters: ["contains", "prefix", "separator", "limit", "cursor", "withoutLocks"],
+    parameters: ["contains", "prefix", "separator", "limit", "cursor", "withLocks", "withoutLocks"],
     lane: "listings",
     answer: search,
   },
@@ -34,13 +34,13 @@ async function search({ kv, query, compute }: ApiRequest): Promise<Reply> {
     ? [scan.span]
     : await compute(() => new Allowance(rights).readableParts(scan.span));
   const separator = query.bytes("separator");
-  const withoutLocks = query.flag("withoutLocks");
+  const locks = { withLocks: query.flag("withLocks"), withoutLocks: query.flag("withoutLocks") };
   const deadlineMs = realClock.nowMs() + DURATION_MAX_MS;
   let rest = scan.nextRange(spans);
   while (rest !== undefined) {
     const { end } = rest;
     const levels = separator && { separator, limit: scan.limit };
-    const { entries, more } = (await kv.list({ ...rest, ...levels, withoutLocks }).next()).value!;
+    const { entries, more } = (await kv.list({ ...rest, ...levels, ...locks }).next()).value!;
     await compute(() => scan.examine(entries, more ? undefined : end));
     rest = scan.nextRange(spans);
     if (scan.isFull || realClock.nowMs() >= deadlineMs) break;

@@ -183,7 +183,7 @@ function addDeletion(txn: Transaction, fields: JsonFields): View {
     return VIEWS.delete;
   }
   if (prefix.length === 0) throw invalid("the prefix is empty, and that would delete every key");
-  const range = { prefix, withoutLocks: fields.flag("withoutLocks") === true };
+  const range = { prefix, withLocks: fields.flag("withLocks"), withoutLocks: fields.flag("withoutLocks") };
   const limit = fields.integer("limit");
   if (limit === undefined) {
     txn.deleteRange(range);

@@ -12,7 +12,7 @@ import type { ApiRequest, Route } from "./route.ts";
 import { firstRevisionOf } from "./times.ts";
 import { WatchReader } from "./watch-reader.ts";
 
-const WATCHED = ["key", "prefix", "from", "after", "values", "withoutLocks"];
+const WATCHED = ["key", "prefix", "from", "after", "values", "withLocks", "withoutLocks"];
 
 export const WATCH_ROUTES: readonly Route[] = [
   { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], lane: "watches", answer: poll },
@@ -33,6 +33,7 @@ async function watchOptions(request: ApiRequest): Promise<KvWatchOptions> {
     ...(key !== undefined && { key }),
     ...(prefix !== undefined && { prefix }),
     ...(from !== undefined && { from }),
+    withLocks: query.flag("withLocks"),
     withoutLocks: query.flag("withoutLocks"),
     after: resumed ?? (query.text("after") || undefined),
   };

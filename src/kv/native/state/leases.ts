@@ -116,6 +116,11 @@ export class LeaseTable implements Section {
     return this.keys.of(lease);
   }
 
+  /** Returns the record of each lock holder's and waiter's key. */
+  lockEntryRecords(): number[] {
+    return this.places.from(LOWEST_ID, this.places.size).flatMap((lease) => this.keys.of(lease));
+  }
+
   /** Whether `record` holds the current value of an entry in a lock's queue. */
   isLockEntry(record: number): boolean {
     return this.places.size > 0 && this.keys.ownerOf(record)?.kind === STORE_PLACE;

@@ -39,12 +39,6 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     replace: "holdingKeys(machine, queue.name).slice(0, 1)",
   },
   {
-    name: "lock with a limit: a holder's range deletion includes the holders ahead",
-    file: "src/kv/client/locks/own-locks.ts",
-    find: "limit === 1 && place !== undefined",
-    replace: "place !== undefined",
-  },
-  {
     name: "lock: a waiter counts its time from the answer",
     file: "src/kv/client/locks/lock-waiter.ts",
     find: "this.holdOrLeave(entry, since)",
@@ -52,9 +46,9 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "lock: a holder's range deletion includes its own queue",
-    file: "src/kv/client/locks/locks.ts",
-    find: "    core.locks.add(this.entry);\n",
-    replace: "",
+    file: "src/kv/client/keys/transaction.ts",
+    find: "includesLocks(range) ? EMPTY : Uint8Array.of(KV_SPARE_LOCKS)",
+    replace: "EMPTY",
   },
   {
     name: "lock: the server ignores KV_SPARE_LOCKS",

@@ -12,7 +12,6 @@ const FINDINGS: readonly (readonly [bug: string, violation: RegExp])[] = [
   ["a release wakes only the first place", /no slot stays empty/],
   ["one waiter too many holds it", /hold the lock at once/],
   ["an entry ignores the limits ahead of it", /hold the lock at once|the ticket \d+ follows/],
-  ["a holder's range deletion includes the holders ahead", /hold the lock at once|too long/],
 ];
 
 /** The reference model would find a wrong answer first. Without it, the checks of holders and slots have to. */

@@ -78,7 +78,7 @@ simulated(
     const working = kv.withLock("jobs", (lock) => sleep(3_000).then(() => lock.signal.aborted));
     await sleep(500);
     await kv.shutdown({ timeoutMs: 500 });
-    assert.is(await other.count({ prefix: "jobs/" }), 1);
+    assert.is(await other.count({ prefix: "jobs/", withLocks: true }), 1);
     assert.is(await working, false);
   },
 );
@@ -92,7 +92,7 @@ simulated(
     const pending = [lock.release(), lease.end(), failureOfClass(KvCancelledError, kv.lock("late"))];
     kv.close();
     await Promise.all([...pending, sleep(1_000)]);
-    assert.is(await other.count(), 0);
+    assert.is(await other.count({ withLocks: true }), 0);
   },
 );
 
@@ -105,7 +105,7 @@ simulated(
     });
     await sleep(500);
     await kv.shutdown();
-    assert.equal([await working, await other.count()], [true, 0]);
+    assert.equal([await working, await other.count({ withLocks: true })], [true, 0]);
   },
 );
 
@@ -118,10 +118,16 @@ simulated(
     await sleep(500);
     await kv.shutdown({ timeoutMs: 500 });
     await sleep(10_000);
-    assert.equal([await other.count({ prefix: "web/" }), await other.count({ prefix: "jobs/" })], [1, 1]);
+    assert.equal(
+      [
+        await other.count({ prefix: "web/", withLocks: true }),
+        await other.count({ prefix: "jobs/", withLocks: true }),
+      ],
+      [1, 1],
+    );
     kv.close();
     await sleep(4_000);
-    assert.is(await other.count(), 0);
+    assert.is(await other.count({ withLocks: true }), 0);
   },
 );
 
@@ -208,7 +214,7 @@ simulated("modifying a holder or a lock's place affects neither holders nor rele
   const next = holders.next();
   lock.place.fill("z");
   await lock.release();
-  assert.is(await kv.count(), 0);
+  assert.is(await kv.count({ withLocks: true }), 0);
   assert.equal(await next, { done: false, value: undefined });
 });
 
@@ -227,10 +233,10 @@ simulated(
     for (const { address } of cluster.servers) cluster.network.cut(address, "kv");
     const locking = kv.lock("jobs", { ttlMs: 120_000, waitMs: 30_000 });
     await sleep(13_000);
-    assert.is(await other.count(), 1);
+    assert.is(await other.count({ withLocks: true }), 1);
     cluster.network.heal();
     assert.ok((await locking).isHeld);
-    assert.is(await other.count(), 1);
+    assert.is(await other.count({ withLocks: true }), 1);
   },
 );
 

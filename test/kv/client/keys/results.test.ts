@@ -132,7 +132,7 @@ test("scan asks page after page, all at the revision of the first", async () => 
     found.push(key.toString());
   }
   assert.equal(found, ["a", "b", "c", "d", "e"]);
-  assert.is(cluster.servers[0]!.calls.filter((name) => name === "KV_RANGE").length, 3);
+  assert.is(cluster.servers[0]!.calls.filter((name) => name === "KV_LIST_DATA").length, 3);
   kv.close();
 });
 

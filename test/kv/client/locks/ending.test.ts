@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvConditionsError, KvLostError } from "../../../../src/kv/index.ts";
+import { KvLostError } from "../../../../src/kv/index.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { simulated } from "../stage.ts";
 
@@ -12,10 +12,10 @@ simulated(
     const resources = [lease, await kv.lock("job"), await kv.register("me", "")];
     const cache = await kv.cache();
     for (const [at, resource] of resources.entries()) {
-      assert.is(await kv.count(), resources.length - at);
+      assert.is(await kv.count({ withLocks: true }), resources.length - at);
       await resource[Symbol.asyncDispose]();
     }
-    assert.is(await kv.count(), 0);
+    assert.is(await kv.count({ withLocks: true }), 0);
     await cache[Symbol.asyncDispose]();
     assert.throws(
       () => cache.get("leased"),
@@ -39,7 +39,7 @@ simulated("a block succeeds if it outlasts the TTL after its own release", async
   await using lock = await kv.lock("job", { ttlMs: 2_000 });
   await lock.release();
   await sleep(3_000);
-  assert.is(await kv.count(), 0);
+  assert.is(await kv.count({ withLocks: true }), 0);
 });
 
 simulated(
@@ -67,15 +67,6 @@ simulated(
     cluster.network.heal();
     await sleep(10_000);
     assert.is(await other.get("leased"), undefined);
-  },
-);
-
-simulated(
-  "a lock is acquired although an overlapping deletion that it waited for has failed",
-  async ({ kv }) => {
-    const deleting = kv.txn().if("missing").exists().deleteRange({ prefix: "locks/" }).commit();
-    const [lock] = await Promise.all([kv.lock("locks/job"), failureOfClass(KvConditionsError, deleting)]);
-    assert.ok(await kv.get(lock.place));
   },
 );
 

@@ -56,27 +56,27 @@ simulated("a range deletion spares a lock that is being acquired", async ({ kv, 
   intercept(kv, KV_TXN, (send) => sleep(200).then(send));
   await Promise.all([kv.lock("a"), kv.deleteRange({ prefix: "a/" })]);
   await Promise.all([kv.deleteRange({ prefix: "b/" }), kv.lock("b")]);
-  assert.is(await other.count(), 2);
+  assert.is(await other.count({ withLocks: true }), 2);
 });
 
-simulated("a lock that was lost is not spared", async ({ kv, other, sleep }) => {
-  const { place, signal } = await kv.lock("a", { ttlMs: 2_000 });
-  await other.delete(place);
-  await other.lock("a");
+simulated("a deletion with withLocks ends the client's own lock as a loss", async ({ kv, sleep }) => {
+  const { signal } = await kv.lock("a", { ttlMs: 2_000 });
+  assert.is(await kv.deleteRange({ prefix: "a/", withLocks: true }), 1);
   while (!signal.aborted) await sleep(100);
-  assert.is(await kv.deleteRange({ prefix: "a/" }), 1);
+  assert.instance(signal.reason, KvLostError);
 });
 
-simulated("a deletion around many locks is sent in small transactions", async ({ kv }) => {
-  for (let at = 0; at < 40; at++) await Promise.all([kv.lock(`a/${at}`), kv.put(`a/${at}`, "")]);
-  let mostOps = 0;
-  intercept(kv, KV_TXN, (send, { branches }) => {
-    mostOps = Math.max(mostOps, branches[0]!.ops.length);
-    return send();
-  });
-  assert.is(await kv.deleteRange({ prefix: "a/" }), 40);
-  assert.is(await kv.count(), 40);
-  assert.ok(mostOps <= 34, `a transaction had ${mostOps} operations`);
+simulated("a watch of one key reports a lock entry without withLocks", async ({ kv }) => {
+  const lock = await kv.lock("a");
+  await lock.release();
+  const { value } = await kv.watch({ key: lock.place, from: lock.ticket + 1 }).next();
+  assert.is(value?.kind, "delete");
+});
+
+simulated("withLocks cannot be combined with withoutLocks", async ({ kv }) => {
+  const range = { prefix: "a/", withLocks: true, withoutLocks: true };
+  await failureOfClass(RangeError, kv.count(range));
+  await failureOfClass(RangeError, kv.deleteRange(range));
 });
 
 simulated("an error of a transaction that spares locks has only the server's message", async ({ kv }) => {
@@ -92,7 +92,7 @@ simulated("a deletion that is rejected for the feature level fails, and spares t
   intercept(kv, KV_TXN, (send) => (statuses.length > 0 ? rejection(statuses.shift()!) : send()));
   const { message } = await failureOfClass(KvRefusedError, kv.deleteRange({ prefix: "a/" }));
   assert.match(message, /rejected$/);
-  assert.is(await kv.count(), 1);
+  assert.is(await kv.count({ withLocks: true }), 1);
 });
 
 simulated("such a rejection after an attempt that may have been applied is uncertain", async ({ kv }) => {

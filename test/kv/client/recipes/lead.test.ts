@@ -62,7 +62,7 @@ simulated(
   "a leader that deletes every listed key is warned that it has released its lock",
   async ({ kv, warnings }) => {
     await kv.lead("cache", async (lock) => {
-      for await (const { key } of kv.scan({ prefix: "cache/" })) await kv.delete(key);
+      for await (const { key } of kv.scan({ prefix: "cache/", withLocks: true })) await kv.delete(key);
       assert.not.ok(lock.isHeld);
     });
     assert.equal(warnings, ["SUNDIAL_LOCK_DELETED"]);

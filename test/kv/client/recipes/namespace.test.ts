@@ -49,7 +49,7 @@ simulated("conditions, numbered keys, locks and registrations are inside the nam
       .commit();
     assert.equal([(await space.get(results[0]))?.value, results[1].pairs[0]?.value], [8, 8]);
     assert.is((await space.holders(lock.name).next()).value?.ticket, lock.ticket);
-    assert.equal([await kv.count({ prefix: "n/" }), await space.count({ withoutLocks: true })], [3, 2]);
+    assert.equal([await space.count({ withLocks: true }), await space.count()], [3, 2]);
   });
 });
 
@@ -139,12 +139,12 @@ simulated("add, pages and withLock use relative keys", async ({ kv }) => {
     ["a", 5],
     ["b", -2],
   ]);
-  assert.is(await space.withLock("job", () => kv.count({ prefix: "n/job/" })), 1);
+  assert.is(await space.withLock("job", () => kv.count({ prefix: "n/job/", withLocks: true })), 1);
   await failureOfClass(
     SyntaxError,
     space.withLock("job", () => Promise.reject(new SyntaxError())),
   );
-  assert.is(await kv.count({ prefix: "n/job/" }), 0);
+  assert.is(await kv.count({ prefix: "n/job/", withLocks: true }), 0);
 });
 
 simulated("an asynchronous schema that rejects causes one error, and no write", async ({ kv }) => {
@@ -152,7 +152,7 @@ simulated("an asynchronous schema that rejects causes one error, and no write", 
   const schema = { "~standard": { version: 1, vendor: "test", validate } } as KvSchema<number>;
   const error = await failureOfClass(Error, kv.namespace("n/", { codec: json(schema) }).put("k", 1));
   assert.match(error.message, "the schema is asynchronous");
-  assert.is(await kv.count(), 0);
+  assert.is(await kv.count({ withLocks: true }), 0);
 });
 
 test.run();

@@ -21,7 +21,7 @@ test("the newest features work as the first requests, while a member has never s
   assert.is(await cluster.complete(kv.cluster.recordsStamps(), "the settings are read"), true);
   await cluster.complete(kv.lock("pool", { limit: 2 }), "a first holder");
   await cluster.complete(kv.lock("pool", { limit: 3 }), "a holder with another limit");
-  assert.is(await cluster.complete(kv.count({ prefix: "pool/" }), "a count"), 2);
+  assert.is(await cluster.complete(kv.count({ prefix: "pool/", withLocks: true }), "a count"), 2);
   kv.close();
 });
 

@@ -102,7 +102,7 @@ for (const limits of [
       // The first keeps the lock for long enough that the second meets it.
       const hold = () => new Promise<void>((resolve) => cluster.clock.after(500, resolve));
       await Promise.all(limits.map((limit) => kv.withLock("pool", hold, { limit })));
-      assert.is(await kv.count({ prefix: "pool/" }), 0);
+      assert.is(await kv.count({ prefix: "pool/", withLocks: true }), 0);
     },
   );
 
@@ -113,7 +113,7 @@ simulated(
     await kv.lock("pool", { limit: 4 });
     const send = async () => granted((await stub.lockWithLimit({ ...REQUEST, limit: 2 })).result).ticket;
     const tickets = [...(await Promise.all([send(), send()])), await send()];
-    assert.equal([new Set(tickets).size, await kv.count({ prefix: "pool/" })], [1, 2]);
+    assert.equal([new Set(tickets).size, await kv.count({ prefix: "pool/", withLocks: true })], [1, 2]);
   },
 );
 

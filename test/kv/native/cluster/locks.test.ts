@@ -59,7 +59,7 @@ test("whoever does not want to wait is told that the lock is taken, and leaves n
     assert.is(await cluster.complete(asked, "it is told", waitMs + 1_000), "KvTakenError");
   }
   await cluster.advance(100);
-  assert.is(await cluster.complete(one.count({ prefix: "jobs/" }), "places"), 1);
+  assert.is(await cluster.complete(one.count({ prefix: "jobs/", withLocks: true }), "places"), 1);
   const controller = new AbortController();
   const aborted = two.lock("jobs", { signal: controller.signal }).catch((error: Error) => error.name);
   await cluster.advance(1_000);
@@ -67,7 +67,7 @@ test("whoever does not want to wait is told that the lock is taken, and leaves n
   assert.is(await cluster.complete(aborted, "it is taken back", 100), "KvCancelledError");
   await cluster.complete(lock.release(), "it is given back");
   await cluster.advance(100);
-  assert.is(await cluster.complete(one.count({ prefix: "jobs/" }), "places"), 0);
+  assert.is(await cluster.complete(one.count({ prefix: "jobs/", withLocks: true }), "places"), 0);
   for (const kv of [one, two]) kv.close();
 });
 
@@ -179,7 +179,7 @@ test("work that fails at once gives the lock back, too", async () => {
     ),
     "at once",
   );
-  assert.is(await cluster.complete(kv.count({ prefix: "jobs/" }), "places"), 0);
+  assert.is(await cluster.complete(kv.count({ prefix: "jobs/", withLocks: true }), "places"), 0);
   kv.close();
 });
 

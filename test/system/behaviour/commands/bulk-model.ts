@@ -88,7 +88,7 @@ class Scenario {
   /** Reads the store, and checks that no value has gained or lost a lease. */
   async read(): Promise<Model> {
     const model: Model = new Map();
-    for await (const { entries } of this.kv.entries({ prefix: this.root, values: true }))
+    for await (const { entries } of this.kv.entries({ prefix: this.root, values: true, withLocks: true }))
       for (const { key, value, lease } of entries) {
         assert.is(lease === undefined, isPermanent(String(value)), `the lease of ${key}`);
         model.set(String(key).slice(this.root.length), String(value));

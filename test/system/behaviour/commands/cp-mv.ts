@@ -92,11 +92,13 @@ export const CP_AND_MV: CommandTests = {
     const isGateway = site.engine.addresses.length === 1;
     await kv.put("m8/owner", "", EXPIRING);
     const lease = (await kv.entry("m8/owner"))!.lease!.id!;
-    await kv.put(`m8/a/lock/${lease}`, "", { lease });
+    // etcd's clients name a lock key after its lease, without leading zeros.
+    const name = lease.replace(/^0+/, "");
+    await kv.put(`m8/a/lock/${name}`, "", { lease });
     await fill(kv, "m8/a/", numbered(70));
     const { stderr } = await exitsWith(0, site, "mv --prefix m8/a/ m8/b/ --dry-run");
-    assert.equal([stderr.includes("--max-txn-ops"), stderr.includes(lease)], [isGateway, isGateway]);
+    assert.equal([stderr.includes("--max-txn-ops"), stderr.includes(name)], [isGateway, isGateway]);
     await output(site, "del --prefix m8/a/");
-    assert.is(await kv.count({ prefix: "m8/a/" }), isGateway ? 1 : 0);
+    assert.is(await kv.count({ prefix: "m8/a/", withLocks: true }), isGateway ? 1 : 0);
   },
 };

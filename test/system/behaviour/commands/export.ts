@@ -72,7 +72,7 @@ export const EXPORT: CommandTests = {
     await kv.put("x2/expired", "", { lease });
     await kv.add("x2/counter", 1, EXPIRING);
     const { revision } = await kv.put("x2/permanent", "");
-    const listing = file(await output(site, "range --prefix x2/ -o json"));
+    const listing = file(await output(site, "range --prefix x2/ --with-locks -o json"));
     await Promise.all([lease.end(), lock.release(), kv.add("x2/counter"), kv.delete("x2/permanent")]);
     const exported = file(await output(site, `export --prefix x2/ --revision ${revision}`));
     await output(site, `import ${exported} --add-prefix a/`);

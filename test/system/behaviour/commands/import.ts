@@ -63,7 +63,7 @@ export const IMPORT: CommandTests = {
     for (const part of [first, last]) await exitsWith(2, site, `import ${part} --prefix i4/ --delete-others`);
     assert.match((await exitsWith(2, site, `import ${middle} --delete-others`)).stderr, "--whole-store");
     await exitsWith(6, site, `import ${first}`);
-    assert.is(await kv.count({ prefix: "i4/" }), 3);
+    assert.is(await kv.count({ prefix: "i4/", withLocks: true }), 3);
     await output(site, `import ${first} --delete-others --assume-complete`);
     assert.equal(await contents(kv, "i4/"), ["a="]);
   },

@@ -46,7 +46,7 @@ export async function output(site: Site, line: string): Promise<string> {
 /** Returns `KEY=VALUE` for each key under the prefix, without the prefix. */
 export async function contents(kv: KvClient, prefix: string): Promise<string[]> {
   const pairs = [];
-  for await (const { key, value } of kv.scan({ prefix }))
+  for await (const { key, value } of kv.scan({ prefix, withLocks: true }))
     pairs.push(`${key.toString("latin1").slice(prefix.length)}=${value.toString("latin1")}`);
   return pairs;
 }

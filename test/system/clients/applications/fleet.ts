@@ -45,7 +45,8 @@ export class Fleet {
         cron: `app/cron/${name}`,
         counter: `app/counters/${name}`,
       }[role];
-      if (role === "cron" && (await admin.count({ prefix: `app/locks/${name}/` })) !== 2) return false;
+      if (role === "cron" && (await admin.count({ prefix: `app/locks/${name}/`, withLocks: true })) !== 2)
+        return false;
       return ((await admin.get(key))?.modRevision ?? 0) > revision;
     });
   }
@@ -67,7 +68,7 @@ export class Fleet {
     await this.all("is deployed", async (instance) => {
       if (!fresh.includes(instance)) return true;
       if (instance.role === "register") return (await this.admin.get(serviceKey(instance))) !== undefined;
-      return (await this.admin.count({ prefix: `app/locks/${instance.name}/` })) === 4;
+      return (await this.admin.count({ prefix: `app/locks/${instance.name}/`, withLocks: true })) === 4;
     });
     await this.stop(old);
   }

@@ -28,7 +28,7 @@ var (
 	lease      *kv.Lease
 	lock       *kv.Lock
 
-	withoutLocks   bool
+	withLocks      bool
 	prefixes       []string
 	waitForCluster bool
 	isShared       bool
@@ -68,8 +68,8 @@ func ifRevision(text string, options ...kv.PutOption) []kv.PutOption {
 }
 
 func reading(options ...kv.ReadOption) []kv.ReadOption {
-	if withoutLocks {
-		return append(options, kv.WithoutLocks())
+	if withLocks {
+		return append(options, kv.WithLocks())
 	}
 	return options
 }
@@ -170,7 +170,7 @@ func reuse(ctx context.Context, prefix string) (string, error) {
 
 func lockEntries(ctx context.Context, prefix string) (string, error) {
 	var keys []string
-	for entry, err := range client.Entries(ctx, kv.Prefix(prefix)) {
+	for entry, err := range client.Entries(ctx, kv.Prefix(prefix), kv.WithLocks()) {
 		if err != nil {
 			return "", err
 		}
@@ -183,8 +183,8 @@ func lockEntries(ctx context.Context, prefix string) (string, error) {
 
 func replace(ctx context.Context, prefix string) (string, error) {
 	deleteSpan := kv.DeleteSpan
-	if withoutLocks {
-		deleteSpan = kv.DeleteSpanWithoutLocks
+	if withLocks {
+		deleteSpan = kv.DeleteSpanWithLocks
 	}
 	key := prefix + "new"
 	done, err := client.Txn(ctx, kv.Do(deleteSpan(kv.Prefix(prefix), 0), kv.Put(key, []byte("new")), kv.Get(key)))
@@ -245,20 +245,20 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return joined(client.Keys(ctx, kv.Prefix(key), reading(kv.Levels('/'))...), func(key []byte) string { return string(key) })
 	case "count":
 		return scope().Count(ctx, kv.Prefix(key), reading()...)
-	case "without-locks":
-		withoutLocks = true
+	case "with-locks":
+		withLocks = true
 	case "lock-entries":
 		return lockEntries(ctx, key)
 	case "replace":
 		return replace(ctx, key)
 	case "spare-and-add":
-		_, err := client.Txn(ctx, kv.Do(kv.DeleteSpanWithoutLocks(kv.Prefix(key), 0), kv.Add(w[0], 1)))
+		_, err := client.Txn(ctx, kv.Do(kv.DeleteSpan(kv.Prefix(key), 0), kv.Add(w[0], 1)))
 		return "-", err
 	case "resign":
 		return resign(ctx, key, w[0])
 	case "clear":
-		if withoutLocks {
-			return scope().DeleteSpanWithoutLocks(ctx, kv.Prefix(key))
+		if withLocks {
+			return scope().DeleteSpanWithLocks(ctx, kv.Prefix(key))
 		}
 		return scope().DeleteSpan(ctx, kv.Prefix(key))
 	case "reserve":
@@ -269,7 +269,7 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return string(done.Results[0].Pairs[0].Value), err
 	case "watch":
 		ctx, cancelWatch = context.WithCancel(ctx)
-		nextBatch, _ = iter.Pull2(scope().WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithoutLocks: withoutLocks}))
+		nextBatch, _ = iter.Pull2(scope().WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithLocks: withLocks}))
 	case "next":
 		batch := kv.ItemBatch[[]byte]{Kind: kv.KindProgress}
 		for batch.Kind == kv.KindProgress {

@@ -214,14 +214,14 @@ class Driver:
                 deleted, _, read = (await call(kv.txn, Branch(then=steps))).results
                 return f"{deleted.number} {value_of(read.pairs[0])}"
             case ["spare-and-add", prefix, key]:
-                steps = [op.delete_span(Span.prefix(prefix), without_locks=True), op.add(key, 1)]
+                steps = [op.delete_span(Span.prefix(prefix)), op.add(key, 1)]
                 await call(kv.txn, Branch(then=steps))
                 return None
-            case ["without-locks"]:
-                self.range_options = {"without_locks": True}
+            case ["with-locks"]:
+                self.range_options = {"with_locks": True}
                 return None
             case ["lock-entries", prefix]:
-                entries = await all_of(kv.entries(Span.prefix(prefix)))
+                entries = await all_of(kv.entries(Span.prefix(prefix), with_locks=True))
                 return " ".join(entry.key.decode() for entry in entries if entry.is_lock)
             case ["watch", prefix, *after]:
                 self.watched = (Span.prefix(prefix), after[0] if after else None)

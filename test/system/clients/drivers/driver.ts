@@ -33,7 +33,7 @@ let lease: Awaited<ReturnType<KvClient["leases"]["grant"]>>;
 let lock: KvLock;
 /** The limits for the command that is starting. */
 let limits: KvCallOptions = {};
-let withoutLocks = false;
+let withLocks = false;
 let watchController: AbortController;
 let background: { readonly answer: Promise<string>; readonly controller: AbortController };
 
@@ -72,7 +72,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     const pairs = [];
     for await (const { key, value } of scope().scan({
       prefix,
-      withoutLocks,
+      withLocks,
       limit: Number(limit),
       reverse: reverse !== undefined,
     }))
@@ -81,34 +81,29 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   async levels(prefix) {
     const keys = [];
-    for await (const { entries } of kv.list({ prefix, separator: "/", withoutLocks }))
+    for await (const { entries } of kv.list({ prefix, separator: "/", withLocks }))
       keys.push(...entries.map(({ key }) => key));
     return keys.join(" ");
   },
-  count: (prefix) => scope().count({ prefix, withoutLocks }),
-  clear: (prefix) => scope().deleteRange({ prefix, withoutLocks }),
+  count: (prefix) => scope().count({ prefix, withLocks }),
+  clear: (prefix) => scope().deleteRange({ prefix, withLocks }),
   /** In one transaction, deletes a prefix, and then puts and reads the key `new` under it. */
   async replace(prefix) {
     const key = `${prefix}new`;
-    const { results } = await kv
-      .txn()
-      .deleteRange({ prefix, withoutLocks })
-      .put(key, "new")
-      .get(key)
-      .commit();
+    const { results } = await kv.txn().deleteRange({ prefix, withLocks }).put(key, "new").get(key).commit();
     return `${results[0]} ${results[1]?.value}`;
   },
   /** Deletes a range without its lock entries and increments a key, in one transaction. */
   async "spare-and-add"(prefix, key) {
-    await kv.txn().deleteRange({ prefix, withoutLocks: true }).add(key, 1).commit();
+    await kv.txn().deleteRange({ prefix }).add(key, 1).commit();
   },
   /** Sets the option for all later `scan`, `levels`, `entries`, `count`, `watch`, `clear` and `replace` commands. */
-  async "without-locks"() {
-    withoutLocks = true;
+  async "with-locks"() {
+    withLocks = true;
   },
   async "lock-entries"(prefix) {
     const keys = [];
-    for await (const { entries } of kv.entries({ prefix }))
+    for await (const { entries } of kv.entries({ prefix, withLocks: true }))
       keys.push(...entries.filter(({ isLock }) => isLock).map(({ key }) => key));
     return keys.join(" ");
   },
@@ -121,7 +116,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     batches = scope().watchBatches({
       prefix,
       withState: true,
-      withoutLocks,
+      withLocks,
       after,
       signal: watchController.signal,
     });
@@ -286,7 +281,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   async entries(prefix) {
     const words = [];
-    for await (const { entries } of kv.entries({ prefix, withoutLocks }))
+    for await (const { entries } of kv.entries({ prefix, withLocks }))
       words.push(...entries.map(({ key, size }) => `${key}=${size}`));
     return words.join(" ");
   },

@@ -54,7 +54,7 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
         self.addAsyncCleanup(self.kv.close)
 
     async def wait_for_queue(self, name: str, length: int) -> None:
-        while await self.kv.count(Span.prefix(f"{name}/")) != length:
+        while await self.kv.count(Span.prefix(f"{name}/"), with_locks=True) != length:
             await asyncio.sleep(0.005)
 
     async def test_a_watch_advances_although_every_read_is_cancelled_before_the_response(self) -> None:
@@ -81,7 +81,7 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
             for step in itertools.count():
                 async with self.kv.lock("steps", ttl=LONG):
                     task = asyncio.ensure_future(CancelledAt(work(), step, is_late))
-                    while not task.done() and await self.kv.count(Span.prefix("steps/")) < 2:
+                    while not task.done() and await self.kv.count(Span.prefix("steps/"), with_locks=True) < 2:
                         pass
                 await asyncio.wait([task])
                 await asyncio.wait_for(self.wait_for_queue("steps", 0), 60)
@@ -96,7 +96,7 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
             while not logs.output:
                 gc.collect()
                 await asyncio.sleep(0.05)
-        self.assertEqual(await self.kv.count(Span.prefix("unassigned/")), 1)
+        self.assertEqual(await self.kv.count(Span.prefix("unassigned/"), with_locks=True), 1)
 
     async def test_shutdown_does_not_wait_for_the_block_that_awaits_it(self) -> None:
         client = sundial.aio.Client([ADDRESS], timeout=60)

@@ -34,7 +34,7 @@ class BlockingClient(unittest.TestCase):
             other.delete(key)
 
     def wait_for_queue(self, name: str, length: int) -> None:
-        eventually(lambda: self.kv.count(Span.prefix(f"{name}/")) == length)
+        eventually(lambda: self.kv.count(Span.prefix(f"{name}/"), with_locks=True) == length)
 
     def test_a_call_works_while_the_background_loop_is_visible_as_under_gevent(self) -> None:
         asyncio._set_running_loop(background_loop())
@@ -207,7 +207,7 @@ class BlockingClient(unittest.TestCase):
             threads.submit(client.shutdown)
             lock.wait_lost()
             self.assertIsNotNone(client.get(lock.place))
-            self.assertEqual(client.count(Span.prefix("idle/")), 1)
+            self.assertEqual(client.count(Span.prefix("idle/"), with_locks=True), 1)
         self.wait_for_queue("busy", 0)
         self.wait_for_queue("idle", 0)
 

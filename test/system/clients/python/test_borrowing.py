@@ -102,7 +102,7 @@ class Borrowing(unittest.TestCase):
                 )
                 applied += 1
             client.shutdown()
-            eventually(lambda: self.kv.count(Span.prefix("suspended/")) == 0)
+            eventually(lambda: self.kv.count(Span.prefix("suspended/"), with_locks=True) == 0)
             self.assertEqual(self.kv.add("while-held", 0), applied)
             if not handler.called:
                 break

@@ -70,15 +70,6 @@ class OwnLocks(unittest.IsolatedAsyncioTestCase):
         self.assertIsNone(await self.kv.get(lock.place))
         later.set_result(None)
 
-    async def test_a_lock_waits_for_a_deletion_that_does_not_spare_it(self) -> None:
-        _, arrival = await self.start_txn(op.delete_span(Span.prefix("unspared/")))
-        acquisition = asyncio.create_task(self.kv.lock("unspared", ttl=LONG))
-        async with self.kv.lock("elsewhere", ttl=LONG):
-            self.assertEqual(await self.kv.count(Span.prefix("unspared/")), 0)
-            # The release at the end of this block waits for the deletion.
-            arrival.set_result(None)
-        await acquisition
-
     async def test_a_deletion_keeps_its_limit(self) -> None:
         async with self.kv.lock("limited/b", ttl=LONG):
             await self.kv.txn(Branch(then=[op.put(f"limited/{key}", "") for key in "acd"]))
@@ -92,4 +83,4 @@ class OwnLocks(unittest.IsolatedAsyncioTestCase):
             for first in range(0, 600, 100):
                 await self.kv.txn(Branch(then=[op.put(f"hundreds/{first + n}{suffix}", "") for n in range(100)]))
         self.assertEqual(await self.kv.delete_span(span), 1200)
-        self.assertEqual([entry.is_lock async for entry in self.kv.entries(span)], [True] * len(locks))
+        self.assertEqual([entry.is_lock async for entry in self.kv.entries(span, with_locks=True)], [True] * len(locks))

@@ -130,7 +130,7 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     const holder = await kv.lock("lost-wait", { ttlMs: LONG });
     await client.says("report-calls-and-lock-waits → -", "start lock lost-wait 10000 me → -");
     await repeatUntil(client, "waits-begun", /^1$/);
-    await kv.delete((await kv.range({ prefix: "lost-wait/" })).pairs[1]!.key);
+    await kv.delete((await kv.range({ prefix: "lost-wait/", withLocks: true })).pairs[1]!.key);
     await holder.release();
     await client.says("result → #");
     assert.equal((await foregroundCallsOf(client)).slice(0, 3), ["lock OK -", "wait GONE -", "lock OK -"]);
@@ -150,7 +150,7 @@ export const CALL_HOOK_SCENARIOS: Scenarios = {
     const holder = await kv.lock("crowded", { ttlMs: LONG });
     const entries = async (count: number): Promise<Uint8Array[]> =>
       eventually(`the queue has ${count} waiters`, async () => {
-        const waiters = (await kv.range({ prefix: "crowded/" })).pairs.slice(1);
+        const waiters = (await kv.range({ prefix: "crowded/", withLocks: true })).pairs.slice(1);
         return waiters.length === count ? waiters.map(({ key }) => key) : undefined;
       });
     await client.says("report-calls → -", "start crowd crowded 40 10000 → -");

@@ -65,7 +65,7 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
       "close → -",
     );
     await client.says("held → false", "lease-held → false", "get k → error CLOSED");
-    assert.is(await kv.count({ prefix: "closed" }), 2);
+    assert.is(await kv.count({ prefix: "closed", withLocks: true }), 2);
   },
 
   async "8.4: shutdown finishes a write, and releases only the client's own locks and leases"({
@@ -81,7 +81,13 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     await client.says("start add drained → -");
     await eventually("it is sent", () => timesSent(proxy, "drained") || undefined);
     await client.says("shutdown → -", "result → 1", "held → false", "get k → error CLOSED");
-    assert.equal([await kv.count({ prefix: "own" }), await kv.count({ prefix: "foreign" })], [0, 1]);
+    assert.equal(
+      [
+        await kv.count({ prefix: "own", withLocks: true }),
+        await kv.count({ prefix: "foreign", withLocks: true }),
+      ],
+      [0, 1],
+    );
   },
 
   async "8.4: the usual way to end a client releases its locks, leases and registrations"({ drive, kv }) {
@@ -120,7 +126,7 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     await client.says(`start lock awaited ${LONG} me → -`);
     await queueLength(kv, "awaited", 2);
     await client.says("shutdown → -");
-    assert.is(await kv.count({ prefix: "awaited/" }), 1);
+    assert.is(await kv.count({ prefix: "awaited/", withLocks: true }), 1);
     await client.says("result → error CLOSED");
   },
 
@@ -139,7 +145,7 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
       await repeatUntil(client, "paused", /true/);
       await gone(kv, `${at}-registered`);
       await outliveLease(kv, 3_500);
-      assert.is(await kv.count({ prefix: `${at}/` }), 4);
+      assert.is(await kv.count({ prefix: `${at}/`, withLocks: true }), 4);
       await client.says("held → true", "lease-held → true", `put ${at}-saved v → #`, "resume → -");
       await queueLength(kv, at, 0);
       await repeatUntil(client, "get k", /error CLOSED/);

@@ -19,7 +19,7 @@ export const LEADER_SCENARIOS: Scenarios = {
     await client.says("get k → error UNAVAILABLE");
     proxy.redirect(port);
     await repeatUntil(client, "runs", /^1$/);
-    await kv.deleteRange({ prefix: "locks/again/" });
+    await kv.deleteRange({ prefix: "locks/again/", withLocks: true });
     await repeatUntil(client, "paused", /true/);
     await client.says("runs → 1", "resume → -");
     await repeatUntil(client, "runs", /^2$/);
@@ -34,7 +34,7 @@ export const LEADER_SCENARIOS: Scenarios = {
     const client = drive({ timeoutMs: 500 });
     await client.says("start lead locks/outlasting 3000 → -");
     await repeatUntil(client, "runs", /^1$/);
-    const { pairs } = await kv.range({ prefix: "locks/outlasting/" });
+    const { pairs } = await kv.range({ prefix: "locks/outlasting/", withLocks: true });
     // These renewals stand for the lease of a gateway, which can be much longer than `valid_ms`.
     const rpc = new RpcClient(tcpTransport({ host: "127.0.0.1", port }));
     const renewal = { place: pairs[0]!.key, waitMs: 0 };
@@ -75,7 +75,7 @@ export const LEADER_SCENARIOS: Scenarios = {
       const client = drive();
       await client.says(`start ${construct} ${name} 2000 → -`);
       await repeatUntil(client, "runs", /^1$/);
-      await kv.deleteRange({ prefix: `${name}/` });
+      await kv.deleteRange({ prefix: `${name}/`, withLocks: true });
       await eventually("it warns", () => /still running 5 s/.test(client.log) || undefined);
       await repeatUntil(client, "paused", /true/);
       assert.is(client.log.match(/still running/g)?.length, 1);
@@ -88,6 +88,7 @@ export const LEADER_SCENARIOS: Scenarios = {
       "lead-add locks/once led → 1",
       "put led text → #",
       "lead-add locks/once led → error INVALID",
+      "with-locks → -",
       "count locks/once/ → 0",
     );
   },
@@ -103,7 +104,7 @@ export const LEADER_SCENARIOS: Scenarios = {
       await repeatUntil(client, "runs", /^1$/);
       await client.says(`${stop} → -`);
       await repeatUntil(client, "paused", /true/);
-      assert.is(await kv.count({ prefix: "locks/stopped/" }), 1);
+      assert.is(await kv.count({ prefix: "locks/stopped/", withLocks: true }), 1);
       await client.says("put saved v → #", "cached stopped/flag → on", "resume → -", "result → -");
       await queueLength(kv, "locks/stopped", 0);
     }

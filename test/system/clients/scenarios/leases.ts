@@ -86,6 +86,7 @@ export const LEASE_SCENARIOS: Scenarios = {
     const first = await ann.ask(`lock vote ${LONG} Ann`);
     await bob.says(`lock vote ${LONG} Bob now → error CONFLICT`);
     const second = bob.ask(`lock vote ${LONG} Bob`);
+    await ann.says("with-locks → -");
     await eventually("Bob waits", async () => (await ann.ask("count vote/")) === "2" || undefined);
     await ann.says(
       "holder → Ann",
@@ -219,7 +220,7 @@ export const LEASE_SCENARIOS: Scenarios = {
     const client = drive();
     await client.says("start guarded revoked 3000 → -");
     await queueLength(kv, "revoked", 1);
-    await kv.deleteRange({ prefix: "revoked/" });
+    await kv.deleteRange({ prefix: "revoked/", withLocks: true });
     await client.says("result → error GONE");
   },
 

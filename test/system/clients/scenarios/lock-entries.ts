@@ -16,18 +16,18 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     const { place } = await kv.lock("marked/lock", { ttlMs: LONG, value: "me" });
     await drive().says(
       `lock-entries marked/ → ${place}`,
+      "with-locks → -",
       `entries marked/ → ${job}=3 ${place}=2`,
       "observe marked/jobs → -",
       "holder → error INVALID",
     );
   },
 
-  async "6.9: reads, watches and range deletions can leave out lock entries"({ drive, kv }) {
+  async "6.9: reads, watches and range deletions leave out lock entries"({ drive, kv }) {
     const client = drive();
     const job = await putJob(kv, "mixed/jobs/");
     await kv.lock("mixed/lock", { ttlMs: LONG });
     await client.says(
-      "without-locks → -",
       `scan mixed/ 9 → ${job}=job`,
       `scan mixed/ 1 reverse → ${job}=job`,
       "levels mixed/ → mixed/jobs/",
@@ -39,7 +39,7 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     await kv.lock("mixed/other", { ttlMs: LONG });
     await client.says("clear mixed/ → 1", "put mixed/k v → #", "replace mixed/ → 1 new");
     assert.is(await next(client), `changes delete,${job},`);
-    assert.is(await kv.count({ prefix: "mixed/" }), 3);
+    assert.is(await kv.count({ prefix: "mixed/", withLocks: true }), 3);
   },
 
   async "6.9: a rejected call that leaves out lock entries reports only the server's reason"({ drive }) {
@@ -53,46 +53,45 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     assert.match(client.log, /the value of "reason-count" is not a whole number\n$/);
   },
 
-  async "6.10: a range deletion spares the client's own lock and its waiters, but nothing else"({
-    drive,
-    kv,
-  }) {
+  async "6.9: an option includes lock entries in reads and watches"({ drive, kv }) {
+    const client = drive();
+    const lock = await kv.lock("shown/lock", { ttlMs: LONG, value: "me" });
+    await client.says(
+      "with-locks → -",
+      `scan shown/ 9 → ${lock.place}=me`,
+      "levels shown/ → shown/lock/",
+      "count shown/ → 1",
+      "watch shown/ → -",
+    );
+    assert.equal([await next(client), await next(client)], [`state state,${lock.place},me`, "ready"]);
+    await lock.release();
+    assert.is(await next(client), `changes delete,${lock.place},`);
+  },
+
+  async "6.10: a range deletion spares the holders and waiters of all locks"({ drive, kv }) {
     const client = drive();
     await client.says(`lock cache ${LONG} me → #`);
     const waiter = kv.lock("cache", { ttlMs: LONG });
     await queueLength(kv, "cache", 2);
-    const queue = (await kv.range({ prefix: "cache/" })).pairs;
-    for (const deletion of ["clear cache/ → 4", "replace cache/ → 4 new"]) {
+    await kv.lock("cache/foreign", { ttlMs: LONG });
+    const range = { start: "cache/", end: "cache/new", withLocks: true };
+    const { pairs } = await kv.range(range);
+    for (const deletion of ["clear cache/ → 3", "replace cache/ → 3 new"]) {
       await kv.txn().put("cache/0", "").put("cache/007", "").put("cache/a", "").commit();
-      await kv.lock("cache/stuck", { ttlMs: LONG });
       await client.says(deletion, "held → true");
-      assert.equal((await kv.range({ start: "cache/", end: "cache/new" })).pairs, queue);
+      assert.equal((await kv.range(range)).pairs, pairs);
     }
     await client.says("release → -");
-    assert.equal((await waiter).place, queue[1]!.key);
-    await client.says("clear cache/ → 2");
+    assert.equal((await waiter).place, pairs[1]!.key);
   },
 
-  async "6.10: a waiter's range deletion removes a stuck holder, and spares the waiters behind it"({
-    drive,
-    proxy,
-    kv,
-  }) {
+  async "6.10: with the option, a range deletion removes every lock, also the client's own"({ drive, kv }) {
     const client = drive();
-    await kv.lock("stuck", { ttlMs: LONG });
-    await client.says(`start lock stuck ${LONG} me → -`);
-    await queueLength(kv, "stuck", 2);
-    const behind = kv.lock("stuck", { ttlMs: LONG });
-    await queueLength(kv, "stuck", 3);
-    const waiters = (await kv.range({ prefix: "stuck/" })).pairs.slice(1);
-    await eventually(
-      "the client knows its entry",
-      () => timesSent(proxy, `${waiters[0]!.key}`) > 0 || undefined,
-    );
-    await client.says("clear stuck/ → 1", "result → #");
-    assert.equal((await kv.range({ prefix: "stuck/" })).pairs, waiters);
-    await client.says("release → -");
-    await behind;
+    await client.says("with-locks → -", `lock stuck/own ${LONG} me → #`);
+    await kv.lock("stuck/foreign", { ttlMs: LONG });
+    await client.says("clear stuck/ → 2");
+    await kv.lock("stuck/foreign", { ttlMs: LONG });
+    await client.says("replace stuck/ → 1 new", "count stuck/ → 1");
   },
 
   async "6.10: a range deletion spares many locks, and deletes more keys than one batch has"({ drive, kv }) {
@@ -106,7 +105,7 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     await client.says(`lock many/2 ${LONG} me → #`, "clear many/ → 3000");
     for (let at = 10; at < 30; at++)
       await client.says(`lock many/${at} ${LONG} me → #`, `put many/${at} v → #`);
-    await client.says("clear many/ → 20", "count many/ → 21");
+    await client.says("clear many/ → 20", "with-locks → -", "count many/ → 21");
   },
 
   async "6.11: a release does not overtake an earlier write"({ drive, proxy, kv }) {
@@ -116,7 +115,11 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     await client.says("start bulk overtaken-part 1 300000 → -");
     await eventually("the write has started", () => timesSent(proxy, "overtaken-part") > 0 || undefined);
     await client.says("release → -", "result → 1");
-    for await (const { kind } of kv.watch({ prefix: "overtaken", from: Number(ticket) + 1 })) {
+    for await (const { kind } of kv.watch({
+      prefix: "overtaken",
+      from: Number(ticket) + 1,
+      withLocks: true,
+    })) {
       assert.is(kind, "put");
       break;
     }

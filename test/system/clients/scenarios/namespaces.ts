@@ -19,9 +19,9 @@ export const NAMESPACE_SCENARIOS: Scenarios = {
     assert.equal([await next(client), await next(client)], ["state state,x,1", "ready"]);
     await client.says("clear x → 1", "get x → -", `lock locks/job ${LONG} me → #`, "fenced z → #");
     assert.is(await next(client), "changes delete,x,");
-    assert.is(await kv.count({ prefix: "tenant/a/locks/job/" }), 1);
-    await client.says("release → -", "count locks/ → 0");
-    const { pairs } = await kv.range({ prefix: "tenant/" });
+    assert.is(await kv.count({ prefix: "tenant/a/locks/job/", withLocks: true }), 1);
+    await client.says("release → -", "with-locks → -", "count locks/ → 0");
+    const { pairs } = await kv.range({ prefix: "tenant/", withLocks: true });
     assert.is(pairs.map(({ key }) => key).join(" "), "tenant/a tenant/a/y tenant/a/z tenant/a0");
   },
 

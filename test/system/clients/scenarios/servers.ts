@@ -238,6 +238,6 @@ export const SERVER_SCENARIOS: Scenarios = {
     proxy.redirect(undefined);
     await client.says("put moved/k v → #", "release → -");
     assert.is(await next(client), "changes put,moved/k,v");
-    assert.is(await kv.count({ prefix: "locks/moved/" }), 0);
+    assert.is(await kv.count({ prefix: "locks/moved/", withLocks: true }), 0);
   },
 };

@@ -56,7 +56,7 @@ export function repeatUntil(driver: Driver, command: string, answer: RegExp): Pr
 export function queueLength(kv: KvClient, name: string, length: number): Promise<true> {
   return eventually(
     `the queue of ${name} has ${length} entries`,
-    async () => (await kv.count({ prefix: `${name}/` })) === length || undefined,
+    async () => (await kv.count({ prefix: `${name}/`, withLocks: true })) === length || undefined,
   );
 }
 

@@ -287,7 +287,7 @@ function right(who: string, may: number, start: string, end: string): KvRight {
 async function changesOf(kv: KvClient, oldest: number, last: number): Promise<Holdings["changes"]> {
   const changes: Holdings["changes"][number][] = [];
   for (const [key, pair] of await pairsOf(kv, oldest)) changes.push({ revision: oldest, key, pair });
-  for await (const { kind, key, value, ...revisions } of kv.watch({ from: oldest + 1 })) {
+  for await (const { kind, key, value, ...revisions } of kv.watch({ from: oldest + 1, withLocks: true })) {
     const pair = { value: toText(value), ...revisions };
     changes.push({ revision: pair.modRevision, key: toText(key), ...(kind === "put" && { pair }) });
     if (pair.modRevision === last) break;
