@@ -46,9 +46,9 @@ test("ls --output json tells levels from keys", async () => {
 test("ls goes on where it was when its revision is compacted, and says so", async () => {
   const cluster = await filledCluster();
   const [server] = cluster.servers;
-  const { list } = server!;
-  server!.list = async function (args) {
-    const res = await list.call(this, args);
+  const { listData } = server!;
+  server!.listData = async function (args) {
+    const res = await listData.call(this, args);
     if (this.calls.filter((name) => name === "KV_LIST_DATA").length === 2) {
       await runKvClient(cluster, ["put", "zz", "", "--no-wait"]);
       this.oldest = 7;

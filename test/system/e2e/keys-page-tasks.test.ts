@@ -372,7 +372,9 @@ const MOUSE_TASKS: typeof TASKS = {
 
   async "a lock key is not deleted without a warning, or created again after its release"(user, page, kv) {
     const lock = await kv.lock("edited", { ttlMs: 600_000 });
-    await openKey(user, page, lock.place.toString());
+    // The list leaves out lock keys, so only an address opens one.
+    await page.evaluate(`location.hash = "#keys?prefix=edited/&key=${lock.place}"`);
+    await user.sees(lock.place.toString(), "#key h2");
     const question = page
       .waitForEvent("dialog")
       .then((dialog) => dialog.dismiss().then(() => dialog.message()));

@@ -136,10 +136,10 @@ testThatNeeds(
         assert.equal(await page.locator("#entries a").allTextContents(), ["db/", "motto"]);
         await open(page, "db/");
         await open(page, "z");
-        assert.equal(await page.locator("#entries a").allTextContents(), ["a", "job/", "y", "z"]);
+        assert.equal(await page.locator("#entries a").allTextContents(), ["a", "y", "z"]);
         await page.getByLabel("Prefix").fill("");
         await page.getByLabel("Search names").fill("motto");
-        await page.getByText("1 match in 5 keys. Finished.").waitFor();
+        await page.getByText("1 match in 4 keys. Finished.").waitFor();
         assert.is(await page.evaluate("document.documentElement.scrollWidth"), 320);
         await page.getByRole("link", { name: "Activity" }).click();
         await page.getByLabel("Author").fill("ann");

@@ -27,9 +27,9 @@ test("entries say whether they are levels, also where a key ends with the separa
 test("an answer without any entry is not the end, as long as the server names the next key", async () => {
   await withKeys(async (kv, cluster) => {
     const server = cluster.servers[0]!;
-    const { list } = server;
-    server.list = async function (args) {
-      const res = await list.call(this, args);
+    const { listData } = server;
+    server.listData = async function (args) {
+      const res = await listData.call(this, args);
       const { result } = res;
       // As one that ran out of time before it found anything.
       if (args.from.length > 0 || result.status !== 0) return res;
