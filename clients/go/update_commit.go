@@ -79,5 +79,5 @@ func modRevisionOf(pair *Pair) uint64 {
 // send is like Client.Txn, but a put that keeps a lease also creates a missing key.
 func (a *updateAttempt) send(branches []Branch) (Done, error) {
 	defer a.client.writes.end(a.client.writes.begin())
-	return a.client.txn(a.ctx, branches, false)
+	return a.client.txn(a.ctx, branches)
 }
