@@ -103,8 +103,9 @@ export class RecordedClient {
   async range(start: string, end: string, options: ReadOptions = {}): Promise<RangeOutcome> {
     const request = { op: "range", start, end, ...requestOf(options) } as const;
     const finish = this.recorder.beginRange(this.process, request);
+    // The history's checks expect every key of the range, including lock entries.
     const outcome = await this.currentClient()
-      .range({ start, end, ...options })
+      .range({ start, end, ...options, withLocks: true })
       .then(
         ({ pairs, more, revision }): RangeOutcome => ({
           kind: "ok",

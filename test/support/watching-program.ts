@@ -88,7 +88,11 @@ export class WatchingProgram {
 
   private async listen(from: number | undefined, changes: KvChange[]): Promise<void> {
     const { client, prefix } = this;
-    this.current = client.watch(from === undefined ? { prefix, withState: true } : { prefix, from });
+    this.current = client.watch({
+      prefix,
+      withLocks: true,
+      ...(from === undefined ? { withState: true } : { from }),
+    });
     for await (const change of this.current) changes.push(change);
   }
 

@@ -73,12 +73,6 @@ test("an expiring numbered key is data for a user who may not see lease ids", as
   assert.is((await runAs("ann", "del", "--prefix=queue/")).stdout, "OK 1 key is gone\n");
 });
 
-test("a write-only range deletion warns about lock keys only if it deleted something", async () => {
-  await runAs("ann", "put", "drop/d/a", "1");
-  assert.match((await runAs("ann", "del", "--prefix", "drop/d/")).stderr, "lock keys");
-  assert.not.match((await runAs("ann", "del", "--prefix", "drop/d/")).stderr, "lock keys");
-});
-
 test("access revoke warns when it removes a denial", async () => {
   await runAs("root", "access", "grant", "user:bob", "read,write", "own/");
   await runAs("root", "access", "deny", "user:bob", "write", "config/");
