@@ -15,6 +15,7 @@ export const COSTLY_FILES: ReadonlySet<string> = new Set([
   "test/cli/kv-client/latency-histogram.test.ts",
   "test/cli/kv-client/rare-cases.test.ts",
   "test/cli/kv-client/snapshot-backup.test.ts",
+  "test/cli/kv-client/status.test.ts",
   "test/cli/kv-client/ttl.test.ts",
   "test/embedded/embedded.test.ts",
   "test/embedded/lifetime.test.ts",
