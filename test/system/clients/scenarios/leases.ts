@@ -67,6 +67,7 @@ export const LEASE_SCENARIOS: Scenarios = {
     kv,
   }) {
     const client = drive();
+    await client.says("with-locks → -");
     // A machine that stands still for a second may cost them. A client that does not renew them never succeeds.
     await eventually("they last", async () => {
       await client.says("lock renewed 2000 me → #", "lease 2000 → -");
@@ -197,7 +198,7 @@ export const LEASE_SCENARIOS: Scenarios = {
 
   async "6.2: a lock and a lease survive the client's own uploads on a slow link"({ drive, proxy }) {
     const client = drive();
-    await client.says("lock narrow 4000 me → #", "lease 4000 → -", "leased narrow-key → #");
+    await client.says("with-locks → -", "lock narrow 4000 me → #", "lease 4000 → -", "leased narrow-key → #");
     proxy.bytesPerSecond = 300_000;
     await client.says("bulk large/ 2 1000000 → 2", "held → true", "lease-held → true", "count narrow → 2");
   },
