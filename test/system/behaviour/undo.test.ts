@@ -125,7 +125,7 @@ async function checkCases(kv: KvClient, addresses: readonly string[], http: Http
       const last = await lastChange();
       const outcome = await fronts[front](revision, prefix);
       if ((await lastChange()) !== last) outcome.push("writes");
-      const values = (await kv.range({ prefix })).pairs.map(({ value }) => value.toString());
+      const values = (await kv.range({ prefix, withLocks: true })).pairs.map(({ value }) => value.toString());
       assert.equal([outcome.join(" "), values], [row[front], row.values], `${front}: ${name}`);
     }
 }
