@@ -1,6 +1,7 @@
 import { encodingOf } from "../../base/text-encoding.ts";
 import type { Json } from "../../json/index.ts";
-import { JsonSplitter, LineError } from "../json-splitter.ts";
+import { JsonSplitter } from "../../kv/formats/json-splitter.ts";
+import { LineError } from "../../kv/formats/line-error.ts";
 import { Exit, Failure } from "./failure.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;

@@ -1,5 +1,5 @@
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { type Expiry, expiryOf } from "../../../kv/client/keys/expiry.ts";
+import { type Expiry, expiryOf } from "../../../kv/protocol/model/expiry.ts";
 import { KeptKeys } from "./kept-keys.ts";
 import { LOCK_KEY, SkippedKeys, type SkipReason } from "./skipped-keys.ts";
 import { hasValue, type Target } from "./store-reader.ts";

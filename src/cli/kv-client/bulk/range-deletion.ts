@@ -1,9 +1,9 @@
 import { KvConditionsError } from "../../../kv/client/errors.ts";
 import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { hasLockForm } from "../../../kv/formats/lock-names.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
-import { hasLockForm } from "./lock-names.ts";
 import { LOCK_KEY, type SkippedKeys } from "./skipped-keys.ts";
 import { isTooLarge } from "./step-writer.ts";
 import { hasCode, type StoreReader, spanAround } from "./store-reader.ts";

@@ -1,16 +1,9 @@
+import type { SkipReason } from "../../../kv/formats/skip-reason.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
 
-/** Why a bulk command skips a key. */
-export interface SkipReason {
-  /** The text that precedes the list of keys. */
-  readonly message: string;
-  /** True if the command should have handled the key, so that it must not exit with 0. */
-  readonly isFailure: boolean;
-  /** True if the key keeps an unwanted value. Only `--strict` and `--exit-code` treat that as a failure. */
-  readonly leavesDifference?: boolean;
-}
+export type { SkipReason };
 
 export const LOCK_KEY: SkipReason = { message: "skipped lock keys", isFailure: false };
 

@@ -3,6 +3,7 @@ import { open, realpath, stat } from "node:fs/promises";
 import { closing } from "../../../base/closing.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { ExportLines, type ExportRange } from "../../../kv/formats/export-lines.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { writeOutputFile } from "../../replace-file.ts";
 import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
@@ -10,7 +11,6 @@ import { readAhead } from "../bulk/streams.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { EXCLUDED, type ExcludeOptions, Exclusions, UNMATCHED } from "../import-export/exclusions.ts";
-import { ExportLines, type ExportRange } from "../import-export/export-lines.ts";
 import {
   backupSource,
   type ExportSelection,

@@ -1,6 +1,6 @@
+import { type ExportMarker, markerText } from "../../../kv/formats/export-lines.ts";
 import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
 import { Exclusions } from "./exclusions.ts";
-import { type ExportMarker, markerText } from "./export-lines.ts";
 
 interface RecordedRange {
   readonly prefix: Buffer;

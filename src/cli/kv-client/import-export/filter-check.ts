@@ -1,6 +1,6 @@
+import type { InputPair } from "../../../kv/formats/pair-file.ts";
 import { keysText } from "../bulk/skipped-keys.ts";
 import { quoteData } from "../data-text.ts";
-import type { InputPair } from "./pair-file.ts";
 
 const NAMED_KEYS_LIMIT = 20;
 const ADVICE = "filter the output of export --plain instead";

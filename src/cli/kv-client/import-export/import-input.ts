@@ -4,10 +4,11 @@
  */
 import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { expiryOf } from "../../../kv/client/keys/expiry.ts";
+import { LineError } from "../../../kv/formats/line-error.ts";
+import { type InputPair, VALUE_TOO_LARGE } from "../../../kv/formats/pair-file.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
+import { expiryOf } from "../../../kv/protocol/model/expiry.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { LineError } from "../../json-splitter.ts";
 import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
 import { KeySet } from "../bulk/key-set.ts";
 import { type ExpiryPolicy, HAD_LEASE, reasonToSkip } from "../bulk/plan.ts";
@@ -18,7 +19,6 @@ import { Coverage } from "./coverage.ts";
 import { EXCLUDED, type Exclusions } from "./exclusions.ts";
 import { FilterCheck } from "./filter-check.ts";
 import type { ImportSource } from "./import-source.ts";
-import { type InputPair, VALUE_TOO_LARGE } from "./pair-file.ts";
 import { NUMBER_WITH_NEWLINE } from "./tree-reader.ts";
 
 /** Which pairs of the input are imported, and under which names. */

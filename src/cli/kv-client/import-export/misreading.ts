@@ -1,8 +1,8 @@
 /** The check before `import --delete-others` deletes a key: its absence must not come from a misread input. */
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { ConfigWarnings } from "../../../kv/formats/config/config-warnings.ts";
 import { rejection } from "../bulk/doubts.ts";
 import type { SkippedKeys, SkipReason } from "../bulk/skipped-keys.ts";
-import type { ConfigWarnings } from "../config-files/config-warnings.ts";
 import type { ImportInput } from "./import-input.ts";
 
 /** A reason to doubt that a key should be deleted. */

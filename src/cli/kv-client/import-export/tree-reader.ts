@@ -2,13 +2,13 @@ import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from
 import { dirname, join, sep } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { errnoOf } from "../../../base/system-error.ts";
+import type { ExportMarker } from "../../../kv/formats/export-lines.ts";
+import { type InputPair, markerOf, VALUE_TOO_LARGE } from "../../../kv/formats/pair-file.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { levelsOf } from "../bulk/included-ranges.ts";
 import { startsWith } from "../bulk/key-prefix.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import { EXCLUDED, Exclusions } from "./exclusions.ts";
-import type { ExportMarker } from "./export-lines.ts";
-import { type InputPair, markerOf, VALUE_TOO_LARGE } from "./pair-file.ts";
 import { isGitDirectory, isPath, MARKER_FILE, withSlashes } from "./tree-paths.ts";
 
 const NOT_A_FILE: SkipReason = {

@@ -10,10 +10,10 @@ import {
 import { basename } from "node:path";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { type Expiry, expiryOf } from "../../../kv/client/keys/expiry.ts";
+import { type ExportRange, markerText } from "../../../kv/formats/export-lines.ts";
+import { type Expiry, expiryOf } from "../../../kv/protocol/model/expiry.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LOCK_KEY, type SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
-import { type ExportRange, markerText } from "./export-lines.ts";
 import { isGitDirectory, isPath, MARKER_FILE } from "./tree-paths.ts";
 
 const SLASH = 0x2f;

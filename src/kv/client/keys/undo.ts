@@ -2,8 +2,9 @@
  * Plans the reversal of a revision, for `kv_client rollback` and the HTTP API. Each of them reads the history and writes
  * the result in its own way. `UndoPolicy` lists the differences between their rules.
  */
+
+import { expiryOf } from "../../protocol/model/expiry.ts";
 import type { KvEntry } from "./entries.ts";
-import { expiryOf } from "./expiry.ts";
 
 /** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
 export interface KeyVersions {

@@ -1,4 +1,4 @@
-import { LineError } from "../../json-splitter.ts";
+import { LineError } from "../line-error.ts";
 import type { ConfigMap, ConfigNode } from "./config-tree.ts";
 import type { ConfigWarnings } from "./config-warnings.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";

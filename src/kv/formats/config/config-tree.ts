@@ -1,6 +1,7 @@
 /** The content of a configuration file, in any format. A YAML alias shares the node of its anchor. */
-import { LineError } from "../../json-splitter.ts";
-import { quoteData } from "../data-text.ts";
+
+import { quoteData } from "../../../base/quote-data.ts";
+import { LineError } from "../line-error.ts";
 
 export type ConfigNode = ConfigScalar | ConfigList | ConfigMap;
 

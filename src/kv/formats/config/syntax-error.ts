@@ -1,4 +1,4 @@
-import { LineError } from "../../json-splitter.ts";
+import { LineError } from "../line-error.ts";
 
 /** Returns the error for invalid JSON or YAML. It also names what copying from a web page left in the file. */
 export function syntaxError(text: string, line: number, problem: string): LineError {

@@ -2,7 +2,7 @@
  * This folder turns `.env`, JSON and YAML files into keys, for `import --format`. Each parser builds the tree of
  * `config-tree.ts`, and `flatten.ts` derives the keys from it. Start reading at `pairsOfConfig`.
  */
-import { LineError } from "../../json-splitter.ts";
+import { LineError } from "../line-error.ts";
 import { decodeChunks, NOT_UTF8 } from "../text-file.ts";
 import type { ConfigNode } from "./config-tree.ts";
 import { ConfigWarnings } from "./config-warnings.ts";

@@ -1,7 +1,7 @@
 /** Decodes the files that `import` reads. */
 import { encodingOf } from "../../base/text-encoding.ts";
 import { GZIP, problemOfFormat, type Signature, WRAPPERS } from "../../base/wrapped-file.ts";
-import { LineError } from "../json-splitter.ts";
+import { LineError } from "./line-error.ts";
 
 export interface DecodedChunk {
   readonly text: string;

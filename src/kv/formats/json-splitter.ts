@@ -1,12 +1,4 @@
-/** An error at a line of the input. */
-export class LineError extends Error {
-  readonly line: number;
-
-  constructor(line: number, problem: string) {
-    super(problem);
-    this.line = line;
-  }
-}
+import { LineError } from "./line-error.ts";
 
 export interface SplitValue {
   readonly value: unknown;

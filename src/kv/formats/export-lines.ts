@@ -1,8 +1,12 @@
 import { isUtf8 } from "node:buffer";
-import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
-import { looksLikePlace } from "../../../kv/protocol/lease.ts";
-import { lockMarkOf } from "../bulk/lock-names.ts";
+import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
+import { looksLikePlace } from "../protocol/lease.ts";
+import type { ExpiryFields } from "../protocol/model/expiry.ts";
+import { lockMarkOf } from "./lock-names.ts";
+
+export interface ExportedEntry extends ExpiryFields {
+  readonly value: Buffer;
+}
 
 /** The keys that an export covers. */
 export interface ExportRange {
@@ -32,7 +36,7 @@ const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 export class ExportLines {
   private readonly range: ExportRange | undefined;
   private readonly isHex: boolean;
-  private held: KvEntry | undefined;
+  private held: ExportedEntry | undefined;
   private keys = 0;
 
   /** @param range  the exported keys, or undefined to write the format of `--plain` */
@@ -41,7 +45,7 @@ export class ExportLines {
     this.isHex = isHex;
   }
 
-  add(entries: readonly KvEntry[]): string {
+  add(entries: readonly ExportedEntry[]): string {
     let text = "";
     for (const entry of entries) {
       if (this.held !== undefined) text += this.lineOf(this.held, false);
@@ -55,7 +59,7 @@ export class ExportLines {
     return this.held === undefined ? "" : this.lineOf(this.held, true);
   }
 
-  private lineOf(entry: KvEntry, last: boolean): string {
+  private lineOf(entry: ExportedEntry, last: boolean): string {
     const { range, isHex } = this;
     this.keys += 1;
     const first = this.keys === 1;
@@ -65,7 +69,7 @@ export class ExportLines {
     return `{${fieldOf("key", entry.key, isHex)},${fieldOf("value", entry.value, isHex)}${this.expiryFields(entry)}${marker}}\n`;
   }
 
-  private expiryFields(entry: KvEntry): string {
+  private expiryFields(entry: ExportedEntry): string {
     const isPlain = this.range === undefined;
     if (entry.isExpiryUnknown) return isPlain ? `,"ttlMs":${KV_LEASE_MIN_MS}` : ',"isExpiryUnknown":true';
     if (entry.lease === undefined) return "";

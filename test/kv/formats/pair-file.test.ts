@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LineError } from "../../../../src/cli/json-splitter.ts";
-import { ExportLines } from "../../../../src/cli/kv-client/import-export/export-lines.ts";
-import { type InputPair, pairsOfFile } from "../../../../src/cli/kv-client/import-export/pair-file.ts";
-import { failureOfClass } from "../../../support/failure.ts";
-import fc from "../../../support/fast-check.ts";
-import { testThatNeeds } from "../../../support/needs.ts";
-import { ETCD_LACK, RealEtcd } from "../../../support/real-etcd.ts";
-import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { ExportLines } from "../../../src/kv/formats/export-lines.ts";
+import { LineError } from "../../../src/kv/formats/line-error.ts";
+import { type InputPair, pairsOfFile } from "../../../src/kv/formats/pair-file.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import fc from "../../support/fast-check.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 async function read(input: string | Buffer, chunkBytes = 1 << 16): Promise<InputPair[]> {
   const bytes = Buffer.from(input);

@@ -13,7 +13,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from "yaml";
-import { LineError } from "../../json-splitter.ts";
+import { LineError } from "../line-error.ts";
 import {
   addEntry,
   type ConfigEntry,

@@ -1,9 +1,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LineError } from "../../../../src/cli/json-splitter.ts";
-import { type ConfigFormat, pairsOfConfig } from "../../../../src/cli/kv-client/config-files/config-file.ts";
-import { ConfigWarnings } from "../../../../src/cli/kv-client/config-files/config-warnings.ts";
-import { DEPTH_MAX, FILE_BYTES_MAX } from "../../../../src/cli/kv-client/config-files/limits.ts";
+import { type ConfigFormat, pairsOfConfig } from "../../../../src/kv/formats/config/config-file.ts";
+import { ConfigWarnings } from "../../../../src/kv/formats/config/config-warnings.ts";
+import { DEPTH_MAX, FILE_BYTES_MAX } from "../../../../src/kv/formats/config/limits.ts";
+import { LineError } from "../../../../src/kv/formats/line-error.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import fc from "../../../support/fast-check.ts";
 import { fileOf } from "../../../support/snapshot-bytes.ts";

@@ -1,5 +1,5 @@
 /** The limits of a configuration file. It is parsed in memory, and YAML's aliases can multiply its content. */
-import { LineError } from "../../json-splitter.ts";
+import { LineError } from "../line-error.ts";
 
 export const FILE_BYTES_MAX: number = 8 << 20;
 /** The number of maps and lists that may enclose a value. */

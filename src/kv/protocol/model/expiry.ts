@@ -1,5 +1,4 @@
-import { looksLikePlace } from "../../protocol/lease.ts";
-import type { KvEntry } from "./entries.ts";
+import { looksLikePlace } from "../lease.ts";
 
 /** Classifies a key by whether it expires, which decides how bulk changes and undos treat it. */
 export type Expiry =
@@ -16,7 +15,15 @@ export type Expiry =
    */
   | "possibleLock";
 
-export function expiryOf({ key, lease, isExpiryUnknown, isLock }: KvEntry): Expiry {
+/** The fields of an entry that describe its expiry. */
+export interface ExpiryFields {
+  readonly key: Buffer;
+  readonly isLock: boolean;
+  readonly lease: { readonly ttlMs: number } | undefined;
+  readonly isExpiryUnknown?: true;
+}
+
+export function expiryOf({ key, lease, isExpiryUnknown, isLock }: ExpiryFields): Expiry {
   if (isLock) return "lock";
   if (lease !== undefined) return "expiring";
   return isExpiryUnknown ? unlessLock(key, "unknown") : "permanent";

@@ -1,12 +1,18 @@
-/* Reads the JSON that export, range, etcdctl and consul print. The fields of each object identify its format. */
-import { type Expiry, unlessLock } from "../../../kv/client/keys/expiry.ts";
-import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
-import { looksLikePlace } from "../../../kv/protocol/lease.ts";
-import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
-import { lockMarkOf } from "../bulk/lock-names.ts";
-import type { SkipReason } from "../bulk/skipped-keys.ts";
-import { type DecodedChunk, decodeChunks, NOT_UTF8 } from "../text-file.ts";
+/**
+ * This folder turns the bytes of files into pairs, and back. Start reading here, where `pairsOfFile` reads the JSON that export,
+ * range, etcdctl and consul print. The fields of each object identify its format. `export-lines.ts` writes an export, and
+ * `config/` reads configuration files.
+ */
+
+import { KV_VALUE_MAX } from "../gen/kv.ts";
+import { looksLikePlace } from "../protocol/lease.ts";
+import { type Expiry, unlessLock } from "../protocol/model/expiry.ts";
 import type { ExportMarker } from "./export-lines.ts";
+import { JsonSplitter, type SplitOptions, type SplitValue } from "./json-splitter.ts";
+import { LineError } from "./line-error.ts";
+import { lockMarkOf } from "./lock-names.ts";
+import type { SkipReason } from "./skip-reason.ts";
+import { type DecodedChunk, decodeChunks, NOT_UTF8 } from "./text-file.ts";
 
 export interface InputPair {
   readonly key: Buffer;

@@ -1,5 +1,5 @@
 /** YAML has no `//` or `/*` comments, so it reads such a comment and the name after it as one piece of unquoted text. */
-import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
+import { KV_KEY_MAX } from "../../gen/kv.ts";
 
 /** The places where a name can follow a comment. The last one precedes an entry that was commented out. */
 const END_OF_COMMENT = /\n|^\/\*[^*/].*?\*\/|\*\/(?=[\s"'{])|^\/\/(?=[\s"'])/g;

@@ -2,7 +2,7 @@
  * Parses `.env` files. The libraries for this format silently drop invalid lines, repeated names, and the part of a value
  * that follows a `#`, so they cannot validate a file (ADR 56).
  */
-import { LineError } from "../../json-splitter.ts";
+import { LineError } from "../line-error.ts";
 import { addEntry, type ConfigMap, emptyMap, quoteName } from "./config-tree.ts";
 import type { ConfigWarnings } from "./config-warnings.ts";
 import { SizeBudget } from "./limits.ts";
