@@ -1,42 +1,46 @@
 /**
- * Decides when one connection's work may proceed. The toolkit's budget limits only the memory of large messages
- * (`server/room-budget.ts`). The store's budget also rations CPU time, in *steps*: a step is one synchronous piece of work,
- * which is starting a call, or producing and writing a reply.
- *
- * A budget that holds work back resumes the connection later.
+ * Decides whether there is memory for one connection's work. The toolkit's budget limits only large messages
+ * (`server/room-budget.ts`). A budget that holds work back resumes the connection later.
  */
 export interface ConnectionBudget {
-  /** Asks to start a call, which is a step. */
-  mayStart(call: Uint8Array): boolean;
-  /** Asks to produce and write a reply, which is a step. */
-  mayReply(): boolean;
-  /** Tells the budget that the steps which it has allowed have finished for now. */
-  endSteps(): void;
-  /** True while the connection waits for CPU time. */
-  readonly isThrottled: boolean;
-  /** Whether any call may overtake others, so that the connection should read past the calls that wait. */
-  readonly hasUrgentCalls: boolean;
-  /** Whether this call, or its reply, may skip ahead of the work that is queued on the connection. */
-  mayOvertake(call: Uint8Array): boolean;
-  /** Whether a full server should rather close other connections than this one. */
-  readonly isPrecious: boolean;
-  /** Whether `keepConnection` frees the connection from the server's limits on memory. */
-  readonly exemptsKept: boolean;
+  /** The connection's share of CPU time. Without one, work runs as soon as it has memory. */
+  readonly turns?: ConnectionTurns;
+  /** Whether `keepConnection` frees the connection from the server's limits on memory. Default: false. */
+  readonly exemptsKept?: boolean;
+  /** Whether there is memory to start this call. */
+  hasMemoryForCall(call: Uint8Array): boolean;
   /** Registers a large record that has begun to arrive. Returns undefined if its call could not start now anyway. */
   beginUpload(bytes: number): Upload | undefined;
   /**
    * Returns undefined if a large reply can be written now. Otherwise it must be built again when the promise resolves,
-   * with the function that frees its reservation.
+   * with the function that frees its reservation. Only a server that can build its replies again has this method.
    */
-  reserveReply(bytes: number): Promise<() => void> | undefined;
-  /** Reports output that is on its way: it has just been produced, or a part of it has just been written. */
-  noteSending(bytes: number): void;
+  reserveReply?(bytes: number): Promise<() => void> | undefined;
   /** Whether other connections wait for the memory that such messages hold. A peer without progress is then closed. */
   isWanted(kind: "calls" | "replies"): boolean;
   /** Called about once a second. */
   sweep?(nowMs: number): void;
   /** Called once, when the connection has closed. Its calls may still be running. */
   closed(): void;
+}
+
+/**
+ * Rations one connection's CPU time, in *steps*. A step is one synchronous piece of work: starting a call, or producing
+ * and writing a reply. A connection that is denied a step is resumed later. Urgent calls need not wait for their turn.
+ */
+export interface ConnectionTurns {
+  /** True while the connection waits for CPU time. */
+  readonly isThrottled: boolean;
+  /** Whether the peer uses this connection for urgent calls, so that a full server should rather close others. */
+  readonly carriesUrgentCalls: boolean;
+  /** Asks to run one step now. */
+  takeStep(): boolean;
+  /** Asks to run a step of this call ahead of the work that is queued on the connection. Only urgent calls may. */
+  takeUrgentStep(call: Uint8Array): boolean;
+  /** Reports that the steps which were allowed have finished for now. */
+  endSteps(): void;
+  /** Reports output that is on its way: it has just been produced, or a part of it has just been written. */
+  noteSending(bytes: number): void;
 }
 
 /** A large request that is being received. */

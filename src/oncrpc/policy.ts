@@ -129,7 +129,7 @@ export const FLUSH_BYTES: number = 128 * 1024;
 /** How far a connection reads past its queued calls, to detect a disconnect or find calls with higher priority. */
 export const READ_AHEAD_BYTES: number = 512 * 1024;
 /**
- * Calls that may skip the queue (see `ConnectionBudget.mayOvertake`) may exceed the connection's limits by this factor.
+ * Calls that may skip the queue (see `ConnectionTurns.takeUrgentStep`) may exceed the connection's limits by this factor.
  */
 export const OVERTAKING_FACTOR = 4;
 

@@ -8,17 +8,8 @@ import (
 	"time"
 )
 
-const (
-	// A message up to modestBytesMax may use a reserve beyond the limit. It gets one of reserveParts of what is left there,
-	// so that slow peers never use it up.
-	modestBytesMax, reserveParts = 4 << 20, 8
-	// reserveBytesMax is the most free memory that is kept for that reserve, and again for the calls that finish.
-	reserveBytesMax = 64 << 20
-	// finishingUploads is the number of calls that may finish beyond the limit. With fewer, slow links would take turns.
-	finishingUploads = 8
-	// A waiting message looks for memory that the program has freed at this interval, and is reported after waitWarningTime.
-	memoryCheckTime, waitWarningTime = 100 * time.Millisecond, time.Second
-)
+// A waiting message looks for memory that the program has freed at this interval, and is reported after waitWarningTime.
+const memoryCheckTime, waitWarningTime = 100 * time.Millisecond, time.Second
 
 // messageRoom is the account of the memory that large calls and replies hold (ADR 64). Nothing waits below its limit while
 // the process has memory to spare. Beyond that, there are two ways forward:
@@ -26,7 +17,7 @@ const (
 //   - A modest message uses a reserve, so that it does not wait for slow peers.
 //   - A few calls may finish, because a call in fragments does not announce its size, and parts could fill all the room.
 //
-// The arguments of running handlers are the program's own data, which only the measurement counts.
+// The arguments of running handlers are the program's own data, which only the measurement counts. roomFigures decides.
 type messageRoom struct {
 	limitBytes int64
 	log        *serverLog
@@ -154,71 +145,32 @@ func (r *messageRoom) isWanted() bool {
 // shareOf limits what one reply counts, so that one slow reader does not stop all large replies.
 func (r *messageRoom) shareOf(bytes int64) int64 { return min(bytes, r.limitBytes/4*3) }
 
-func (r *messageRoom) mayReply(bytes int64) bool {
-	// A reply is in memory twice: as the handler's result, and encoded.
-	isAmple := r.replyBytes < r.process.marginBytes || r.hasSpare(2*bytes)
-	return r.replyBytes == 0 || (r.heldBytes() < r.limitBytes && isAmple) || bytes <= r.modestBytes(0)
-}
+func (r *messageRoom) mayReply(bytes int64) bool { return r.figures().replyCase(bytes) != caseFull }
 
 func (r *messageRoom) mayGrow(u *upload, promisedBytes int64) bool {
-	// The decoder copies each call to the heap, where it lets as much garbage pile up.
-	if r.heldBytes()+promisedBytes < r.limitBytes && r.hasSpare(r.uploadBytes+2*u.receivedBytes+promisedBytes) {
-		return true
-	}
-	return u.receivedBytes < r.modestBytes(promisedBytes) || r.mayFinish(u)
-}
-
-// mayFinish lets the upload that has gone furthest beyond the limit grow while there is free memory. It waits while queued
-// calls fill the room, because those end without it.
-func (r *messageRoom) mayFinish(u *upload) bool {
-	if r.queuedBytes >= r.limitBytes {
-		return false
-	}
-	if !slices.Contains(r.finishing, u) {
-		if len(r.finishing) == finishingUploads {
-			return false
-		}
+	found := r.figures().uploadCase(u, promisedBytes)
+	if (found == caseFinishing || found == casePaused) && !slices.Contains(r.finishing, u) {
 		u.finishingFrom = u.receivedBytes
 		r.finishing = append(r.finishing, u)
 	}
-	furthest, copyBytes := r.finishing[0], int64(0)
-	for _, other := range r.finishing {
-		copyBytes += other.receivedBytes
-		if other.beyondLimit() > furthest.beyondLimit() {
-			furthest = other
-		}
-	}
-	if u == furthest {
-		return r.spareBytes() > u.receivedBytes || r.queuedBytes+r.runningBytes+r.replyBytes < r.process.marginBytes
-	}
-	sharedBytes := min(r.limitBytes/4, r.reserveBytes())
-	return r.finishingBytes()-furthest.beyondLimit() < sharedBytes && r.hasSpare(copyBytes)
+	return found == caseWithinLimit || found == caseModest || found == caseFinishing
 }
 
-// modestBytes returns the size up to which a message may use what is left of the reserve.
-func (r *messageRoom) modestBytes(promisedBytes int64) int64 {
-	excessBytes := max(0, r.heldBytes()+promisedBytes-min(r.largestReplyBytes, r.replyBytes)-r.limitBytes)
-	return min(modestBytesMax, min(r.limitBytes/4-excessBytes, r.spareBytes()-promisedBytes)/reserveParts)
-}
-
-// heldBytes returns what counts towards the limit.
-func (r *messageRoom) heldBytes() int64 {
-	return r.uploadBytes + r.queuedBytes + r.replyBytes - r.finishingBytes()
-}
-
-func (r *messageRoom) finishingBytes() (bytes int64) {
-	for _, u := range r.finishing {
-		bytes += u.beyondLimit()
-	}
-	return bytes
-}
-
-func (r *messageRoom) reserveBytes() int64 { return min(r.process.marginBytes, reserveBytesMax) }
-
-// hasSpare reports whether so much memory is free, beside the reserves and the garbage that the heap will have.
-func (r *messageRoom) hasSpare(bytes int64) bool {
+func (r *messageRoom) figures() roomFigures {
+	// The measurement also updates growthBytes.
 	spareBytes := r.spareBytes()
-	return spareBytes > 2*r.reserveBytes()+r.process.growthBytes+bytes
+	return roomFigures{
+		limitBytes:        r.limitBytes,
+		uploadBytes:       r.uploadBytes,
+		queuedBytes:       r.queuedBytes,
+		runningBytes:      r.runningBytes,
+		replyBytes:        r.replyBytes,
+		largestReplyBytes: r.largestReplyBytes,
+		finishing:         r.finishing,
+		marginBytes:       r.process.marginBytes,
+		spareBytes:        spareBytes,
+		growthBytes:       r.process.growthBytes,
+	}
 }
 
 func (r *messageRoom) spareBytes() int64 {

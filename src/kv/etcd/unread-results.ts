@@ -150,7 +150,7 @@ export class UnreadResults {
 
 /** A read that waits only for CPU time keeps its room, because further results would only lengthen that wait. */
 function isUnread({ call, connection, sinceMs }: Entry, nowMs: number): boolean {
-  if (call.claim !== undefined && connection?.isThrottled === true) return false;
+  if (call.claim !== undefined && connection?.turns?.isThrottled === true) return false;
   return nowMs - sinceMs >= UNREAD_AFTER_MS;
 }
 

@@ -1,4 +1,4 @@
-import type { CallReservation, ConnectionBudget } from "../../oncrpc/connection-budget.ts";
+import type { CallReservation, ConnectionTurns } from "../../oncrpc/connection-budget.ts";
 import { openReplyWhenReady, type Reply } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { encodeXdr } from "../../xdr/index.ts";
@@ -21,7 +21,7 @@ export interface KvContext extends Pick<CallContext, "peer" | "onGone" | "argByt
   /** A long poll that writes calls `executed` before it starts to wait, so that other calls can enter the engine. */
   readonly reservation?: Pick<CallReservation, "executed" | "onRelease"> | undefined;
   /** The budget of the caller's connection, which also identifies it. It is omitted for a server's own call. */
-  readonly budget?: Pick<ConnectionBudget, "isThrottled"> | undefined;
+  readonly budget?: { readonly turns?: Pick<ConnectionTurns, "isThrottled"> } | undefined;
 }
 
 /** An engine's handlers, one for each KV procedure. Use `callHandler` to call them within the process. */

@@ -380,7 +380,7 @@ export class Dispatcher {
   /** @throws ResultNotReady if a large reply must be discarded, and built again when there is room for it */
   private requireRoom(procedure: AnyProcedure, call: ServedCall, bytes: number): void {
     this.largestReplies.set(procedure, Math.max(bytes, this.largestReplies.get(procedure) ?? 0));
-    const reserved = call.releaseReply === undefined ? call.origin.budget?.reserveReply(bytes) : undefined;
+    const reserved = call.releaseReply === undefined ? call.origin.budget?.reserveReply?.(bytes) : undefined;
     if (reserved === undefined) return;
     call.reservation?.executed();
     throw new ResultNotReady(

@@ -119,9 +119,9 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   }
 }
 
-/** Leaves out the precious connections, unless they are so many that they could keep all others out. */
+/** Leaves out the connections that carry urgent calls, unless they are so many that they could keep all others out. */
 function dispensableOf(connections: ServerConnection[]): ServerConnection[] {
-  const ordinary = connections.filter(({ budget }) => !budget.isPrecious);
+  const ordinary = connections.filter(({ budget }) => budget.turns?.carriesUrgentCalls !== true);
   return 2 * ordinary.length >= connections.length ? ordinary : connections;
 }
 

@@ -1,4 +1,4 @@
-import type { ConnectionBudget } from "../connection-budget.ts";
+import type { ConnectionTurns } from "../connection-budget.ts";
 import type { WriterLeniency } from "../message/lenient-writer.ts";
 import { BULK_TLS_AFTER_BYTES, TLS_PART_BYTES } from "../policy.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
@@ -23,7 +23,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   isExempt = false;
   private readonly unread: UnreadReplies;
   private readonly buffers: OutputBuffers;
-  private readonly budget: Pick<ConnectionBudget, "noteSending">;
+  private readonly turns: Pick<ConnectionTurns, "noteSending"> | undefined;
   private readonly onGivenUp: () => void;
   /** The size of the grown encoding buffer that counts towards `OutputBuffers.grown`. */
   private grownBytes = 0;
@@ -39,13 +39,13 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     stream: ByteStream,
     leniency: WriterLeniency,
     { unread, outputBuffers }: SharedMemory,
-    budget: ReplyOutput["budget"],
+    turns: ReplyOutput["turns"],
     onGivenUp: () => void,
   ) {
     super(stream, leniency);
     this.unread = unread;
     this.buffers = outputBuffers;
-    this.budget = budget;
+    this.turns = turns;
     this.onGivenUp = onGivenUp;
     unread.add(this);
   }
@@ -54,7 +54,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   replied(): void {
     const { position } = this.writer;
     if (position < this.nextCount) return;
-    if (!this.isExempt) this.budget.noteSending(position - this.nextCount + UNCOUNTED_BYTES);
+    if (!this.isExempt) this.turns?.noteSending(position - this.nextCount + UNCOUNTED_BYTES);
     this.count();
   }
 
@@ -107,7 +107,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
 
   protected override waitsForPart(bytes: number): void {
     if (this.isExempt || this.isOver) return;
-    this.budget.noteSending(bytes);
+    this.turns?.noteSending(bytes);
     if (this.partBytes === PART_BYTES) return;
     this.smallPartsBytes += Math.min(bytes, TLS_PART_BYTES);
     this.isBulk = this.smallPartsBytes >= BULK_TLS_AFTER_BYTES && this.buffers.tryBulk();

@@ -12,10 +12,6 @@ export interface RoomBudgetParts {
 
 /** The toolkit's budget for a connection. Only large messages wait, and only for the server's `MessageRoom`. */
 export class RoomBudget implements ConnectionBudget {
-  readonly isThrottled = false;
-  readonly isPrecious = false;
-  readonly hasUrgentCalls = false;
-  readonly exemptsKept = false;
   private readonly parts: RoomBudgetParts;
   private readonly resume: () => void;
   /** Since when the next call has waited for room for its reply. */
@@ -28,7 +24,7 @@ export class RoomBudget implements ConnectionBudget {
   }
 
   /** The size of a reply is unknown until its handler has run, so the procedure's earlier replies stand in for it. */
-  mayStart(call: Uint8Array): boolean {
+  hasMemoryForCall(call: Uint8Array): boolean {
     const { room, unread, dispatcher } = this.parts;
     const bytes = room.hasRoomForAnyReply ? 0 : dispatcher.largestReplyTo(call);
     if (bytes === 0 || (!unread.waiting.isStartScheduled && room.hasRoomForReply(bytes))) {
@@ -59,22 +55,6 @@ export class RoomBudget implements ConnectionBudget {
   closed(): void {
     this.parts.unread.waiting.delete(this);
   }
-
-  mayReply(): boolean {
-    return true;
-  }
-
-  mayOvertake(): boolean {
-    return false;
-  }
-
-  reserveReply(): undefined {
-    return undefined;
-  }
-
-  endSteps(): void {}
-
-  noteSending(): void {}
 }
 
 /** An upload asks for room only once it has sent its beginning. A silent peer therefore never waits. */

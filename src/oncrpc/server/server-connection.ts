@@ -1,5 +1,5 @@
 /**
- * The states and the flow control of an RPC server's stream connection.
+ * The states of an RPC server's stream connection.
  *
  * Tested in `test/oncrpc/server/server-flow.test.ts`, `test/oncrpc/server/both-directions.test.ts` and
  * `test/oncrpc/server/linger.test.ts`.
@@ -16,32 +16,22 @@ import { evictedReplies, stalledPeer, unreadReplies, unstartedCalls } from "../d
 import { RpcProtocolError } from "../errors.ts";
 import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
-import { RecordQueue } from "../message/record-queue.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
-import {
-  FLUSH_BYTES,
-  OVERTAKING_FACTOR,
-  READ_AHEAD_BYTES,
-  STALLED_PEER_MS,
-  UPLOAD_BYTES,
-} from "../policy.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import { isOwn } from "../stream/own-sockets.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { CallInput } from "./call-input.ts";
-import { CallLoad } from "./call-load.ts";
 import { ConnectionCaller } from "./connection-caller.ts";
 import { ConnectionTimeouts, Expiry } from "./connection-timeouts.ts";
 import { ConnectionTls } from "./connection-tls.ts";
 import { droppedRecord } from "./dropped-record.ts";
-import { CALL_BYTES } from "./in-flight-memory.ts";
+import { type ControlledConnection, FlowControl } from "./flow-control.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
-import { isOverdue, type ServerLimits } from "./server-limits.ts";
+import type { ServerLimits } from "./server-limits.ts";
 import type { Stall } from "./stalls.ts";
-import type { UnreadReplies } from "./unread-replies.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -60,13 +50,9 @@ const SENT_AT_ONCE_BYTES = 14 * 1024;
  * | ending | this side has ended; the peer is given a moment to do so too | the peer closing, or a timeout → closed |
  * | closed | running handlers finish, without replies | |
  *
- * While it is open, reading stops when too many calls are in flight or too many replies are unsent (`isFull`). Records
- * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
- * `recordLimitBytes` of calls. Otherwise two sides that wait for each other would deadlock until their calls time out.
- *
- * Beyond these limits of its own, the connection asks its `ConnectionBudget` before any work.
+ * While it is open, its `FlowControl` decides when it reads, starts calls and writes replies.
  */
-export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConnection {
+export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConnection, ControlledConnection {
   readonly kind: TransportKind;
   readonly peer: string;
   readonly credentials: CredentialReader = new CredentialReader();
@@ -77,18 +63,15 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private readonly limits: ServerLimits;
   private readonly reader: CallInput;
   private readonly output: ReplyOutput;
-  private readonly unread: UnreadReplies;
   /** The TLS negotiation, or undefined if TLS is not offered or the stream is already encrypted. */
   private readonly securing: ConnectionTls | undefined;
   /** Starts TLS after the reply to an AUTH_TLS probe. It is undefined if TLS is not offered. */
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
-  private readonly load: CallLoad;
+  private readonly flow: FlowControl;
   private readonly timeouts: ConnectionTimeouts;
   /** Set while handlers outlive the connection; see `ServerConnectionOwner.delayClose`. */
   private releaseServer: (() => void) | undefined;
-  private readonly held = new RecordQueue();
-  private isPaused = false;
   /** The stream has closed normally, but calls that it delivered have yet to finish. */
   private isStreamClosed = false;
   /** Whether the peer has closed its sending side. It has then probably stopped waiting for replies. */
@@ -99,10 +82,6 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private isTurnScheduled = false;
   private readonly goneListeners = new GoneListeners(this);
   private reverse: ConnectionCaller | undefined;
-  /** Authenticated calls that wait for output buffer space before they start, oldest first. */
-  private roomWaiters: (() => void)[] = [];
-  /** Replies that wait for output buffer space or for CPU time, oldest first. */
-  private readonly deferredReplies: (() => void)[] = [];
   readonly budget: ConnectionBudget;
 
   /** Reports an unexpected exception, and closes the connection. */
@@ -117,7 +96,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.isTurnScheduled = false;
     this.timeouts.activeMs = performance.now();
     try {
-      this.writeDeferredReplies();
+      this.flow.writeDeferredReplies();
       this.serveHeld();
       this.settle();
     } catch (error) {
@@ -131,8 +110,6 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.stream = new ContainedStream(stream, this.fail);
     this.owner = owner;
     this.limits = owner.limits;
-    this.unread = owner.unread;
-    this.load = new CallLoad(owner);
     this.budget = synchronous("budgetFor", owner.budgetFor(this, this.turn, owner.unread));
     this.reader = new CallInput(
       { ...owner.limits, free: isOwn(stream) ? freeBuffer : undefined },
@@ -143,7 +120,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
           "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
         ),
     );
-    this.output = new ReplyOutput(this.stream, owner.dispatcher.leniency, owner, this.budget, () => {
+    this.output = new ReplyOutput(this.stream, owner.dispatcher.leniency, owner, this.budget.turns, () => {
       owner.onDroppedCall(evictedReplies(this.peer));
       this.close(
         "allUnsentLimitBytes was exceeded, and this connection held the most memory for the longest time",
@@ -156,6 +133,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       };
     }
     const { reader, output, securing } = this;
+    this.flow = new FlowControl({
+      connection: this,
+      stream: this.stream,
+      reader,
+      output,
+      budget: this.budget,
+      memory: owner,
+      limits: owner.limits,
+      isSerial: owner.dispatcher.queue !== undefined,
+    });
     this.timeouts = new ConnectionTimeouts(owner.limits, { reader, output, securing });
     this.stream.start(this);
     if (owner.inFlight.isExhausted) this.updateReading();
@@ -172,7 +159,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   /** Since when the connection is idle; undefined while it has calls, parts of records, or replies. */
   get idleSinceMs(): number | undefined {
-    const hasCalls = this.load.calls > 0 || this.awaitsReplies || this.held.length > 0;
+    const hasCalls = this.flow.load.calls > 0 || this.awaitsReplies || this.flow.held.length > 0;
     return hasCalls || this.reader.isInsideRecord || this.output.unsentBytes > 0
       ? undefined
       : this.timeouts.activeMs;
@@ -180,7 +167,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   /** The memory of the calls that have been received and cannot start yet. */
   get waitingBytes(): number {
-    return this.held.bytes;
+    return this.flow.held.bytes;
   }
 
   keep(): void {
@@ -201,7 +188,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (expiry !== undefined) this.close(expiry);
     else this.closeIfInTheWay(nowMs);
     // Calls on other connections may have freed the memory that this one waits for.
-    if (this.isOpen && this.load.isLarge) this.scheduleTurn();
+    if (this.isOpen && this.flow.load.isLarge) this.scheduleTurn();
   }
 
   /** Excludes a stall of this process from all timeouts, because the peer could make no progress during it. */
@@ -211,7 +198,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   /** Pauses or resumes reading, because the server's memory for calls has run out or become available. */
   updateReading(): void {
-    if (this.state === "open") this.pauseOrResume();
+    if (this.state === "open") this.flow.pauseOrResume();
   }
 
   /** Stops accepting calls, and closes the connection once the calls in flight are answered. */
@@ -225,12 +212,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       return;
     }
     this.state = "finishing";
-    for (let record = this.held.peek(); record !== undefined; record = this.held.peek()) {
-      this.held.drop();
+    for (let record = this.flow.held.peek(); record !== undefined; record = this.flow.held.peek()) {
+      this.flow.held.drop();
       this.dropCall(record);
     }
-    this.isPaused = true;
-    this.stream.pause();
+    this.flow.stopReading();
     this.settle();
   }
 
@@ -315,25 +301,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   get hasRoom(): boolean {
-    return this.output.unsentBytes < this.unread.connectionLimitBytes;
+    return this.flow.hasRoom;
   }
 
   mayStart(call: Uint8Array): boolean {
-    return this.budget.mayStart(call);
+    return this.flow.mayStart(call);
   }
 
   room(): Promise<void> {
-    return new Promise((resolve) => this.roomWaiters.push(resolve));
+    return this.flow.room();
   }
 
   mayReply(call: Uint8Array): boolean {
-    if (!this.isOpen || (this.deferredReplies.length === 0 && this.hasRoom && this.budget.mayReply()))
-      return true;
-    return this.budget.mayOvertake(call);
+    return !this.isOpen || this.flow.mayReply(call);
   }
 
   deferReply(write: () => void): void {
-    this.deferredReplies.push(write);
+    this.flow.deferReply(write);
     this.scheduleTurn();
   }
 
@@ -347,34 +331,29 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   callBegan(bytes: number): void {
-    this.load.add(bytes);
+    this.flow.load.add(bytes);
   }
 
   callEnded(bytes: number): void {
-    this.load.remove(bytes);
+    this.flow.load.remove(bytes);
     this.scheduleTurn();
   }
 
   onGone(listener: () => void): () => void {
-    if (this.isPaused) this.scheduleTurn();
+    if (this.flow.isPaused) this.scheduleTurn();
     return this.goneListeners.add(listener, this.hasPeerEnded || this.state === "closed");
   }
 
   /** Closes the connection if its peer makes no progress, and other connections wait for its room. */
   private closeIfInTheWay(nowMs: number): void {
-    const hasStoppedReading = isOverdue(this.output.heldSinceMs, STALLED_PEER_MS, nowMs);
-    const holdsCalls = this.held.bytes > UPLOAD_BYTES || this.load.isLarge || this.reader.hasRoom;
-    if (hasStoppedReading && !this.output.isExempt && this.budget.isWanted("replies")) {
-      this.unread.givenUp += 1;
+    const kind = this.flow.blockedMemory(nowMs);
+    if (kind === undefined) return;
+    if (kind === "replies") {
+      this.owner.unread.givenUp += 1;
       this.owner.onDroppedCall(stalledPeer(this.peer, "allUnsentLimitBytes"));
-    } else if (
-      (isOverdue(this.reader.quietSinceMs, STALLED_PEER_MS, nowMs) || (hasStoppedReading && holdsCalls)) &&
-      this.budget.isWanted("calls")
-    ) {
+    } else {
       this.owner.unfinished.givenUp += 1;
       this.owner.onDroppedCall(stalledPeer(this.peer, "unfinishedLimitBytes"));
-    } else {
-      return;
     }
     this.close("the peer makes no progress, and others wait for its room");
   }
@@ -389,8 +368,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private releaseServerIfDone(): void {
-    if (this.load.calls > 0) return;
-    this.load.release();
+    if (this.flow.load.calls > 0) return;
+    this.flow.load.release();
     this.releaseServer?.();
     this.releaseServer = undefined;
   }
@@ -398,28 +377,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Handles new records. Calls run if the limits allow, and are queued otherwise. Replies are never queued. */
   private take(records: readonly Uint8Array[]): void {
     for (const record of records) {
-      if (this.state === "open" && this.held.length === 0 && this.mayServe(record)) this.serve(record);
+      if (this.state === "open" && this.flow.held.length === 0 && this.mayServe(record)) this.serve(record);
       // After an AUTH_TLS probe, queue records without executing them. The connection closes if there are any.
-      else if (this.state === "securing") this.held.add(record);
+      else if (this.state === "securing") this.flow.held.add(record);
       else if (!isCall(record)) this.takeReply(record);
       else if (this.state !== "open") this.dropCall(record);
-      else if (this.mayOvertake(record)) this.serve(record);
-      else this.held.add(record);
+      else if (this.flow.mayOvertake(record)) this.serve(record);
+      else this.flow.held.add(record);
     }
-  }
-
-  private mayOvertake(record: Uint8Array): boolean {
-    const { callsInFlightLimit, unsentLimitBytes } = this.limits;
-    return (
-      this.load.calls < OVERTAKING_FACTOR * callsInFlightLimit &&
-      this.output.unsentBytes < OVERTAKING_FACTOR * unsentLimitBytes &&
-      this.budget.mayOvertake(record)
-    );
-  }
-
-  private writeDeferredReplies(): void {
-    while (this.deferredReplies.length > 0 && this.hasRoom && this.budget.mayReply())
-      this.deferredReplies.shift()!();
   }
 
   /**
@@ -432,9 +397,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private serveHeld(): void {
-    for (let record = this.held.peek(); record !== undefined; record = this.held.peek()) {
+    for (let record = this.flow.held.peek(); record !== undefined; record = this.flow.held.peek()) {
       if (this.state !== "open" || !this.mayServe(record)) return;
-      this.held.drop();
+      this.flow.held.drop();
       this.serve(record);
     }
   }
@@ -442,28 +407,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private serve(record: Uint8Array): void {
     if (!this.isOpen) return;
     // Count the call as in flight during its handler, so that its reply is sent even if the handler closes the server.
-    this.load.calls += 1;
+    this.flow.load.calls += 1;
     let isDone: boolean;
     try {
       isDone = this.owner.dispatcher.dispatch(record, this);
     } finally {
-      this.load.calls -= 1;
+      this.flow.load.calls -= 1;
     }
     if (!isDone) this.takeReply(record);
   }
 
-  /** Whether the connection's limits and budget allow this call to start now. */
+  /** Whether this call may start now. */
   private mayServe(record: Uint8Array): boolean {
-    if (this.output.writer.position >= FLUSH_BYTES || this.isFull()) {
-      this.output.flush();
-      if (this.isFull()) return false;
-    }
-    // A `CallQueue` asks when the call's turn has come.
-    if (this.owner.dispatcher.queue === undefined && !this.budget.mayStart(record)) return false;
+    if (!this.flow.mayDispatch(record)) return false;
     if (this.securing?.isAskedForBy(record) !== true) return true;
     // An AUTH_TLS probe waits until all earlier plaintext calls are answered and their replies are sent.
     this.output.flush();
-    return this.load.calls === 0 && this.output.unsentBytes === 0;
+    return this.flow.load.calls === 0 && this.output.unsentBytes === 0;
   }
 
   private takeReply(record: Uint8Array): void {
@@ -506,25 +466,18 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
    * Whether reading must continue to avoid a deadlock. When both sides make calls, the peer may be unable to reply or
    * to read until this side reads.
    */
-  private get dependsOnReading(): boolean {
+  get dependsOnReading(): boolean {
     return this.reverse !== undefined && (this.awaitsReplies || this.output.isBlocked);
   }
 
-  private isFull(): boolean {
-    return this.load.calls >= this.limits.callsInFlightLimit || !this.hasRoom || this.hasTooManyBytes();
-  }
-
-  private hasTooManyBytes(): boolean {
-    if (!this.load.isLarge) return false;
-    // A queue gains nothing from reading far ahead. The backlog would only delay the reply that ends a client's batch.
-    const isQueueFull = this.owner.dispatcher.queue !== undefined && !this.dependsOnReading;
-    return isQueueFull || this.owner.inFlight.isFull;
+  get hasGoneListeners(): boolean {
+    return !this.goneListeners.isEmpty;
   }
 
   /** Flushes the reply to the AUTH_TLS probe, which is the last plaintext, and starts the TLS handshake. */
   private secure(begun?: Uint8Array): void {
     this.state = "securing";
-    if (this.held.length > 0 || this.reader.isInsideRecord || this.reader.failure !== undefined) {
+    if (this.flow.held.length > 0 || this.reader.isInsideRecord || this.reader.failure !== undefined) {
       // RFC 9289 §5.1.1: discard plaintext after the probe. Answering it inside TLS would let an attacker inject calls.
       this.close("received plaintext after the AUTH_TLS probe");
     } else if (this.hasPeerEnded) {
@@ -538,55 +491,22 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Flushes the buffered replies, and then decides whether to keep reading, pause, or close. */
   private settle(): void {
     if (this.state === "securing" && this.securing?.sinceMs === undefined) this.secure();
-    if (this.state !== "closed") this.load.countHeld(this.held);
-    this.output.behindBytes = this.held.bytes + this.load.calls * CALL_BYTES;
-    this.output.flush();
-    this.budget.endSteps();
-    if (this.deferredReplies.length > 0 && this.hasRoom && !this.budget.isThrottled) this.scheduleTurn();
-    // Wake one waiting call at a time: the remaining room is known only after each reply is written.
-    if (this.roomWaiters.length > 0 && this.hasRoom) this.roomWaiters.shift()!();
-    if (this.hasPeerEnded && this.state === "open" && this.held.length === 0) this.state = "finishing";
-    if (this.state === "open") this.pauseOrResume();
+    if (this.state !== "closed") this.flow.load.countHeld(this.flow.held);
+    this.flow.endSteps();
+    if (this.flow.hasReadyReplies) this.scheduleTurn();
+    this.flow.wakeRoomWaiter();
+    if (this.hasPeerEnded && this.state === "open" && this.flow.held.length === 0) this.state = "finishing";
+    if (this.state === "open") this.flow.pauseOrResume();
     else if (this.state === "finishing") this.endOrWait();
   }
 
   private endOrWait(): void {
     if (this.dependsOnReading) {
-      if (this.isPaused) this.stream.resume();
-      this.isPaused = false;
-    } else if (this.load.calls === 0 && this.output.unsentBytes === 0) {
+      this.flow.keepReading();
+    } else if (this.flow.load.calls === 0 && this.output.unsentBytes === 0) {
       if (this.isStreamClosed) this.gone("closed by the peer");
       else this.end();
     }
-  }
-
-  private pauseOrResume(): void {
-    const mayRead = this.held.length > 0 || this.isFull() ? this.readsAhead() : this.reader.mayContinue();
-    // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
-    const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
-    const mustPause = (!mayRead || this.mustWaitForMemory) && !seeksReplies;
-    if (mustPause === this.isPaused) return;
-    this.isPaused = mustPause;
-    for (const input of [this.stream, this.reader]) {
-      if (mustPause) input.pause();
-      else input.resume();
-    }
-  }
-
-  private get mustWaitForMemory(): boolean {
-    return this.owner.inFlight.isExhausted && !this.isKept;
-  }
-
-  /** Whether to keep reading although no further call can start. */
-  private readsAhead(): boolean {
-    const hasMemory = this.held.bytes < READ_AHEAD_BYTES && this.load.mayReadAhead;
-    if (this.budget.hasUrgentCalls) return hasMemory && !this.reader.isUpload;
-    if (!this.reader.mayContinue()) return false;
-    // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
-    // and those handlers could wait forever.
-    const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    // An upload that has room must finish, because others may wait for it.
-    return this.reader.hasRoom || (seeksEnd && hasMemory);
   }
 
   private end(): void {
@@ -609,24 +529,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const wasSecuring = this.state === "securing";
     this.state = "closed";
     if (wasSecuring) this.securing?.failed(reason, error);
-    else if (this.held.length > 0) this.owner.onDroppedCall(unstartedCalls(this.peer));
-    this.held.clear();
+    else if (this.flow.held.length > 0) this.owner.onDroppedCall(unstartedCalls(this.peer));
+    this.flow.held.clear();
     this.output.close();
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
-    if (this.load.calls > 0) {
-      this.load.connectionClosed();
+    if (this.flow.load.calls > 0) {
+      this.flow.load.connectionClosed();
       this.releaseServer ??= this.owner.delayClose(this);
       // A synchronous handler that closes its own connection ends without `callEnded`.
       process.nextTick(() => this.releaseServerIfDone());
     } else {
-      this.load.release();
+      this.flow.load.release();
     }
     this.owner.onClosed(this);
     this.budget.closed();
-    for (const write of this.deferredReplies.splice(0)) write();
-    for (const notify of this.roomWaiters.splice(0)) notify();
+    this.flow.releaseWaiters();
     this.reverse?.close();
     this.goneListeners.notify();
   }

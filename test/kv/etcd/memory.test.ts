@@ -53,7 +53,7 @@ async function withGateway(
   const call: Gateway["call"] = (name, args) =>
     callHandler(engine.kv, name, args, {
       peer: "client",
-      budget: { isThrottled: false },
+      budget: { turns: { isThrottled: false } },
       onGone: () => () => {},
     });
   const exhaustMemory = (): void => {

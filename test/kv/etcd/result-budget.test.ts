@@ -16,11 +16,11 @@ const GET: Demand = { kind: "pair", pairs: 1 };
 const LARGE_READS = RESULT_WINDOW_BYTES / MIB;
 
 interface Connection {
-  readonly isThrottled: boolean;
+  readonly turns: { readonly isThrottled: boolean };
 }
 
 function newConnection(): Connection {
-  return { isThrottled: false };
+  return { turns: { isThrottled: false } };
 }
 
 interface Read {
@@ -205,7 +205,8 @@ test("a client that does not read gives up its room, and gets more only when it 
 test("a result that waits only for CPU time keeps its room", async () => {
   const bench = new Bench();
   bench.start(100);
-  for (const { call } of bench.running) bench.leaveUnread(call, new Uint8Array(MIB), { isThrottled: true });
+  for (const { call } of bench.running)
+    bench.leaveUnread(call, new Uint8Array(MIB), { turns: { isThrottled: true } });
   await bench.time.advance(4 * UNREAD_AFTER_MS);
   assert.equal([bench.running.length, bench.unread.memoryBytes], [0, 0]);
 });

@@ -4,26 +4,18 @@ import sys
 from typing import Protocol
 
 from .free_memory import FreeMemory
+from .room_rule import Case, RoomFigures, Upload, reply_case, upload_case
 
 LARGE_BYTES = 65536
 #: The most that a large call reads before it asks for room again.
 UPLOAD_READ_BYTES = 256 << 10
-# A message up to this size may use a reserve beyond the limit. It gets one of so many parts of what is left there, so
-# that slow peers never use it up.
-_MODEST_BYTES_MAX = 4 << 20
-_RESERVE_PARTS = 8
-# The most free memory that is kept for that reserve, and again for the calls that finish.
-_RESERVE_BYTES_MAX = 64 << 20
-# The number of calls that may finish beyond the limit. With fewer, slow links would take turns.
-_FINISHING_UPLOADS = 8
+_PROCEEDING = (Case.WITHIN_LIMIT, Case.MODEST, Case.FINISHING)
 
 
-class Uploader(Protocol):
+class Uploader(Upload, Protocol):
     """A connection, as the room sees it."""
 
-    #: What has arrived of the connection's call.
-    held_bytes: int
-    #: How much of that counts towards the limit. It is 0 until the call has had room. Only the room changes it.
+    #: How much of the call counts towards the limit. It is 0 until it has had room. Only the room changes it.
     counted_bytes: int
 
     def resume(self) -> None:
@@ -34,18 +26,17 @@ class MessageRoom:
     """Nothing waits below the limit while the process has memory to spare. Beyond that, there are two ways forward.
 
     A modest message uses a reserve, so that it does not wait for slow peers. And a few calls may finish, because a call
-    in fragments does not announce its size, and parts could fill all the room.
+    in fragments does not announce its size, and parts could fill all the room. `room_rule` decides.
     """
 
     def __init__(self, limit: int, process: FreeMemory) -> None:
         self._limit = limit
         self._process = process
-        self._reserve = min(process.margin, _RESERVE_BYTES_MAX)
         self._call_bytes = 0
         #: The complete calls that wait for room for their replies.
         self._queued: dict[Uploader, int] = {}
         #: The uploads that may finish beyond the limit, each with its size at that point.
-        self._finishing: dict[Uploader, int] = {}
+        self._finishing: dict[Upload, int] = {}
         self._replies: dict[object, int] = {}
         self.reply_bytes = 0
         #: The most by which a reply can have exceeded the limit.
@@ -90,11 +81,7 @@ class MessageRoom:
 
     def has_room_for_reply(self, size: int) -> bool:
         """Whether a call may start whose procedure has returned up to `size` bytes before."""
-        if not self.reply_bytes:
-            return True
-        # A reply can be in memory twice: as the handler's result, and encoded.
-        is_ample = self.reply_bytes < self._process.margin or self._spare() > 2 * (self._reserve + size)
-        return (self._held() < self._limit and is_ample) or size <= self._modest(0)
+        return reply_case(self._figures(), size) is not Case.FULL
 
     def holds_reply_of(self, connection: object) -> bool:
         return connection in self._replies
@@ -124,42 +111,22 @@ class MessageRoom:
 
     def _may_grow(self, uploader: Uploader, promised: int) -> bool:
         """`promised` stands for the next reads of the uploads that have just been resumed."""
-        # The decoder copies each call once.
-        is_ample = self._spare() - promised > 2 * self._reserve + uploader.held_bytes
-        if self._held() + promised < self._limit and is_ample:
-            return True
-        return uploader.held_bytes < self._modest(promised) or self._may_finish(uploader)
+        found = upload_case(self._figures(), uploader, promised)
+        if found is Case.FINISHING or found is Case.PAUSED:
+            self._finishing.setdefault(uploader, uploader.held_bytes)
+        return found in _PROCEEDING
 
-    def _may_finish(self, uploader: Uploader) -> bool:
-        """The upload that has gone furthest beyond the limit needs only free memory.
-
-        It waits while queued calls fill the room, because those end without it.
-        """
-        finishing = self._finishing
-        if uploader not in finishing and len(finishing) == _FINISHING_UPLOADS:
-            return False
-        queued = sum(self._queued.values())
-        if queued >= self._limit:
-            return False
-        finishing.setdefault(uploader, uploader.held_bytes)
-        beyond = {one: one.held_bytes - size for one, size in finishing.items()}
-        furthest = max(beyond, key=beyond.__getitem__)
-        if uploader is furthest:
-            return self._spare() > uploader.held_bytes or queued + self.reply_bytes < self._process.margin
-        has_room = sum(beyond.values()) - beyond[furthest] < min(self._limit // 4, self._reserve)
-        return has_room and self._spare() > sum(one.held_bytes for one in finishing)
-
-    def _modest(self, promised: int) -> int:
-        """Returns the size up to which a message may use what is left of the reserve."""
-        excess = max(0, self._held() + promised - min(self._largest_reply, self.reply_bytes) - self._limit)
-        return min(_MODEST_BYTES_MAX, min(self._limit // 4 - excess, self._spare() - promised) // _RESERVE_PARTS)
-
-    def _held(self) -> int:
-        """Returns what counts towards the limit."""
-        held = self._call_bytes + self.reply_bytes
-        for uploader, size in self._finishing.items():
-            held -= uploader.held_bytes - size
-        return held
+    def _figures(self) -> RoomFigures:
+        return RoomFigures(
+            limit=self._limit,
+            calls=self._call_bytes,
+            queued=sum(self._queued.values()),
+            finishing=self._finishing,
+            replies=self.reply_bytes,
+            largest_reply=self._largest_reply,
+            margin=self._process.margin,
+            spare=self._spare(),
+        )
 
     def _spare(self) -> int:
         return sys.maxsize if self._call_bytes + self.reply_bytes < self._process.margin else self._process.spare()

@@ -1,42 +1,24 @@
 import type { ConnectionBudget, Upload } from "../../../oncrpc/connection-budget.ts";
-import { UPLOAD_BYTES } from "../../../oncrpc/policy.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
 import type { UnreadReplies } from "../../../oncrpc/server/unread-replies.ts";
 import type { ThrottleReason } from "../../events/phrases.ts";
-import { KV_PROGRAM, KV_VALUE_MAX } from "../../gen/kv.ts";
+import { KV_VALUE_MAX } from "../../gen/kv.ts";
 import type { Naming } from "../../platform/certs/identity.ts";
-import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import { ClientActivity } from "../monitor/client-activity.ts";
 import { clientName } from "../monitor/client-name.ts";
-import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
+import { FIRST_RESULT_BYTES, WINDOW_BYTES } from "../policy.ts";
+import { ClientTurns } from "./client-turns.ts";
 import { LargeReplies } from "./large-replies.ts";
 import { RefusalPace } from "./refusal-pace.ts";
-import type { TurnBudget, TurnShare } from "./turn-budget.ts";
+import type { TurnBudget } from "./turn-budget.ts";
 import type { UploadQueue } from "./upload-queue.ts";
 import type { WindowUser } from "./work-window.ts";
 
-/** The offsets of two fields in a call message (RFC 5531 §9). */
-const PROGRAM_AT = 12;
-const PROCEDURE_AT = 20;
 /**
  * The factor by which a connection's estimated result size shrinks after each smaller result. A larger result raises it
  * at once.
  */
 const RESULT_DECAY = 7 / 8;
-
-/** Whether a message is a small call that renews leases or a lock, and does not wait. */
-export function isRenewal(message: Uint8Array): boolean {
-  const { length } = message;
-  if (length < PROCEDURE_AT + 4 || length > URGENT_BYTES_MAX || wordAt(message, PROGRAM_AT) !== KV_PROGRAM)
-    return false;
-  const procedure = wordAt(message, PROCEDURE_AT);
-  // For a long poll, require that the wait time, which is the message's last four bytes, is 0.
-  return renewsLease(procedure) && (!isLongPoll(procedure) || wordAt(message, length - 4) === 0);
-}
-
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
-}
 
 export interface HeldMemory {
   bytes: number;
@@ -51,17 +33,15 @@ export interface SharedBudgets {
   forget(client: ClientBudget): void;
 }
 
-/** The CPU time and memory that one connection uses. */
+/** The memory that one connection uses. `turns` has its CPU time. */
 export class ClientBudget implements ConnectionBudget, WindowUser {
   readonly activity: ClientActivity = new ClientActivity();
-  readonly hasUrgentCalls = true;
+  readonly turns: ClientTurns;
   /** The limits on memory are lowered for clients, and that must not stop other servers. */
   readonly exemptsKept = true;
   engineBytes = 0;
   /** The part of `engineBytes` that stands for expected results, which the engine's total does not include. */
   engineResultBytes = 0;
-  /** Whether the connection's last call, apart from pings, renewed a lease or a lock. */
-  isPrecious = false;
   /** Whether the connection has begun to send a large request. */
   hasUploaded = false;
   isClosed = false;
@@ -78,7 +58,6 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   expectedResultBytes: number = FIRST_RESULT_BYTES;
   private readonly shared: SharedBudgets;
   readonly connection: RpcConnection;
-  private readonly share: TurnShare;
   private readonly resume: () => void;
   private readonly unread: UnreadReplies;
   private largeReplies: LargeReplies | undefined;
@@ -90,11 +69,8 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     this.unread = unread;
     this.connection = connection;
     this.resume = resume;
-    this.share = shared.turns.newShare(() => this.report("cpu"), resume);
-  }
-
-  get isThrottled(): boolean {
-    return this.share.isThrottled;
+    const share = shared.turns.newShare(() => this.report("cpu"), resume);
+    this.turns = new ClientTurns(shared.turns, share, connection);
   }
 
   get hasCallsInFlight(): boolean {
@@ -104,14 +80,6 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   /** The size to reserve for the next result: the largest value, until the connection has had a result. */
   get cautiousResultBytes(): number {
     return this.hasHadResult ? this.expectedResultBytes : KV_VALUE_MAX;
-  }
-
-  mayStart(): boolean {
-    return this.hasMemory() && this.mayReply();
-  }
-
-  mayReply(): boolean {
-    return this.connection.isKept === true || this.shared.turns.takeStep(this.share);
   }
 
   /** Responses are built late, so they wait here instead of before their calls. */
@@ -127,15 +95,11 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     return kind === "replies" && this.unread.isAtLimit && !this.unread.waiting.isEmpty;
   }
 
-  endSteps(): void {
-    this.shared.turns.endSteps();
-  }
-
   /**
    * Whether the connection has memory left for another call. Long polls do not count here, because the calls behind
    * them would wait for up to a minute.
    */
-  hasMemory(): boolean {
+  hasMemoryForCall(): boolean {
     const isOutOfMemory = this.active.bytes >= WINDOW_BYTES;
     if (isOutOfMemory && !this.isOutOfMemory) this.report("memory");
     this.isOutOfMemory = isOutOfMemory;
@@ -144,29 +108,15 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
 
   beginUpload(bytes: number): Upload | undefined {
     // A call that could not start would take the room of other connections' uploads.
-    if (!this.hasMemory()) return undefined;
+    if (!this.hasMemoryForCall()) return undefined;
     this.hasUploaded = true;
     // Room becomes free in the middle of other connections' work, so resume this connection afterwards.
     return this.shared.uploads.begin(bytes, () => queueMicrotask(this.resume));
   }
 
-  noteSending(bytes: number): void {
-    this.share.hasSentBulk ||= bytes > UPLOAD_BYTES;
-    this.shared.turns.noteSending(bytes);
-  }
-
   noteResult(bytes: number): void {
     this.hasHadResult = true;
     this.expectedResultBytes = Math.max(bytes, Math.floor(this.expectedResultBytes * RESULT_DECAY));
-  }
-
-  mayOvertake(call: Uint8Array): boolean {
-    return isRenewal(call) && this.shared.turns.takeUrgentStep();
-  }
-
-  /** Runs synchronous work within this connection's share of CPU time, ahead of its calls that have not started yet. */
-  run<Result>(work: () => Result): Promise<Result> {
-    return this.share.run(work);
   }
 
   report(reason: ThrottleReason): void {

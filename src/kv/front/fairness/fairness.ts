@@ -35,7 +35,8 @@ import {
   RUNNING_UPLOADS_SHARE,
   WINDOW_BYTES,
 } from "../policy.ts";
-import { ClientBudget, isRenewal } from "./client-budget.ts";
+import { ClientBudget } from "./client-budget.ts";
+import { isRenewal } from "./client-turns.ts";
 import { MemoryPool } from "./memory-pool.ts";
 import { Reservation } from "./reservation.ts";
 import { ThrottleLog } from "./throttle-log.ts";
@@ -188,7 +189,7 @@ export class Fairness {
       const message = context.message!;
       client.activity.calls += 1;
       client.activity.bytes += message.length;
-      if (priority !== "ping") client.isPrecious = priority === "renewal";
+      if (priority !== "ping") client.turns.carriesUrgentCalls = priority === "renewal";
       const isEager = this.options.isEager();
       const bytes = baseCost(message.length) + cost(args, isEager);
       const isPoll = waitMs !== undefined && waitMs(args) > 0;
@@ -219,7 +220,7 @@ export class Fairness {
       // Clients allow for the time of an upload, so a large call may spend that time here.
       return this.waitForWindow(client, call, isUpload ? transferMs(message.length) : 0).then(
         (hasStarted) => {
-          if (hasStarted || !isRefusable) return client.run(() => handler(args, context));
+          if (hasStarted || !isRefusable) return client.turns.run(() => handler(args, context));
           this.queueRefusals += 1;
           return this.refuse(client, withCause(QUEUED_TOO_LONG, this.options.meters.writeWaits.engineCause));
         },
