@@ -10,6 +10,7 @@ import { Schema } from "../../src/json/index.ts";
 import { RpcServer } from "../../src/oncrpc/index.ts";
 import { RpcbindServer } from "../../src/rpcbind/index.ts";
 import { ROOT, run } from "../support/child-programs.ts";
+import { failureOfClass } from "../support/failure.ts";
 import { RealCluster } from "../support/real-cluster.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
@@ -28,13 +29,7 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
 test("JSON, hex and base64 are read as people save them, however they arrive", async () => {
   const text = '{\r\n "a": "ä}\\\\\\""\r\n}\r\n\r\n12 "x"[]null';
   const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
-  for (const saved of [
-    Buffer.from(text),
-    Buffer.from(`\ufeff${text}`),
-    utf16,
-    utf16.subarray(2),
-    Buffer.from(utf16).swap16(),
-  ])
+  for (const saved of [Buffer.from(text), Buffer.from(`\ufeff${text}`), utf16, Buffer.from(utf16).swap16()])
     for (const chunks of [[saved], byteByByte(saved)])
       assert.equal(
         (await all(jsonIn(chunks, 100))).map(({ value, line }) => [line, value]),
@@ -46,6 +41,10 @@ test("JSON, hex and base64 are read as people save them, however they arrive", a
           [5, null],
         ],
       );
+  assert.match(
+    (await failureOfClass(Error, all(jsonIn([utf16.subarray(2)], 100)))).message,
+    "byte order mark",
+  );
   for (const [form, written] of [
     ["hex", "61 62:6\r\n364"],
     ["base64", "YQ==\r\nYmM=ZA\n\n"],

@@ -1,7 +1,7 @@
-import { isUtf8 } from "node:buffer";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
+import { decodeText, EncodingError } from "../../base/text-encoding.ts";
 import { Source } from "../../rpcgen/index.ts";
 
 export const STANDARD_INPUT = "-";
@@ -74,31 +74,16 @@ function readText(path: string): string {
   return textOf(bytes, path);
 }
 
-/**
- * Decodes a source file as UTF-16 if it has a byte order mark, or else as UTF-8 or Latin-1. Old files have authors'
- * names in Latin-1. A wrong guess is harmless, because everything outside comments is ASCII.
- */
+/** Invalid bytes are accepted, because old files have authors' names in Latin-1. Outside comments, the compiler rejects them. */
 function textOf(bytes: Uint8Array, path: string): string {
-  const text = decoded(bytes, path);
-  // Convert classic Mac OS line endings (CR), with which a `//` comment would never end.
-  return text.includes("\n") ? text : text.replaceAll("\r", "\n");
-}
-
-function decoded(bytes: Uint8Array, path: string): string {
-  const [first, second] = bytes;
-  if (first === 0xff && second === 0xfe) return new TextDecoder("utf-16le").decode(bytes);
-  if (first === 0xfe && second === 0xff) return new TextDecoder("utf-16be").decode(bytes);
-  const text = utf8Text(bytes);
-  if (text !== undefined) return text;
-  if (!bytes.includes(0)) return new TextDecoder("latin1").decode(bytes);
-  const what = path === STANDARD_INPUT ? "standard input" : path;
-  throw new UnreadableFile(`cannot read ${what}: it is not UTF-8 text; convert it with iconv`);
-}
-
-/**
- * Decodes UTF-8, or returns undefined if the bytes are not UTF-8 text. NUL bytes are rejected although they are valid,
- * because they indicate binary data, or UTF-16 without a byte order mark.
- */
-function utf8Text(bytes: Uint8Array): string | undefined {
-  return isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString("utf8") : undefined;
+  try {
+    const text = decodeText(bytes, false);
+    // Convert classic Mac OS line endings (CR), with which a `//` comment would never end.
+    return text.includes("\n") ? text : text.replaceAll("\r", "\n");
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    throw new UnreadableFile(
+      `cannot read ${path === STANDARD_INPUT ? "standard input" : path}: ${error.message}`,
+    );
+  }
 }

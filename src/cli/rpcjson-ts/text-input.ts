@@ -1,4 +1,4 @@
-import { encodingOf } from "../../base/text-encoding.ts";
+import { decodeStream, EncodingError } from "../../base/text-encoding.ts";
 import type { Json } from "../../json/index.ts";
 import { JsonSplitter } from "../../kv/formats/json-splitter.ts";
 import { LineError } from "../../kv/formats/line-error.ts";
@@ -6,29 +6,14 @@ import { Exit, Failure } from "./failure.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Decodes a stream of UTF-8 or UTF-16, with or without a byte order mark. */
 async function* textOf(chunks: Chunks): AsyncGenerator<string, void> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined;
-  let head = Buffer.alloc(0);
-  const decode = (bytes: Uint8Array, stream: boolean): string => {
-    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
-    try {
-      return decoder.decode(bytes, { stream });
-    } catch {
-      throw new Failure(
-        Exit.MISFIT,
-        `the input is not valid ${decoder.encoding.toUpperCase()}: save it as UTF-8`,
-      );
-    }
-  };
-  for await (const chunk of chunks) {
-    if (decoder !== undefined) yield decode(chunk, true);
-    else {
-      head = Buffer.concat([head, chunk]);
-      if (head.length >= 2) yield decode(head, true);
-    }
+  try {
+    yield* decodeStream(chunks);
+  } catch (error) {
+    throw error instanceof EncodingError
+      ? new Failure(Exit.MISFIT, `cannot read the input: ${error.message}`)
+      : error;
   }
-  yield decode(decoder === undefined ? head : new Uint8Array(0), false);
 }
 
 const FORMS = {
@@ -76,7 +61,7 @@ export async function* jsonIn(chunks: Chunks, limitBytes: number): AsyncGenerato
     limit: { length: limitBytes, message: "a value is larger than --limit-mib allows" },
   });
   try {
-    for await (const text of textOf(chunks)) yield* splitter.push(text) as Iterable<JsonAt>;
+    for await (const text of splitter.decode(chunks)) yield* splitter.push(text) as Iterable<JsonAt>;
     yield* splitter.end() as Iterable<JsonAt>;
   } catch (error) {
     throw error instanceof LineError

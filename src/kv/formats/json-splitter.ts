@@ -1,3 +1,4 @@
+import { decodeStream, EncodingError } from "../../base/text-encoding.ts";
 import { LineError } from "./line-error.ts";
 
 export interface SplitValue {
@@ -17,7 +18,7 @@ export interface SplitOptions {
    * Set if the input is a series of objects. Then top-level arrays, and arrays in the given `fields` of a top-level
    * object, are split into their elements. The enclosing object follows its elements, with an empty array.
    */
-  readonly objects?: { readonly fields: readonly string[]; readonly advice: string };
+  readonly objects?: { readonly fields: readonly string[] };
 }
 
 /** Splits a stream of text into JSON values. It only finds where each value ends, and `JSON.parse` validates the value. */
@@ -39,8 +40,18 @@ export class JsonSplitter {
     this.options = options;
   }
 
-  get line(): number {
-    return this.currentLine;
+  /**
+   * Yields the text of a file, for `push`.
+   * @throws LineError at bytes that are not text
+   */
+  async *decode(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator<string, void> {
+    try {
+      yield* decodeStream(chunks);
+    } catch (error) {
+      throw error instanceof EncodingError
+        ? new LineError(this.currentLine + error.line - 1, error.message)
+        : error;
+    }
   }
 
   /** Consumes a chunk of text, and yields the values that it completes. Throws a `LineError` for invalid input. */
@@ -114,7 +125,7 @@ export class JsonSplitter {
       this.firstLine = list.line;
       this.depth = 2;
     } else if (char !== ",")
-      throw new LineError(line, `expected {, but found ${JSON.stringify(char)}; ${objects.advice}`);
+      throw new LineError(line, `expected {, but found ${JSON.stringify(char)}`, "checkPairFormat");
     return this.firstLine !== 0;
   }
 
@@ -148,9 +159,8 @@ export class JsonSplitter {
       const { message } = error as Error;
       const offset = Number(/ at position (\d+)/.exec(message)?.[1] ?? 0);
       const linesBefore = text.slice(0, offset).split(/\r\n|\r|\n/).length - 1;
-      const { objects } = this.options;
-      const advice = objects === undefined ? "" : `; ${objects.advice}`;
-      throw new LineError(line + linesBefore, `this is not JSON: ${syntaxProblem(text, message)}${advice}`);
+      const remedy = this.options.objects === undefined ? undefined : "checkPairFormat";
+      throw new LineError(line + linesBefore, `this is not JSON: ${syntaxProblem(text, message)}`, remedy);
     }
   }
 

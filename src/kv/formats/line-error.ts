@@ -1,9 +1,22 @@
+/** What the caller can do about a file, other than correct it. A front end names its own option or command for each. */
+export type Remedy =
+  | "chooseDocument"
+  | "chooseReferences"
+  | "acceptEmptyValues"
+  | "readAsJson"
+  | "readAsPairs"
+  | "readAsSnapshot"
+  | "checkConfigFormat"
+  | "checkPairFormat";
+
 /** An error at a line of the input. */
 export class LineError extends Error {
   readonly line: number;
+  readonly remedy: Remedy | undefined;
 
-  constructor(line: number, problem: string) {
+  constructor(line: number, problem: string, remedy?: Remedy) {
     super(problem);
     this.line = line;
+    this.remedy = remedy;
   }
 }

@@ -7,12 +7,12 @@
 import { KV_VALUE_MAX } from "../gen/kv.ts";
 import { looksLikePlace } from "../protocol/lease.ts";
 import { type Expiry, unlessLock } from "../protocol/model/expiry.ts";
+import { unlessBinary } from "./binary-files.ts";
 import type { ExportMarker } from "./export-lines.ts";
 import { JsonSplitter, type SplitOptions, type SplitValue } from "./json-splitter.ts";
 import { LineError } from "./line-error.ts";
 import { lockMarkOf } from "./lock-names.ts";
 import type { SkipReason } from "./skip-reason.ts";
-import { type DecodedChunk, decodeChunks, NOT_UTF8 } from "./text-file.ts";
 
 export interface InputPair {
   readonly key: Buffer;
@@ -47,17 +47,12 @@ const LOCK_NOT_RECORDED: SkipReason = {
   isFailure: false,
 };
 
-const FORMATS = [
-  'import reads lines such as {"key":"…","value":"…"}, and the output of kv_client export, etcdctl get -w json and consul kv export',
-  "for a configuration file, add --format=env, --format=json or --format=yaml",
-  "to store a whole file under one key, use put KEY - < FILE",
-].join("; ");
 /** The JSON fields that hold a list of key-value pairs. */
 const PAIR_LISTS = ["kvs", "prev_kvs", "pairs"];
 const SPLITTING: SplitOptions = {
   // The limit of 16 Mi characters fits the largest value, even if each byte is escaped as `\u00XX`.
   limit: { length: 16 << 20, message: "a } is missing, or the value is too large" },
-  objects: { fields: PAIR_LISTS, advice: FORMATS },
+  objects: { fields: PAIR_LISTS },
 };
 /** The JSON fields that import accepts in a key-value pair, as written by export and `range --output json`. */
 const PAIR_FIELDS = new Set([
@@ -84,7 +79,6 @@ const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /**
  * Yields the pairs of each chunk. It yields nothing at all if the input is blank.
- * @param chunks  the input, as `decodeChunks` takes it
  * @param allowsEmptyValues  whether to accept etcd output without any value, which looks like that of `--keys-only`
  * @throws LineError
  */
@@ -98,10 +92,11 @@ export async function* pairsOfFile(
     if (etcd.pairs > 0 && etcd.values === 0 && !allowsEmptyValues)
       throw new LineError(
         line,
-        "no key has a value; create the file without --keys-only, or add --empty-values",
+        "no key has a value; create the file without etcdctl's --keys-only",
+        "acceptEmptyValues",
       );
   };
-  const pairsIn = ({ text, isValid }: DecodedChunk): InputPair[] => {
+  const pairsIn = (text: string): InputPair[] => {
     const pairs: InputPair[] = [];
     for (const object of splitter.push(text)) {
       const fields = object.value as Fields;
@@ -117,12 +112,11 @@ export async function* pairsOfFile(
       requireWholeList(fields, object.line);
       requireValues(object.line);
     }
-    if (!isValid) throw new LineError(splitter.line, NOT_UTF8);
     return pairs;
   };
-  for await (const decoded of decodeChunks(chunks)) {
-    const pairs = pairsIn(decoded);
-    if (/\S/.test(decoded.text)) yield pairs;
+  for await (const text of splitter.decode(unlessBinary(chunks))) {
+    const pairs = pairsIn(text);
+    if (/\S/.test(text)) yield pairs;
   }
   splitter.end();
   requireValues(etcd.lastLine);
@@ -134,7 +128,7 @@ function requireWholeList(fields: Fields, line: number): void {
   const unknown = Object.keys(fields).find((name) => !LIST_FIELDS.has(name));
   if (unknown !== undefined) throw unexpectedField(unknown, line);
   if ((fields["count"] ?? fields["deleted"]) && !(fields["kvs"] ?? fields["prev_kvs"]))
-    throw new LineError(line, `this output counts keys but does not contain them; ${FORMATS}`);
+    throw new LineError(line, "this output counts keys but does not contain them", "checkPairFormat");
   // etcdctl prints only a header if no key matches. Any other object with that field is a document of its own.
   const hasList = PAIR_LISTS.some((name) => Array.isArray(fields[name]));
   if ("header" in fields && !hasList && !isEtcdHeader(fields["header"]))
@@ -147,7 +141,7 @@ function isEtcdHeader(header: unknown): boolean {
 }
 
 function unexpectedField(name: string, line: number): LineError {
-  return new LineError(line, `unexpected field ${JSON.stringify(name.slice(0, 40))}; ${FORMATS}`);
+  return new LineError(line, `unexpected field ${JSON.stringify(name.slice(0, 40))}`, "checkPairFormat");
 }
 
 function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair {
@@ -155,7 +149,7 @@ function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair 
   const isFromEtcd = "mod_revision" in fields;
   const isForeign = isFromEtcd || "flags" in fields;
   if (!isForeign && "LockIndex" in fields)
-    throw new LineError(line, `this is the output of Consul's HTTP API; ${FORMATS}`);
+    throw new LineError(line, "this is the output of Consul's HTTP API", "checkPairFormat");
   for (const name in fields) if (!isForeign && !PAIR_FIELDS.has(name)) throw unexpectedField(name, line);
   if (isListed && !isForeign)
     throw new LineError(
@@ -216,9 +210,9 @@ export function markerOf(marker: unknown, line: number): ExportMarker {
 /** Decodes a field that is given either as `name` or as `nameHex`. */
 function decode(name: string, text: unknown, hex: unknown, isBase64: boolean, line: number): Buffer {
   if ((text === undefined) === (hex === undefined))
-    throw new LineError(line, `expected either "${name}" or "${name}Hex"; ${FORMATS}`);
+    throw new LineError(line, `expected either "${name}" or "${name}Hex"`, "checkPairFormat");
   const given = text ?? hex;
-  if (typeof given !== "string") throw new LineError(line, `write the ${name} in quotes; ${FORMATS}`);
+  if (typeof given !== "string") throw new LineError(line, `write the ${name} in quotes`, "checkPairFormat");
   const textEncoding = isBase64 ? "base64" : "utf8";
   const encoding = hex === undefined ? textEncoding : "hex";
   if (isEncoded(given, encoding)) return Buffer.from(given, encoding);

@@ -57,7 +57,7 @@ for (const [what, text, option, keys, advice] of [
       const args = ["import", "--format=yaml", fileWith(text), option, "--delete-others"];
       const { exitCode, stderr } = await runKvClient(server, args);
       assert.is(exitCode, 2);
-      assert.match(stderr, new RegExp(`nothing written or deleted: .*${advice}`));
+      assert.match(stderr, new RegExp(advice));
       assert.equal(
         await contents(server.kv),
         keys.map((key) => `${key}=old`),
@@ -67,7 +67,7 @@ for (const [what, text, option, keys, advice] of [
 for (const [what, text, options, stale] of [
   ["one section", SECTIONS, ["--prefix=app/"], "app/stale"],
   ["a section as advised", SECTIONS, ["--strip-prefix=app/", "--add-prefix=app/"], "app/db/url"],
-  ["a comment in a value", "name: shop // ours\n", ["--add-prefix=app/"], "app/stale"],
+  ["a quoted value like a comment", "name: 'shop // ours'\n", ["--add-prefix=app/"], "app/stale"],
 ] as const)
   test(`--delete-others still works for ${what}`, () =>
     withLocalServer(async (server) => {
@@ -77,7 +77,7 @@ for (const [what, text, options, stale] of [
       assert.match(String(await contents(server.kv)), /^app\/name=[^,]*$/);
     }));
 
-const REGISTRIES = "name: shop\nregistries:\n  //npm.example:\n    auth: true\n";
+const REGISTRIES = "name: shop\nregistries:\n  '//npm.example':\n    auth: true\n";
 
 for (const [what, text, option, keys, exitCode] of [
   ["a name that the section shared with the file", SECTIONS, "--prefix=app/", ["app/name"], 0],
@@ -156,23 +156,39 @@ test("without --format, the error for another kind of file shows what import rea
     assert.match((await importing('{"key":"a","value":"b"}')).stderr, "normal if it was written by hand");
   }));
 
-test("--document chooses a YAML document, and --strict accepts its warnings", () =>
+test("--document chooses a YAML document", () =>
   withLocalServer(async (server) => {
-    const file = fileWith("a: [007]\n---\nb: [no]\n---\n");
-    const importing = (...args: string[]) =>
-      runKvClient(server, ["--timeout=60s", "import", file, "--strict", ...args]);
+    const file = fileWith("a: [007]\n---\nb: ['no']\n---\n");
+    const importing = (...args: string[]) => runKvClient(server, ["--timeout=60s", "import", file, ...args]);
     for (const [args, exitCode, message] of [
       [["--format=yaml"], 2, /choose one with --document/],
+      [["--format=yaml", "--document=1"], 2, /input:1: in a list/],
       [["--format=yaml", "--document=3"], 1, /the input is empty/],
       [["--format=yaml", "--document=4"], 2, /at most 3/],
       [["--format=json", "--document=1"], 2, /needs --format=yaml/],
-      [["--format=yaml", "--document=2"], 0, /warning: .*input:3: .*"b" \(line 3\).*kv_client \S+ rollback/s],
+      [["--format=yaml", "--document=2"], 0, /kv_client \S+ rollback/],
     ] as const) {
       const result = await importing(...args);
       assert.match(result.stderr, message);
       assert.is(result.exitCode, exitCode, result.stderr);
     }
     assert.equal(await contents(server.kv), ['b=["no"]']);
+  }));
+
+test("a reference in a .env file stops the import until --references says what it means", () =>
+  withLocalServer(async (server) => {
+    const file = fileWith("A=db1\nB=$A/shop\n");
+    for (const [args, exitCode, message, stored] of [
+      [["--format=env"], 2, /input:2: .*"B".*--references=expand.*--references=text/, []],
+      [["--format=yaml", "--references=text"], 2, /needs --format=env/, []],
+      [["--format=env", "--references=text"], 0, /rollback/, ["A=db1", "B=$A/shop"]],
+      [["--format=env", "--references=expand"], 0, /rollback/, ["A=db1", "B=db1/shop"]],
+    ] as const) {
+      const result = await runKvClient(server, ["--timeout=60s", "import", file, ...args]);
+      assert.match(result.stderr, message);
+      assert.is(result.exitCode, exitCode, result.stderr);
+      assert.equal(await contents(server.kv), stored);
+    }
   }));
 
 test.run();

@@ -35,18 +35,24 @@ function keysOf(tree: Tree, prefix = ""): string[] {
   );
 }
 
+/** Without quotes, a name that could be a comment is rejected. */
+function quotedIfNeeded(name: string): string {
+  return /(?<!:)\/\/|\/\*/.test(name) ? `'${name}'` : name;
+}
+
 function blockStyle(tree: Tree, indent = ""): string {
   const lines = [...tree].map(([name, value]) =>
     typeof value === "string"
-      ? `${indent}${name}: ${value}`
-      : `${indent}${name}:\n${blockStyle(value, `${indent}  `)}`,
+      ? `${indent}${quotedIfNeeded(name)}: ${value}`
+      : `${indent}${quotedIfNeeded(name)}:\n${blockStyle(value, `${indent}  `)}`,
   );
   return lines.join("\n");
 }
 
 function flowStyle(tree: Tree, lineEnd = " "): string {
   const entries = [...tree].map(
-    ([name, value]) => `${name}: ${typeof value === "string" ? value : flowStyle(value, lineEnd)}`,
+    ([name, value]) =>
+      `${quotedIfNeeded(name)}: ${typeof value === "string" ? value : flowStyle(value, lineEnd)}`,
   );
   return `{${entries.join(`,${lineEnd}`)}}`;
 }

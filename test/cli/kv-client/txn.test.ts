@@ -83,7 +83,7 @@ test("a mistake is named with its line and column, and nothing is sent", async (
     ["# nothing\n", "1:1: the transaction is empty; the commands are if, else, put, del, add, get and range"],
     [
       Buffer.from("put a \xff", "latin1"),
-      "1:7: invalid UTF-8; in double quotes, a byte can be written as \\xff",
+      '1:7: this is not UTF-8; save the file as UTF-8, and write other bytes in double quotes, as in "\\xff"',
     ],
   ];
   for (const [text, problem] of cases) {

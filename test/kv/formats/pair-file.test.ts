@@ -76,7 +76,7 @@ test("the files of consul and of range are recognised, in any encoding and with 
       text,
       `\ufeff\n${text.replaceAll("\n", "\r")}`,
       Buffer.from(`\ufeff${text}`, "utf16le"),
-      Buffer.from(text, "utf16le").swap16(),
+      Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
     ])
       for (const chunkBytes of [2, 3, 1000])
         assert.equal(texts(await read(saved, chunkBytes)), ["a/=", "ä=ü"]);
@@ -87,7 +87,7 @@ test("a mistake is named with its line", async () => {
   for (const [bad, line, problem] of [
     ['{"key":"a","value":"b}\n', 2, /a " is missing/],
     [`{"key":"a","value":"b"\n${good}`, 2, /a } is missing/],
-    ['{"key":"a",\n"value":"b",}', 3, /not JSON.*--format=json/],
+    ['{"key":"a",\n"value":"b",}', 3, /not JSON/],
     ['{“key”:"a"}', 2, /typographic/],
     ['{"key":"a","value":5}', 2, /value in quotes/],
     ['{"key":"a","valeu":""}', 2, /unexpected field "valeu"/],
@@ -103,6 +103,7 @@ test("a mistake is named with its line", async () => {
     ['{"header":{},"deleted":3}', 2, /counts keys/],
     ['{"key":"a","value":"","export":null}', 2, /"prefix"/],
     [Buffer.from('{"key":"\xe4"}', "latin1"), 2, /not UTF-8/],
+    [Buffer.from("{}", "utf16le"), 2, /without a byte order mark/],
   ] as const) {
     const error = await failureOfClass(LineError, read(Buffer.concat([Buffer.from(good), Buffer.from(bad)])));
     assert.match(error.message, problem);

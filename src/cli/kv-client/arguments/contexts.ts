@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import { decodeText } from "../../../base/text-encoding.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { OUTPUT_FORMATS, type OutputFormat } from "../output/output-format.ts";
-import { textOfFile } from "../txn/words.ts";
 import { parseServersOrRelay, UNIX_ADDRESS } from "./option-values.ts";
 
 /** A context: saved values for `--server`, `--certs` and `--output`. */
@@ -51,13 +51,12 @@ export function absoluteServer(server: string): string {
 export function readConfiguration(): Configuration {
   const file = configurationFile();
   try {
-    const text = textOfFile(file, readFileSync(file)).trim();
+    const text = decodeText(readFileSync(file)).trim();
     const { current, contexts = {}, ...rest } = JSON.parse(text || "{}");
     refuseOthers(rest, "current and contexts");
     const all = Object.entries<Record<string, unknown>>(contexts);
     return { current, contexts: new Map(all.map(([name, fields]) => [name, contextOf(name, fields)])) };
   } catch (error) {
-    if (error instanceof CommandFailure) throw error;
     // An inaccessible directory counts as a missing file, because a service may run with another user's HOME.
     const isAbsent = ["ENOENT", "ENOTDIR"].includes(errnoOf(error) ?? "");
     if (isAbsent || (errnoOf(error) === "EACCES" && !existsSync(file)))

@@ -14,7 +14,7 @@ export function addImport(program: Command, run: Runner): void {
     .command("import [file]")
     .summary("Import keys from a file or a directory.")
     .description(
-      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host, and variables are not expanded. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole input is validated first. Only keys that differ are written, so running the command again finishes an interrupted import.',
+      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole input is validated first. Only keys that differ are written, so running the command again finishes an interrupted import.',
     )
     .addOption(
       new Option("--format <format>", "read a configuration file of this format").choices([
@@ -27,6 +27,12 @@ export function addImport(program: Command, run: Runner): void {
       "--document <number>",
       "with --format=yaml, read this document of the file, counted from 1",
       integerParser(1),
+    )
+    .addOption(
+      new Option(
+        "--references <meaning>",
+        "with --format=env, expand $NAME and $$ from the file's earlier lines, or keep them as text",
+      ).choices(["expand", "text"] as const),
     )
     .option("--prefix <prefix>", "import only keys with this prefix; for a directory, the prefix of its keys")
     .option("--strip-prefix <prefix>", "remove this prefix from each key, and skip keys without it")

@@ -1,6 +1,5 @@
 /** The check before `import --delete-others` deletes a key: its absence must not come from a misread input. */
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import type { ConfigWarnings } from "../../../kv/formats/config/config-warnings.ts";
 import { rejection } from "../bulk/doubts.ts";
 import type { SkippedKeys, SkipReason } from "../bulk/skipped-keys.ts";
 import type { ImportInput } from "./import-input.ts";
@@ -22,16 +21,9 @@ const PREFIX_AS_FILTER: Misreading = {
     "--prefix only selects keys of a file; to put the whole file below the prefix, replace --prefix with --add-prefix; to import only that section, give the prefix to both --strip-prefix and --add-prefix instead",
   isFailure: false,
 };
-const COMMENT_IN_NAME: Misreading = {
-  message: "the store has keys that a comment may hide in the input",
-  advice:
-    "a comment has become part of a key; use --format=json for JSON, start comments with # in YAML, or put such a key in quotes",
-  isFailure: false,
-};
 
 export interface ReadInput {
   readonly input: ImportInput;
-  readonly configWarnings: ConfigWarnings;
   /** Whether `--format` was given. The keys of an export are absolute, so `--prefix` cannot be mistaken for it. */
   readonly isConfigFile: boolean;
   readonly assumeComplete: boolean;
@@ -52,8 +44,7 @@ export class MisreadingCheck {
 
   /** Returns the reason why a key may only seem to be absent from the input, or undefined if there is none. */
   async reasonFor(key: Buffer): Promise<SkipReason | undefined> {
-    const { input, configWarnings, isConfigFile, assumeComplete } = this.read;
-    if (configWarnings.isHiddenByComment(input.inputKeyOf(key))) return COMMENT_IN_NAME;
+    const { input, isConfigFile, assumeComplete } = this.read;
     if (isConfigFile && input.keyBehindPrefix(key) === "skipped") {
       this.wasPrefixAdded ??= await this.storeHasFileBehindPrefix();
       if (this.wasPrefixAdded) return PREFIX_AS_FILTER;
@@ -82,6 +73,6 @@ export class MisreadingCheck {
 
 /** @throws CommandFailure USAGE if a plan's warnings include a misreading */
 export function rejectMisreading(warnings: SkippedKeys): void {
-  const found = [COMMENT_IN_NAME, PREFIX_AS_FILTER, BELOW_EMPTY_DIRECTORY].find((one) => warnings.has(one));
+  const found = [PREFIX_AS_FILTER, BELOW_EMPTY_DIRECTORY].find((one) => warnings.has(one));
   if (found !== undefined) throw rejection(found.advice);
 }

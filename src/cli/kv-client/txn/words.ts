@@ -1,4 +1,4 @@
-import { isUtf8 } from "node:buffer";
+import { decodeText, EncodingError } from "../../../base/text-encoding.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { parseData } from "../data-text.ts";
 
@@ -30,24 +30,19 @@ export class TextError extends CommandFailure {
 const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "\\": "\\", '"': '"' };
 /** Matches a leading curly quote, which word processors substitute for a straight quote. */
 export const STARTS_WITH_CURLY_QUOTE: RegExp = /^[\u2018-\u201f]/;
-const UTF_16 = Buffer.of(0xff, 0xfe);
 
-/**
- * Decodes a text file: UTF-8 with or without a byte order mark, or UTF-16 as Windows PowerShell writes it.
- * @throws TextError if the file is not valid UTF-8
- */
+/** @throws TextError if the bytes are not text */
 export function textOfFile(file: string, bytes: Buffer): string {
-  if (bytes.subarray(0, 2).equals(UTF_16)) return bytes.toString("utf16le").slice(1);
-  const text = bytes.toString().replace(/^\ufeff/, "");
-  if (isUtf8(bytes)) return text;
-  const lines = text.split("\n");
-  const line = lines.findIndex((one) => one.includes("\ufffd"));
-  const place = { line: line + 1, column: [...lines[line]!.split("\ufffd")[0]!].length + 1 };
-  throw new TextError(
-    file,
-    place,
-    String.raw`invalid UTF-8; in double quotes, a byte can be written as \xff`,
-  );
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    throw new TextError(
+      file,
+      error,
+      String.raw`${error.message}, and write other bytes in double quotes, as in "\xff"`,
+    );
+  }
 }
 
 /**

@@ -2,28 +2,21 @@
  * This folder turns `.env`, JSON and YAML files into keys, for `import --format`. Each parser builds the tree of
  * `config-tree.ts`, and `flatten.ts` derives the keys from it. Start reading at `pairsOfConfig`.
  */
+
+import { decodeText, EncodingError } from "../../../base/text-encoding.ts";
+import { unlessBinary } from "../binary-files.ts";
 import { LineError } from "../line-error.ts";
-import { decodeChunks, NOT_UTF8 } from "../text-file.ts";
+import type { ConfigOptions } from "./config-options.ts";
 import type { ConfigNode } from "./config-tree.ts";
-import { ConfigWarnings } from "./config-warnings.ts";
 import { type ConfigPair, flatten } from "./flatten.ts";
 import { FILE_BYTES_MAX } from "./limits.ts";
 
 export type ConfigFormat = "env" | "json" | "yaml";
 
-export interface ConfigOptions {
-  /** The position of the YAML document to read, from 1. Without it, only one document may have content. */
-  readonly document?: number | undefined;
-  /** Receives the file's warnings. */
-  readonly warnings?: ConfigWarnings;
-}
+export type { ConfigOptions };
 
 /** Parses text whose lines end with a line feed. Returns undefined if it has only blank lines and comments. */
-type Parser = (
-  text: string,
-  warnings: ConfigWarnings,
-  document: number | undefined,
-) => ConfigNode | undefined;
+type Parser = (text: string, options: ConfigOptions) => ConfigNode | undefined;
 
 /** Each parser is loaded on demand, so that no other import pays for its library. */
 const PARSERS: Readonly<Record<ConfigFormat, () => Promise<Parser>>> = {
@@ -39,34 +32,26 @@ const PARSERS: Readonly<Record<ConfigFormat, () => Promise<Parser>>> = {
 export async function pairsOfConfig(
   chunks: AsyncIterable<Uint8Array>,
   format: ConfigFormat,
-  { document, warnings = new ConfigWarnings() }: ConfigOptions = {},
+  options: ConfigOptions = {},
 ): Promise<ConfigPair[] | undefined> {
   const text = await textOf(chunks);
   const parse = await PARSERS[format]();
-  const root = parse(text, warnings, document);
-  return root && flatten(root, warnings);
+  const root = parse(text, options);
+  return root && flatten(root);
 }
 
 async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  let whole = "";
-  const errorAtEnd = (problem: string): LineError => new LineError(whole.split(/\r\n|\r|\n/).length, problem);
-  for await (const { text, isValid } of decodeChunks(withinSizeLimit(chunks))) {
-    whole += text;
-    if (!isValid) throw errorAtEnd(NOT_UTF8);
-  }
-  if (whole.includes("\0")) {
-    whole = whole.slice(0, whole.indexOf("\0"));
-    throw errorAtEnd("this is not text, because it has a zero byte; save the file as UTF-8");
-  }
-  return whole.replace(/\r\n?/g, "\n");
-}
-
-async function* withinSizeLimit(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  const copies: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of chunks) {
+  for await (const chunk of unlessBinary(chunks)) {
     bytes += chunk.length;
     if (bytes > FILE_BYTES_MAX)
       throw new LineError(1, `the file is larger than ${FILE_BYTES_MAX >> 20} MiB; split it`);
-    yield chunk;
+    copies.push(Buffer.from(chunk));
+  }
+  try {
+    return decodeText(Buffer.concat(copies)).replace(/\r\n?/g, "\n");
+  } catch (error) {
+    throw error instanceof EncodingError ? new LineError(error.line, error.message) : error;
   }
 }

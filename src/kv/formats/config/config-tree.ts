@@ -11,8 +11,8 @@ export interface ConfigScalar {
   readonly line: number;
   /** The text as it was written, after quotes and escapes were removed. It is empty for a null. */
   readonly text: string;
-  /** The warning for a string that has another type in the file. It applies in a list, because only JSON stores types. */
-  readonly typeWarning?: string | undefined;
+  /** Set if YAML's readers disagree on the type. That matters only in a list, because only its JSON stores types. */
+  readonly typeProblem?: string | undefined;
 }
 
 export interface ConfigList {
@@ -31,8 +31,6 @@ export interface ConfigEntry {
   readonly name: string;
   readonly line: number;
   readonly value: ConfigNode;
-  /** The names that a comment has made part of this entry's name or value. */
-  readonly hiddenNames?: readonly string[] | undefined;
 }
 
 export function emptyMap(line: number): ConfigMap {

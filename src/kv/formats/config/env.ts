@@ -3,8 +3,9 @@
  * that follows a `#`, so they cannot validate a file (ADR 56).
  */
 import { LineError } from "../line-error.ts";
+import type { ConfigOptions } from "./config-options.ts";
 import { addEntry, type ConfigMap, emptyMap, quoteName } from "./config-tree.ts";
-import type { ConfigWarnings } from "./config-warnings.ts";
+import { resolveValue } from "./env-references.ts";
 import { SizeBudget } from "./limits.ts";
 
 /** Matches the rest of a line if it has only spaces and a comment. */
@@ -22,16 +23,8 @@ const QUOTED: Readonly<Record<string, RegExp>> = {
 };
 const UNQUOTED = /([^\n]*)\n?/y;
 
-/** The escapes in double quotes. Any other backslash is ordinary text. */
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\", $: "$" };
-
-/** Matches a reference to a variable. Without braces, the name must be in capitals, because many passwords contain a `$`. */
-const REFERENCE = /\$(?:\{[\p{L}_]|[A-Z_][A-Z\d_]*\b)/u;
-const NOT_EXPANDED =
-  "references to variables are stored unexpanded (write out their values, or use single quotes if the $ is text)";
-
 /** @throws LineError, whose message contains no value, because the file often holds passwords */
-export function parseEnv(text: string, warnings: ConfigWarnings): ConfigMap | undefined {
+export function parseEnv(text: string, { references }: ConfigOptions): ConfigMap | undefined {
   const scanner = new Scanner(text);
   const budget = new SizeBudget();
   const map = emptyMap(1);
@@ -45,20 +38,24 @@ export function parseEnv(text: string, warnings: ConfigWarnings): ConfigMap | un
         "expected NAME=VALUE, or a comment that starts with #; correct or remove the line",
       );
     budget.addValue(line);
-    addEntry(map, { name, line, value: { kind: "string", line, text: takeValue(scanner, name, warnings) } });
+    const { written, quote } = takeValue(scanner, name);
+    const isLiteral = quote === "'" || quote === "`";
+    const value = isLiteral
+      ? written
+      : resolveValue({ name, line, text: written, hasEscapes: quote === '"' }, references, map, budget);
+    addEntry(map, { name, line, value: { kind: "string", line, text: value } });
   }
   return map.entries.size === 0 ? undefined : map;
 }
 
 /** Consumes a value and the rest of its last line. */
-function takeValue(scanner: Scanner, name: string, warnings: ConfigWarnings): string {
+function takeValue(scanner: Scanner, name: string): { written: string; quote?: string } {
   const { line } = scanner;
   const quote = scanner.take(OPENING_QUOTE);
   if (quote === undefined) {
     // As in a shell, `#` starts a comment only after a space.
     const unquoted = scanner.take(UNQUOTED)!.split(/[ \t]#/, 1)[0]!;
-    if (hasReference(unquoted)) warnings.add(NOT_EXPANDED, line, name);
-    return unquoted.trim();
+    return { written: unquoted.trim() };
   }
   const quoted = scanner.take(QUOTED[quote]!);
   if (quoted === undefined)
@@ -68,14 +65,7 @@ function takeValue(scanner: Scanner, name: string, warnings: ConfigWarnings): st
       line,
       `the value of ${quoteName(name)} continues after the ${quote} on line ${scanner.line}; enclose the whole value in one pair of quotes`,
     );
-  if (quote !== '"') return quoted;
-  if (hasReference(quoted)) warnings.add(NOT_EXPANDED, line, name);
-  return quoted.replace(/\\(.)/gs, (sequence, character: string) => ESCAPES[character] ?? sequence);
-}
-
-/** Whether a value, as it is written, has a reference that no backslash escapes. */
-function hasReference(written: string): boolean {
-  return REFERENCE.test(written.replace(/\\./gs, " "));
+  return { written: quoted, quote };
 }
 
 class Scanner {

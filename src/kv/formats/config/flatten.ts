@@ -1,6 +1,5 @@
 import { LineError } from "../line-error.ts";
 import type { ConfigMap, ConfigNode } from "./config-tree.ts";
-import type { ConfigWarnings } from "./config-warnings.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 
 export interface ConfigPair {
@@ -13,48 +12,43 @@ export interface ConfigPair {
  * Returns a pair for each scalar, list and empty map. Its key is the path of names that leads to it, joined by slashes.
  * @throws LineError
  */
-export function flatten(root: ConfigNode, warnings: ConfigWarnings): ConfigPair[] {
+export function flatten(root: ConfigNode): ConfigPair[] {
   if (root.kind !== "map")
     throw new LineError(
       root.line,
-      `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}; check --format, or store the whole file with put KEY - < FILE`,
+      `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}`,
+      "checkConfigFormat",
     );
-  return [...new Flattener(warnings).pairsIn(root, "", 1)];
+  return [...new Flattener().pairsIn(root, "", 1)];
 }
 
 /** Checks the limits as it goes, because a tree with shared nodes can be far larger than its file. */
 class Flattener {
   private readonly budget = new SizeBudget();
-  private readonly warnings: ConfigWarnings;
-
-  constructor(warnings: ConfigWarnings) {
-    this.warnings = warnings;
-  }
 
   *pairsIn(map: ConfigMap, prefix: string, depth: number): Generator<ConfigPair, void> {
-    for (const { name, line, value, hiddenNames = [] } of map.entries.values()) {
+    for (const { name, line, value } of map.entries.values()) {
       this.countValue(depth, line);
-      for (const hidden of hiddenNames) this.warnings.addHiddenPath(this.counted(prefix + hidden, line));
       const key = prefix + name;
       if (value.kind === "map" && value.entries.size > 0) {
         yield* this.pairsIn(value, `${key}/`, depth + 1);
         continue;
       }
-      const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, key, line);
+      const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
       yield { key: utf8Of(this.counted(key, line), line), value: utf8Of(text, line), line };
     }
   }
 
-  /** Returns the JSON for a node. The key and the line are those of the entry whose value contains it. */
-  private jsonOf(node: ConfigNode, depth: number, key: string, line: number): string {
+  /** Returns the JSON for a node. The line is that of the entry whose value contains it. */
+  private jsonOf(node: ConfigNode, depth: number, line: number): string {
     const inner = (child: ConfigNode): string => {
       this.countValue(depth + 1, line);
-      return this.jsonOf(child, depth + 1, key, line);
+      return this.jsonOf(child, depth + 1, line);
     };
     const quoted = (text: string): string => this.counted(JSON.stringify(text), line);
     switch (node.kind) {
       case "string":
-        if (node.typeWarning !== undefined) this.warnings.add(node.typeWarning, node.line, key);
+        if (node.typeProblem !== undefined) throw new LineError(node.line, node.typeProblem);
         return quoted(node.text);
       case "boolean":
         return this.counted(node.text.toLowerCase(), line);

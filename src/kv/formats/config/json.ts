@@ -16,7 +16,7 @@ const PROBLEMS: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>>
   CommaExpected: "a comma is missing, or a value needs quotes",
   CloseBraceExpected: "a } is missing, or the input is cut off",
   CloseBracketExpected: "a ] is missing, or the input is cut off",
-  EndOfFileExpected: "more text follows the document; to import an export, leave out --format",
+  EndOfFileExpected: "more text follows the document",
   InvalidCommentToken: "a comment is invalid",
   UnexpectedEndOfComment: "a comment has no closing */",
   UnexpectedEndOfString: 'a " is missing',
@@ -47,7 +47,9 @@ export function parseJson(text: string): ConfigNode | undefined {
         else tree.add({ kind: "number", line: line + 1, text: text.slice(offset, offset + length) });
       },
       onError(code, _offset, _length, line) {
-        throw syntaxError(text, line + 1, `this is not JSON: ${PROBLEMS[printParseErrorCode(code)]}`);
+        const name = printParseErrorCode(code);
+        const remedy = name === "EndOfFileExpected" ? "readAsPairs" : undefined;
+        throw syntaxError(text, line + 1, `this is not JSON: ${PROBLEMS[name]}`, remedy);
       },
     },
     { allowTrailingComma: true, allowEmptyContent: true },

@@ -8,12 +8,15 @@ const NULL = /^(?:~|null|Null|NULL|)$/;
 const BOOLEAN = /^(?:true|True|TRUE|false|False|FALSE)$/;
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 
-/** The plain scalars that JSON lacks, but that are no strings in YAML 1.2 or in YAML 1.1 (https://yaml.org/type/). */
-const OTHER_TYPES: readonly { readonly spellings: readonly RegExp[]; readonly warning: string }[] = [
+/**
+ * The plain scalars that JSON lacks, and that are no strings in YAML 1.2 or in YAML 1.1 (https://yaml.org/type/). Dates are not
+ * among them, because JSON can hold them only as strings. Neither are `y` and `n`, which most readers of YAML 1.1 take for strings.
+ */
+const OTHER_TYPES: readonly { readonly spellings: readonly RegExp[]; readonly problem: string }[] = [
   {
-    spellings: [/^(?:y|Y|yes|Yes|YES|n|N|no|No|NO|on|On|ON|off|Off|OFF)$/],
-    warning:
-      "in a list, words such as yes, no, on and off are stored as strings, but YAML 1.1 reads them as booleans (write true or false, or add quotes)",
+    spellings: [/^(?:yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/],
+    problem:
+      "in a list, yes, no, on and off are strings in YAML 1.2, but booleans in YAML 1.1; write true or false, or add quotes",
   },
   {
     spellings: [
@@ -23,16 +26,11 @@ const OTHER_TYPES: readonly { readonly spellings: readonly RegExp[]; readonly wa
       /^[+-]?[1-9][\d_]*(?::[0-5]?\d){1,10}(?:\.[\d_]*)?$/,
       /^(?:[+-]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$/,
     ],
-    warning:
-      "in a list, numbers such as +1, 007, 0x10 and 1:30 are stored as strings (write them as in JSON, or add quotes)",
-  },
-  {
-    spellings: [/^\d{4}-\d\d-\d\d(?:[Tt ]\d\d?:\d\d:\d\d[\d.:Z +-]*)?$/],
-    warning: "in a list, dates are stored as strings (add quotes if that is intended)",
+    problem:
+      "in a list, a value such as +1, 007, 0x10 or 1:30 could be a number or a string; write the number as in JSON, or add quotes",
   },
 ];
-const IGNORED_TAG =
-  "in a list, values are stored as strings despite their tags (write them as in JSON, without a tag)";
+const TAG_IN_LIST = "in a list, a value cannot have this tag; write the value as in JSON, without the tag";
 
 /** @param tag  the scalar's tag in its short form, such as `!!int` */
 export function scalarOf(
@@ -42,11 +40,11 @@ export function scalarOf(
 ): ConfigScalar {
   const isPlain = type === "PLAIN";
   const isString = tag === undefined ? !isPlain : STRING_TAGS.includes(tag);
-  if (isString) return { kind: "string", line, text };
+  if (isString || tag === "!!timestamp") return { kind: "string", line, text };
   if ((isPlain || tag === "!!bool") && BOOLEAN.test(text)) return { kind: "boolean", line, text };
   if (isPlain && NULL.test(text)) return { kind: "null", line, text: "" };
   if (isPlain && JSON_NUMBER.test(text)) return { kind: "number", line, text };
-  if (tag !== undefined) return { kind: "string", line, text, typeWarning: IGNORED_TAG };
+  if (tag !== undefined) return { kind: "string", line, text, typeProblem: TAG_IN_LIST };
   const otherType = OTHER_TYPES.find(({ spellings }) => spellings.some((spelling) => spelling.test(text)));
-  return { kind: "string", line, text, typeWarning: otherType?.warning };
+  return { kind: "string", line, text, typeProblem: otherType?.problem };
 }

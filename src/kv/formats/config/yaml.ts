@@ -14,6 +14,7 @@ import {
   type YAMLSeq,
 } from "yaml";
 import { LineError } from "../line-error.ts";
+import type { ConfigOptions } from "./config-options.ts";
 import {
   addEntry,
   type ConfigEntry,
@@ -22,8 +23,6 @@ import {
   emptyMap,
   quoteName,
 } from "./config-tree.ts";
-import type { ConfigWarnings } from "./config-warnings.ts";
-import { namesHiddenIn } from "./hidden-names.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
@@ -42,25 +41,20 @@ const STARTS_LIKE_JSON = /^\s*(?:\{(?!\{)|\/[/*])/;
 /** Matches a comment in unquoted text. JSON has its paths and patterns in quotes, but YAML need not. */
 const COMMENT_IN_JSON = /(?<!:)\/\/|\/\*/;
 const COMMENT_IN_YAML = /(?:^|\s)(?:\/\/|\/\*+)\s/;
+/** Matches a name that follows a comment, or that was commented out. */
+const COMMENT_BEFORE_NAME = /^(?:\/\/|\/\*[^*/].*?\*\/)/;
 const NOT_A_COMMENT =
-  "// and /* start no comment in YAML, so the text becomes part of a key or value (use --format=json, or start comments with #)";
+  "// and /* start no comment in YAML, so they would become part of a key or value; start a comment with #, or put the text in quotes";
 
-/**
- * @param position  the document to read, from 1. By default, it is the only one that has content.
- * @throws LineError
- */
-export function parseYaml(
-  text: string,
-  warnings: ConfigWarnings,
-  position: number | undefined,
-): ConfigNode | undefined {
+/** @throws LineError */
+export function parseYaml(text: string, { document: position }: ConfigOptions): ConfigNode | undefined {
   const lines = new LineCounter();
   const document = chosenDocument(text, lines, position);
   if (document === undefined) return undefined;
   const isLikeJson =
     STARTS_LIKE_JSON.test(text) || (isMap(document.contents) && document.contents.flow === true);
   const comment = isLikeJson ? COMMENT_IN_JSON : COMMENT_IN_YAML;
-  const root = new Converter(text, lines, warnings, comment).convert(document.contents, 1);
+  const root = new Converter(lines, comment).convert(document.contents, 1);
   return root.kind === "null" ? undefined : root;
 }
 
@@ -84,14 +78,15 @@ function chosenDocument(
     if (chosen !== undefined)
       throw new LineError(
         lines.linePos(document.range[0]).line,
-        `a second YAML document starts here; choose one with --document, such as --document ${count} for this one`,
+        `a second YAML document starts here, which is number ${count}`,
+        "chooseDocument",
       );
     chosen = document;
   }
   if (position !== undefined && position > count)
     throw new LineError(
       1,
-      `--document must be at most ${count}, the number of documents in the file; got ${position}`,
+      `the document's number must be at most ${count}, the number of documents in the file; got ${position}`,
     );
   return chosen;
 }
@@ -115,11 +110,12 @@ function* documentsOf(text: string, lines: LineCounter): Generator<Document.Pars
 }
 
 function notYaml(text: string, line: number, problem: string): LineError {
-  const advice = STARTS_LIKE_JSON.test(text) ? "; if the file is JSON, use --format=json" : "";
+  const remedy = STARTS_LIKE_JSON.test(text) ? "readAsJson" : undefined;
   return syntaxError(
     text,
     line,
-    `this is not YAML: ${problem.slice(0, 200).replace(/\p{Cc}/gu, "?")}${advice}`,
+    `this is not YAML: ${problem.slice(0, 200).replace(/\p{Cc}/gu, "?")}`,
+    remedy,
   );
 }
 
@@ -144,18 +140,14 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void>
 
 /** Converts the library's nodes in the order of the file, in which an anchor precedes its aliases. */
 class Converter {
-  private readonly text: string;
   private readonly lines: LineCounter;
-  private readonly warnings: ConfigWarnings;
   /** Matches unquoted text that was probably meant as a comment. */
   private readonly comment: RegExp;
   private readonly budget = new SizeBudget();
   private readonly anchors = new Map<string, ConfigNode>();
 
-  constructor(text: string, lines: LineCounter, warnings: ConfigWarnings, comment: RegExp) {
-    this.text = text;
+  constructor(lines: LineCounter, comment: RegExp) {
     this.lines = lines;
-    this.warnings = warnings;
     this.comment = comment;
   }
 
@@ -171,7 +163,7 @@ class Converter {
         `the tag ${quoteName(tag)} is not supported; write the value itself, in quotes`,
       );
     if (isScalar(node) && node.type === "PLAIN" && this.comment.test(node.source))
-      this.warnings.add(NOT_A_COMMENT, line);
+      throw new LineError(line, NOT_A_COMMENT, "readAsJson");
     // An alias inside this node must not find an earlier anchor of the same name.
     if (node.anchor !== undefined) this.anchors.delete(node.anchor);
     let converted: ConfigNode;
@@ -198,16 +190,10 @@ class Converter {
   private mapOf({ items }: YAMLMap.Parsed, mapLine: number): ConfigMap {
     const map = emptyMap(mapLine);
     let merge: ConfigEntry | undefined;
-    // A comma or colon in a comment starts another key or value, so all unquoted text of the map may belong to the comment.
-    const mayHaveComment = items.some(({ key }) => this.mayStartComment(key));
     for (const { key, value } of items) {
       const { line } = this.lines.linePos(key.range[0]);
       const name = this.nameOf(key, line);
-      const hiddenNames = mayHaveComment
-        ? [key, value].flatMap((node) => this.namesHiddenIn(node))
-        : undefined;
-      if (this.mayStartComment(key)) this.warnings.add(NOT_A_COMMENT, line);
-      const entry = { name, line, value: this.convert(value, line), hiddenNames };
+      const entry = { name, line, value: this.convert(value, line) };
       addEntry(map, entry);
       if (name === MERGE_KEY && isScalar(key) && key.type === "PLAIN") merge = entry;
     }
@@ -215,20 +201,12 @@ class Converter {
     return map;
   }
 
-  private mayStartComment(key: ParsedNode): boolean {
-    if (!isScalar(key) || key.type !== "PLAIN") return false;
-    return key.source.startsWith("//") || this.comment.test(key.source);
-  }
-
-  private namesHiddenIn(node: ParsedNode | null): string[] {
-    if (!isScalar(node) || node.type !== "PLAIN") return [];
-    return namesHiddenIn(this.text, node.range[0], node.range[1]);
-  }
-
   private nameOf(key: ParsedNode, line: number): string {
     const converted = this.convert(key, line);
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
+    if (isScalar(key) && key.type === "PLAIN" && COMMENT_BEFORE_NAME.test(key.source))
+      throw new LineError(line, NOT_A_COMMENT, "readAsJson");
     if (isScalar(key)) return key.source;
     if ("text" in converted && converted.kind !== "null") return converted.text;
     throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");

@@ -1,4 +1,4 @@
-import { encodingOf } from "../../../base/text-encoding.ts";
+import { decodeText, encodingOf } from "../../../base/text-encoding.ts";
 import { KV_OPS_MAX } from "../../gen/kv.ts";
 import { conflictingField, exceededJsonLimit } from "./json-limits.ts";
 import { invalid, Problem } from "./problem.ts";
@@ -13,11 +13,11 @@ export class JsonFields {
   static of(body: Buffer): JsonFields {
     let parsed: unknown;
     try {
-      const decoder = new TextDecoder(encodingOf(body), { fatal: true });
-      const utf8 = decoder.encoding === "utf-8" ? body : Buffer.from(decoder.decode(body));
+      const text = decodeText(body);
+      const utf8 = encodingOf(body) === "utf-8" ? body : Buffer.from(text);
       const problem = exceededJsonLimit(utf8);
       if (problem !== undefined) throw problem;
-      parsed = JSON.parse(decoder.decode(body).trim() || "{}");
+      parsed = JSON.parse(text.trim() || "{}");
       const repeated = conflictingField(utf8);
       if (repeated !== undefined)
         throw invalid(`the field "${repeated.slice(0, 100)}" is given more than once`);

@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type ConfigFormat, pairsOfConfig } from "../../../../src/kv/formats/config/config-file.ts";
-import { ConfigWarnings } from "../../../../src/kv/formats/config/config-warnings.ts";
+import type { References } from "../../../../src/kv/formats/config/config-options.ts";
 import { DEPTH_MAX, FILE_BYTES_MAX } from "../../../../src/kv/formats/config/limits.ts";
 import { LineError } from "../../../../src/kv/formats/line-error.ts";
 import { failureOfClass } from "../../../support/failure.ts";
@@ -15,14 +15,13 @@ async function read(format: ConfigFormat, input: string | Buffer, chunkBytes = 1
 
 async function rejects(format: ConfigFormat, input: string | Buffer, line: number, problem: RegExp) {
   const error = await failureOfClass(LineError, read(format, input));
-  assert.match(error.message, problem);
+  assert.match(`${error.message} [${error.remedy}]`, problem);
   assert.is(error.line, line, error.message);
 }
 
-async function warningsOf(format: ConfigFormat, text: string): Promise<string[]> {
-  const warnings = new ConfigWarnings();
-  await pairsOfConfig(fileOf(Buffer.from(text), 1 << 16).read(), format, { warnings });
-  return warnings.messages("file");
+async function readEnv(text: string, references: References): Promise<string[]> {
+  const pairs = await pairsOfConfig(fileOf(Buffer.from(text), 1 << 16).read(), "env", { references });
+  return pairs!.map(({ value }) => String(value));
 }
 
 const SAMPLES: Record<ConfigFormat, [text: string, pairs: Record<string, string>]> = {
@@ -34,7 +33,7 @@ export VERSION=1.10
 PASSWORD=abc#def==
 COLOUR=#fff
 EMPTY= # comment
-URL=$HOST/$(id)
+URL=$host/$(id)
 SINGLE='a\n "ü" # b'
 DOUBLE="a\n\"b\" \\n \d \$x" # comment
 FOLDER="C:\\"
@@ -47,7 +46,7 @@ export=007`,
       PASSWORD: "abc#def==",
       COLOUR: "#fff",
       EMPTY: "",
-      URL: "$HOST/$(id)",
+      URL: "$host/$(id)",
       SINGLE: 'a\\n "ü" # b',
       DOUBLE: 'a\n"b" \\n \\d $x',
       FOLDER: "C:\\",
@@ -75,7 +74,7 @@ export=007`,
     `%YAML 1.1
 ---
 db: {version: 1.10, agent: 007, tls: no, day: 2026-01-02, id: 12345678901234567890}
-list: [1.10, 007, no, true, "true", !!str 1, ~, a: b]
+list: [1.10, "007", "no", true, "true", !!str 1, ~, a: b]
 007: !!int 0x10
 null: ~
 absent:
@@ -112,7 +111,7 @@ for (const format of ["env", "json", "yaml"] as const) {
       `\ufeff${text.replaceAll("\n", "\r\n")}`,
       text.replaceAll("\n", "\r"),
       Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
-      Buffer.from(text, "utf16le").swap16(),
+      Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
     ])
       for (const chunkBytes of [3, 1_000]) assert.equal(await read(format, saved, chunkBytes), pairs);
   });
@@ -121,6 +120,7 @@ for (const format of ["env", "json", "yaml"] as const) {
     for (const blank of ["", "\ufeff \r\n", format === "json" ? "\n" : "# comment"])
       assert.is(await read(format, blank), undefined);
     await rejects(format, Buffer.from("\r\n\r\nü", "latin1"), 3, /not UTF-8/);
+    await rejects(format, Buffer.from(text, "utf16le"), 1, /UTF-16 without a byte order mark/);
     await rejects(format, "  \n\0\n", 2, /zero byte/);
     await rejects(format, Buffer.alloc(FILE_BYTES_MAX + 1, " "), 1, /larger than 8 MiB/);
   });
@@ -162,9 +162,9 @@ test("a mistake is named with its line", async () => {
     ["json", '{\n"a":007}', 2, /needs quotes/],
     ["json", '{\n/* note "a":1}', 2, /no closing/],
     ["json", '{/*\n*/"a":1,\n"a":2}', 3, /here and on line 2/],
-    ["yaml", '// note\n{\n"a": 1}', 1, /use --format=json/],
+    ["yaml", '// note\n{\n"a": 1}', 1, /readAsJson/],
     ["json", '{"a":{\n"b":1}', 2, /cut off/],
-    ["json", '{"a":1}\n{"b":2}', 2, /leave out --format/],
+    ["json", '{"a":1}\n{"b":2}', 2, /readAsPairs/],
     ["json", '{\n"a":"\\ud800"}', 2, /not Unicode/],
     ["json", "\n[1]", 2, /found a list/],
     ["yaml", "1: a\n'1': b", 2, /"1" occurs twice/],
@@ -183,7 +183,7 @@ test("a mistake is named with its line", async () => {
     ["yaml", "a: 1\nb: *.txt", 2, /write it in quotes/],
     ["yaml", "a: &x 1\nb: &x\n  c: *x", 3, /alias "\*x"/],
     ["yaml", "a: 1\n<<: text", 2, /needs a map/],
-    ["yaml", "A=1\nB=2", 1, /single value; check --format/],
+    ["yaml", "A=1\nB=2", 1, /single value.*checkConfigFormat/],
   ] as const)
     await rejects(format, text, line, problem);
 });
@@ -225,7 +225,7 @@ test("JSON may have comments and trailing commas", async () => {
   assert.equal(await read("json", text), { url: "http://a/*b*/", list: "[1,true]" });
 });
 
-test("a JSON comment that YAML takes for text gets a warning, but a path does not", async () => {
+test("a JSON comment that YAML would take for text is rejected, but a path or quoted text is not", async () => {
   for (const text of [
     '{\n// the port\n"port": 80}',
     '{\n/*port*/"port": 80}',
@@ -233,12 +233,17 @@ test("a JSON comment that YAML takes for text gets a warning, but a path does no
     '{"ports": [\n// http\n80]}',
     "port: 80\n// host: a",
     "port: 80\n//host: a",
+    "port: 80\n/*note*/host: a",
     "host: a\nport: 80 // http",
     '# header\n{/** http */ "port": 80}',
   ])
-    assert.match((await warningsOf("yaml", text)).join(), /^file:2: .*--format=json/, text);
-  for (const text of ["a: [/*, src/*, //cdn]\n/*: b", '{"//": "/* a */", url: http://a}'])
-    assert.equal(await warningsOf("yaml", text), []);
+    await rejects("yaml", text, 2, /start no comment.*readAsJson/);
+  for (const [text, pairs] of [
+    ["a: [/*, src/*, //cdn]\n/*: b", { a: '["/*","src/*","//cdn"]', "/*": "b" }],
+    ['{"//": "/* a */", url: http://a}', { "//": "/* a */", url: "http://a" }],
+    ["'//host': 'a // b' # c", { "//host": "a // b" }],
+  ] as const)
+    assert.equal(await read("yaml", text), pairs);
 });
 
 test("YAML 1.2's booleans stay booleans in a list, and keep their text elsewhere", async () => {
@@ -248,35 +253,77 @@ test("YAML 1.2's booleans stay booleans in a list, and keep their text elsewhere
     a: "False",
     b: '[true,true,false,false,true,{"True":false},"True","True","tRUE"]',
   });
-  assert.equal(await warningsOf("yaml", text), []);
 });
 
-test("a scalar that becomes a string gets a warning only in a stored list", async () => {
+test("a scalar of uncertain type is rejected only in a stored list, and only without quotes", async () => {
   const numbers = ["+1", "007", "0x10", "0o7", ".5", "1.", "1_000", "22:22", "-.inf", ".NaN"];
-  for (const item of [...numbers, "no", "ON", "2026-01-02", '!!int "5"', '!!null ""']) {
-    const warnings = await warningsOf("yaml", `a:\n  b:\n  - c: ${item}`);
-    assert.match(warnings.join(), /^file:3: .*: "a\/b" \(line 3\)$/, item);
-    assert.equal(await warningsOf("yaml", `a: ${item}\n<<: [{b: ${item}}]`), []);
+  for (const item of [...numbers, "no", "ON"]) {
+    await rejects("yaml", `a:\n  b:\n  - c: ${item}`, 3, /in a list.*add quotes/);
+    assert.equal(await read("yaml", `a: ["${item}"]`), { a: `["${item}"]` });
+    assert.equal(await read("yaml", `a: ${item}\n<<: [{b: ${item}}]`), { a: item, b: item });
   }
-  assert.equal(await warningsOf("yaml", "a: [1.10, ~, ., 1.2.3, 80:80, 5m, 'no', !!str 007, on: 1]"), []);
+  for (const item of ['!!int "5"', '!!null ""']) await rejects("yaml", `a:\n- ${item}`, 2, /without the tag/);
+  assert.equal(await read("yaml", "a: [!!int 5, ., 1.2.3, 80:80, 5m, !!str 007, on: 1, y, 2026-01-02]"), {
+    a: '[5,".","1.2.3","80:80","5m","007",{"on":1},"y","2026-01-02"]',
+  });
 });
 
-test("references in a .env file get one warning, which names the first keys and no value", async () => {
-  const reference = `\${secret}`;
-  const references = [reference, `"a\n${reference}"`, `"\\\\${reference}"`, "$SECRET/a"];
-  const literals = [`'${reference}'`, `"\\${reference}"`, `a # ${reference}`, "pa$$word", "5$"];
-  const envOf = (values: string[]) => values.map((value, at) => `K${at}=${value}`).join("\n");
-  const [warning, ...others] = await warningsOf("env", envOf([...references, ...literals]));
-  assert.equal(others, []);
-  assert.is(warning!.split(": ").at(-1), '"K0" (line 1), "K1" (line 2), "K2" (line 4), "K3" (line 5)');
-  assert.not.match(warning!, /secret/i);
-  assert.match((await warningsOf("env", envOf(Array(30).fill(reference)))).join(), /\(line 20\) and more$/);
+test("a $ that programs read differently is rejected, with its line and without its value", async () => {
+  for (const value of [
+    `\${secret}`,
+    `"a\n\${secret}"`,
+    `"\\\\\${secret}"`,
+    "$SECRET/a",
+    "$host",
+    "se$$cret",
+    "\\$secret",
+  ]) {
+    const error = await failureOfClass(LineError, read("env", `host=a\nB=${value}`));
+    assert.equal([error.line, error.remedy], [2, "chooseReferences"], value);
+    assert.not.match(error.message, /secret/i);
+  }
+  for (const [written, stored] of [
+    [`'\${A}$$'`, `\${A}$$`],
+    [`"\\\${A}"`, `\${A}`],
+    [`a # \${A}`, "a"],
+    ["pa$word", "pa$word"],
+    ["5$", "5$"],
+    ["^a$|$1", "^a$|$1"],
+  ])
+    assert.equal(await read("env", `B=${written}`), { B: stored });
+});
+
+test("references are expanded from earlier lines, or kept as text", async () => {
+  const cases = [
+    [`x\${A}y/$A.`, "x$Ey/$E."],
+    ["pa$$word\\$A", "pa$word$A"],
+    [`\${E:-d}|\${E-d}|\${E}|\${PATH-d}|\${A:-d}`, "d|||d|$E"],
+  ] as const;
+  for (const [written, expanded] of cases) {
+    const text = `A='$E'\nE=\nB=${written}`;
+    assert.is((await readEnv(text, "expand")).at(-1), expanded);
+    assert.is((await readEnv(text, "text")).at(-1), written);
+  }
+  assert.equal(await readEnv(`A=1\nB="$A\\n\\$A"\nC='$A'`, "expand"), ["1", "1\n$A", "$A"]);
+});
+
+test("a reference that cannot be expanded is rejected", async () => {
+  const doubling = Array.from({ length: 40 }, (_, at) => `A${at + 1}=$A${at}$A${at}`);
+  for (const [text, problem] of [
+    ["A=$PATH", /no earlier line/],
+    ["A=$B\nB=1", /no earlier line/],
+    [`A=\${B:?unset}`, /unsupported/],
+    [`A=1\nB=\${C:-\${A}}`, /unsupported/],
+    ["A=1\nB=${A", /unsupported/],
+    [["A0=x", ...doubling].join("\n"), /characters/],
+  ] as const)
+    assert.match((await failureOfClass(LineError, readEnv(text, "expand"))).message, problem);
 });
 
 test("empty YAML documents need no choice", async () => {
   for (const text of ["a: 1\n---", "a: 1\n---\n# end\n---\n", "---\n# licence\n---\na: 1"])
     assert.equal(await read("yaml", text), { a: "1" });
-  await rejects("yaml", "a: 1\n---\n---\nb: 2", 3, /--document 3/);
+  await rejects("yaml", "a: 1\n---\n---\nb: 2", 3, /number 3.*chooseDocument/);
 });
 
 test.run();

@@ -4,7 +4,8 @@ import { JsonFields } from "../../../../src/kv/front/http/json-fields.ts";
 import { KV_OPS_MAX } from "../../../../src/kv/gen/kv.ts";
 
 for (const encoding of ["utf8", "utf16le"] as const) {
-  const parse = (text: string): JsonFields => JsonFields.of(Buffer.from(text, encoding));
+  const parse = (text: string): JsonFields =>
+    JsonFields.of(Buffer.from(encoding === "utf8" ? text : `\ufeff${text}`, encoding));
 
   test(`${encoding}: deep or wide JSON is rejected before it is parsed`, () => {
     assert.throws(() => parse("[".repeat(17)), /nested more than 16/);
