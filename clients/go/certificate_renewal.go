@@ -36,8 +36,8 @@ func (c *Client) replaceOutdatedConns(s *server) error {
 	chain := c.certs.Load().Chain
 	for _, l := range s.links() {
 		if old := l.openConn(); old != nil && old.CertificateChain() != chain {
-			var connector liveness.Connector
-			renewed, err := c.dial(s, &connector)
+			connector := c.newConnector(s)
+			renewed, err := c.dial(s, connector)
 			connector.Close()
 			if err != nil {
 				return err

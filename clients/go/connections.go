@@ -38,7 +38,7 @@ type link struct {
 	mu      sync.Mutex
 	dialing *dialing
 	// connector belongs to the attempt in progress.
-	connector liveness.Connector
+	connector *liveness.Connector
 }
 
 // dialing is an attempt to connect. Its other fields are set when done is closed.
@@ -107,13 +107,22 @@ func (c *Client) startConnecting(l *link) *dialing {
 	l.dialing = attempt
 	go func() {
 		defer close(attempt.done)
-		attempt.conn, attempt.err = c.dial(l.server, &l.connector)
+		if previous := l.conn.Load(); previous != nil {
+			l.connector = previous.Successor()
+		} else if l.connector == nil {
+			l.connector = c.newConnector(l.server)
+		}
+		attempt.conn, attempt.err = c.dial(l.server, l.connector)
 		l.conn.Store(attempt.conn)
 		if attempt.err != nil {
 			c.leave(l.server)
 		}
 	}()
 	return attempt
+}
+
+func (c *Client) newConnector(server *server) *liveness.Connector {
+	return liveness.NewConnector(server.listed, &server.Peer, c.confirm)
 }
 
 // dial connects and checks the server's cluster id, so that no write is sent to another cluster.
@@ -125,7 +134,7 @@ func (c *Client) dial(server *server, connector *liveness.Connector) (*liveness.
 			}
 		}
 	})
-	conn, err := connector.Connect(server.listed, &server.Peer, c.confirm)
+	conn, err := connector.Connect()
 	if err != nil {
 		return nil, err
 	}

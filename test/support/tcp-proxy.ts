@@ -75,6 +75,10 @@ export class TcpProxy {
     return this.sockets.size > 0;
   }
 
+  get openConnections(): number {
+    return this.sockets.size / 2;
+  }
+
   /** The next bytes of the server do not arrive; instead, all connections end. New ones can be made. */
   loseNextReply(): void {
     this.losesReply = true;

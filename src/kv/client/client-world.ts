@@ -4,7 +4,7 @@ import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
 import type { CertifiedTransport } from "../platform/certs/transport.ts";
-import type { LivenessClock } from "../platform/liveness/racing-link.ts";
+import type { LivenessClock } from "../platform/liveness/connection-race.ts";
 import { RpcLinks } from "../platform/liveness/rpc-links.ts";
 import type { Silence } from "../platform/liveness/watched-link.ts";
 import type { Clock, Link } from "../platform/ports.ts";

@@ -1,4 +1,4 @@
-import type { RawLink, RawLinkEvents } from "../../../src/kv/platform/liveness/racing-link.ts";
+import type { RawLink, RawLinkEvents } from "../../../src/kv/platform/liveness/connection-race.ts";
 import type { ClientState } from "../../../src/oncrpc/client/client-link.ts";
 import type { ExtendableCallOptions } from "../../../src/oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";

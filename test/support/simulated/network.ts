@@ -1,5 +1,5 @@
+import type { RawLinkEvents } from "../../../src/kv/platform/liveness/connection-race.ts";
 import { PeerPath } from "../../../src/kv/platform/liveness/peer-path.ts";
-import type { RawLinkEvents } from "../../../src/kv/platform/liveness/racing-link.ts";
 import { WatchedLink, type WatchedLinkEvents } from "../../../src/kv/platform/liveness/watched-link.ts";
 import type { Network } from "../../../src/kv/platform/ports.ts";
 import { RpcAcceptedError } from "../../../src/oncrpc/errors.ts";

@@ -2,6 +2,7 @@
 
 import { test } from "uvu";
 import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
+import { HAPROXY_MISSING } from "../../support/haproxy.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
@@ -25,12 +26,15 @@ import { RESULT_SCENARIOS } from "./scenarios/results.ts";
 import { RETRY_SCENARIOS } from "./scenarios/retries.ts";
 import { type SecureServer, startSecureServer } from "./scenarios/secure-server.ts";
 import { SERVER_SCENARIOS } from "./scenarios/servers.ts";
+import { BALANCER_SCENARIOS, SILENCE_SCENARIOS } from "./scenarios/silence.ts";
 import type { Scenarios, Stage } from "./scenarios/stage.ts";
 import { UPDATE_SCENARIOS } from "./scenarios/updates.ts";
 import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
 
 export const SCENARIOS: Scenarios = {
   ...SERVER_SCENARIOS,
+  ...SILENCE_SCENARIOS,
+  ...BALANCER_SCENARIOS,
   ...CLUSTER_BINDING_SCENARIOS,
   ...DEADLINE_SCENARIOS,
   ...RETRY_SCENARIOS,
@@ -91,7 +95,10 @@ export function testScenarios(
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     const usesTls =
       name in CERTIFICATE_SCENARIOS || name in SECURE_JOB_SCENARIOS || name in SECURE_FALSE_SIGN_SCENARIOS;
-    const lackOfTools = usesTls ? lackOf(CERTIFICATE_TOOLS_MISSING) : undefined;
+    const lackOfTools = lackOf([
+      ...(usesTls ? CERTIFICATE_TOOLS_MISSING : []),
+      ...(name in BALANCER_SCENARIOS ? HAPROXY_MISSING : []),
+    ]);
     if (SELECTED.test(name)) testThatNeeds(lack ?? lackOfTools, `${language}: ${name}`, play(scenario));
   }
   test.after(async () => void (await (await secure)?.cluster.stop()));

@@ -18,13 +18,13 @@ const (
 	// These times apply to a fast network, and grow with the round-trip time.
 	pingDelay             = 250 * time.Millisecond
 	inquiryDelay          = 75 * time.Millisecond
-	probeTimeout          = time.Second
+	spareTimeout          = time.Second
 	deadConnectionTimeout = 2 * time.Second
 	// A server can stop reading a connection with this many calls until its request timeout ends some of them.
 	backlogCalls   = 64
 	backlogTimeout = 3 * time.Second
 
-	// On a narrow link, each round trip of a probe waits in the same network queue as the client's own upload.
+	// On a narrow link, each round trip of a spare waits in the same network queue as the client's own upload.
 	maxQueueDelay = 3 * time.Second
 
 	slowestBytesPerSecond = 64 << 10
@@ -41,6 +41,10 @@ type Conn struct {
 	socket *socket
 	rpc    *oncrpc.Conn
 	chain  string
+	// spares opens another connection while this one is silent. It is nil until the connection is monitored.
+	spares *Connector
+	// monitored is closed when the monitor has ended.
+	monitored chan struct{}
 
 	clusterID     atomic.Uint64
 	serverID      atomic.Uint32
@@ -93,6 +97,18 @@ func (c *Conn) Retire() {
 			}
 		}
 	}()
+}
+
+// Successor returns the connector for the connection that follows this one. It starts with the spare, if that has
+// responded during this connection's last silence.
+func (c *Conn) Successor() *Connector {
+	if c.isDraining.Load() {
+		return NewConnector(c.spares.ctx, c.peer, c.spares.confirm)
+	}
+	// The monitor may not have noticed yet that the connection is lost.
+	c.socket.Close()
+	<-c.monitored
+	return c.spares
 }
 
 // Call runs send, which makes one call with the stub, and monitors the connection meanwhile.
@@ -152,6 +168,7 @@ func (c *Conn) ping() {
 
 // monitor runs until the connection closes. It uses no timer while the connection is idle.
 func (c *Conn) monitor() {
+	defer close(c.monitored)
 	for c.socket.open.Err() == nil {
 		if !c.isWaiting() {
 			select {
@@ -161,17 +178,24 @@ func (c *Conn) monitor() {
 		}
 		if err := c.awaitData(); err != nil {
 			c.socket.giveUp(err)
+		} else if c.socket.open.Err() == nil {
+			c.spares.Close()
 		}
+	}
+	if c.isDraining.Load() {
+		c.spares.Close()
+	} else {
+		c.spares.keepReady()
 	}
 }
 
 // awaitData follows one period of silence. It returns an error if the server hangs or the connection is dead.
 func (c *Conn) awaitData() error {
-	ctx, stopProbe := context.WithCancel(c.socket.open)
-	defer stopProbe()
+	ctx, stopInquiry := context.WithCancel(c.socket.open)
+	defer stopInquiry()
 	received := c.socket.receivedBytes.Load()
 	var connectionSilence, serverSilence time.Duration
-	isProbing := false
+	hasSpare := false
 	isInquiring := false
 	for {
 		signsOfLife := c.peer.signsOfLife.Load()
@@ -184,17 +208,19 @@ func (c *Conn) awaitData() error {
 			serverSilence = 0
 		}
 		roundTrip := c.peer.RoundTrip()
-		pingAfter := pingDelay + 2*roundTrip
-		probeAfter := 2 * pingAfter
+		pingAfter := c.peer.pingAfter()
+		spareAfter := 2 * pingAfter
 		switch {
-		case hasReached(serverSilence, probeAfter+probeTimeout+8*roundTrip+min(c.uploadTime(), maxQueueDelay)):
+		case hasReached(serverSilence, spareAfter+spareTimeout+8*roundTrip+min(c.uploadTime(), maxQueueDelay)):
 			c.peer.OnHang()
 			return errServerHangs
-		case serverSilence < connectionSilence && hasReached(connectionSilence, c.deadAfter()):
+		case serverSilence < connectionSilence && hasReached(connectionSilence, deadConnectionTimeout+4*roundTrip+c.excused()):
 			return fmt.Errorf("nothing arrived for %v", connectionSilence)
-		case !isProbing && hasReached(serverSilence, probeAfter):
-			isProbing = true
-			go c.probe(ctx)
+		// A spare is also needed if other connections to the address have responses, because they may lead to another
+		// server.
+		case hasReached(serverSilence, spareAfter) || !hasSpare && hasReached(connectionSilence, spareAfter+c.excused()):
+			hasSpare = true
+			c.spares.pingSpare(c.resolvedAddress())
 		case hasReached(connectionSilence, pingAfter):
 			if !isInquiring {
 				isInquiring = true
@@ -232,36 +258,21 @@ func (c *Conn) uploadTime() time.Duration {
 	return time.Duration(min(c.unconfirmedBytes(), largestCallBytes)) * time.Second / slowestBytesPerSecond
 }
 
-// deadAfter returns how long a connection to a live server may be silent. Nothing arrives during an upload.
-func (c *Conn) deadAfter() time.Duration {
-	limit := deadConnectionTimeout + 4*c.peer.RoundTrip() + c.uploadTime()
+// excused returns how much of a silence the connection's own load explains. Nothing arrives during an upload.
+func (c *Conn) excused() time.Duration {
 	if c.callsInFlight.Load() >= backlogCalls {
-		limit += backlogTimeout
+		return c.uploadTime() + backlogTimeout
 	}
-	return limit
+	return c.uploadTime()
 }
 
-// probe sends NULL calls on a separate connection until ctx is done. Their responses count as signs of life.
-func (c *Conn) probe(ctx context.Context) {
-	// Another address of the same host name may belong to another server.
-	var resolved string
+// resolvedAddress returns the address for a spare. Another address of the same host name would say nothing about this
+// server.
+func (c *Conn) resolvedAddress() string {
 	if address, ok := c.socket.RemoteAddr().(*net.TCPAddr); ok {
-		resolved = address.String()
+		return address.String()
 	}
-	for ctx.Err() == nil {
-		probe, err := c.peer.open(ctx, resolved, nil)
-		if err == nil {
-			for probe.IsOpen() {
-				probe.ping()
-				sleep(ctx, 2*pingDelay)
-			}
-		}
-		// A refusal is also a sign of life, because the server may be at its connection limit.
-		if ctx.Err() == nil && !isTimeout(err) {
-			c.peer.signsOfLife.Add(1)
-		}
-		sleep(ctx, pingDelay)
-	}
+	return ""
 }
 
 func isTimeout(err error) bool {

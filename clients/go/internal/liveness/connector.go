@@ -2,139 +2,192 @@ package liveness
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 )
 
 // SlowConnectTimeout is how much longer a silent new connection stays open, in case the server is just slow.
 const SlowConnectTimeout = 15 * time.Second
 
-// Connector opens the successive connections of one link. It keeps one silent new connection open while later calls of
-// Connect try fresh connections, and uses whichever responds first.
+// Connector opens one connection. While that is silent, it opens spares beside it, and uses whichever responds first.
+// Each open connection has another Connector for its own spare, which may become its successor.
 //
 // Silence does not tell why. The server may be slow, and would only get slower if each handshake were abandoned. Or the
 // next connection may reach another server behind the same name or proxy.
 type Connector struct {
-	slow *attempt
+	ctx     context.Context
+	peer    *Peer
+	confirm func(*Conn) error
+
+	mu      sync.Mutex
+	changed sync.Cond
+	// attempts are in progress or ready, with the oldest first.
+	attempts []*attempt
+	// failure is why Connect has last stopped waiting for an attempt.
+	failure error
 }
 
-// attempt is a connection whose handshakes are in progress.
+// attempt is a connection from its first handshake until Connect returns it. The connector's mutex guards its state.
 type attempt struct {
-	cancel context.CancelFunc
-	// silent receives the reason whenever the server has not responded in the usual time.
-	silent chan error
-	// resumed is signaled when bytes end such a silence.
-	resumed chan struct{}
-	// done is closed when conn or err is set.
-	done chan struct{}
+	connector *Connector
+	cancel    context.CancelFunc
+	// isAwaited is false for a spare that has not responded, and during a silence beyond the usual time.
+	isAwaited bool
+	isHeard   bool
+	// conn is set when the connection is ready.
 	conn *Conn
-	err  error
 }
 
-// Connect returns a monitored connection that confirm has accepted. The connection is closed when ctx is done. Only one
-// call may be in progress at a time.
-func (c *Connector) Connect(ctx context.Context, peer *Peer, confirm func(*Conn) error) (*Conn, error) {
-	var current *attempt
-	select {
-	case <-c.slowResumed():
-		current, c.slow = c.slow, nil
-	default:
-	}
-	if current == nil || current.hasFailed() {
-		current = startAttempt(ctx, peer, confirm)
-	}
-	for {
-		select {
-		case <-current.done:
-			if current.err == nil {
-				c.Close()
-			}
-			return current.conn, current.err
-		case <-c.slowResumed():
-			if !c.slow.hasFailed() {
-				current.cancel()
-				current = c.slow
-			}
-			c.slow = nil
-		case err := <-current.silent:
-			if c.slow == nil || c.slow.hasFailed() {
-				c.slow = current
-			} else {
-				current.cancel()
-			}
-			return nil, err
-		}
-	}
+// NewConnector returns a connector for connections that confirm has accepted. They are closed when ctx is done.
+func NewConnector(ctx context.Context, peer *Peer, confirm func(*Conn) error) *Connector {
+	c := &Connector{ctx: ctx, peer: peer, confirm: confirm}
+	c.changed.L = &c.mu
+	return c
 }
 
-// Close closes the silent connection, if there is one.
-func (c *Connector) Close() {
-	if c.slow != nil {
-		c.slow.cancel()
-		c.slow = nil
+// Connect returns a monitored connection. If it fails, the oldest silent connection stays open for the next call. Only
+// one call may be in progress at a time.
+func (c *Connector) Connect() (*Conn, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropClosed()
+	if !c.awaitsAny() {
+		c.start("").isAwaited = true
 	}
-}
-
-// slowResumed returns nil, which blocks, if no connection is kept.
-func (c *Connector) slowResumed() <-chan struct{} {
-	if c.slow == nil {
-		return nil
-	}
-	return c.slow.resumed
-}
-
-func startAttempt(ctx context.Context, peer *Peer, confirm func(*Conn) error) *attempt {
-	ctx, cancel := context.WithCancel(ctx)
-	a := &attempt{cancel: cancel, silent: make(chan error, 1), resumed: make(chan struct{}, 1), done: make(chan struct{})}
-	go func() {
-		defer close(a.done)
-		conn, err := peer.open(ctx, "", a)
-		if err == nil {
+	for c.awaitsAny() {
+		if index := slices.IndexFunc(c.attempts, (*attempt).isReady); index >= 0 {
+			conn := c.attempts[index].conn
+			c.attempts = slices.Delete(c.attempts, index, index+1)
+			c.dropIf(func(*attempt) bool { return true })
+			conn.spares = NewConnector(c.ctx, c.peer, c.confirm)
 			go conn.monitor()
-			err = confirm(conn)
+			return conn, nil
 		}
-		if err != nil {
-			a.err = err
-			cancel()
-			return
+		c.changed.Wait()
+	}
+	if len(c.attempts) > 1 {
+		oldest := c.attempts[0]
+		c.dropIf(func(a *attempt) bool { return a != oldest })
+	}
+	return nil, c.failure
+}
+
+// Close closes the connections that Connect has not returned.
+func (c *Connector) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropIf(func(*attempt) bool { return true })
+}
+
+// pingSpare pings the server on a spare, which it opens to the resolved address if necessary.
+func (c *Connector) pingSpare(resolved string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropClosed()
+	if len(c.attempts) == 0 {
+		c.start(resolved)
+	} else if spare := c.attempts[0]; spare.isReady() {
+		spare.conn.ping()
+	}
+}
+
+// keepReady closes a spare that has not responded, so that the next connection can try another address.
+func (c *Connector) keepReady() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropIf(func(a *attempt) bool { return !a.isReady() })
+}
+
+// The following methods need the mutex.
+
+func (c *Connector) awaitsAny() bool {
+	return slices.ContainsFunc(c.attempts, func(a *attempt) bool { return a.isAwaited })
+}
+
+func (c *Connector) dropClosed() {
+	c.dropIf(func(a *attempt) bool { return a.isReady() && !a.conn.IsOpen() })
+}
+
+func (c *Connector) dropIf(isOver func(*attempt) bool) {
+	c.attempts = slices.DeleteFunc(c.attempts, func(a *attempt) bool {
+		if !isOver(a) {
+			return false
 		}
-		a.conn = conn
-		context.AfterFunc(conn.socket.open, cancel)
+		a.cancel()
+		return true
+	})
+	c.changed.Broadcast()
+}
+
+func (c *Connector) start(resolved string) *attempt {
+	ctx, cancel := context.WithCancel(c.ctx)
+	a := &attempt{connector: c, cancel: cancel}
+	c.attempts = append(c.attempts, a)
+	go func() {
+		conn, err := c.peer.open(ctx, resolved, a, c.confirm)
+		// A refusal is also a sign of life, because the server may be at its connection limit.
+		if err != nil && ctx.Err() == nil && !isTimeout(err) {
+			c.peer.signsOfLife.Add(1)
+		}
+		a.finish(conn, err)
 	}()
 	return a
 }
 
-func (a *attempt) isDone() bool {
-	select {
-	case <-a.done:
-		return true
-	default:
-		return false
+func (a *attempt) isReady() bool { return a.conn != nil }
+
+// update changes the race, unless the attempt has left it.
+func (a *attempt) update(change func(*Connector)) {
+	c := a.connector
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.Contains(c.attempts, a) {
+		change(c)
+		c.changed.Broadcast()
 	}
 }
 
-func (a *attempt) hasFailed() bool { return a.isDone() && (a.err != nil || !a.conn.IsOpen()) }
-
-// outlasts reports a silence on the attempt's socket, and returns true if bytes arrive within SlowConnectTimeout.
-func (a *attempt) outlasts(s *socket, reason error) bool {
-	before := s.receivedBytes.Load()
-	replaceSignal(a.resumed, a.silent, reason)
-	for waited := time.Duration(0); waited < SlowConnectTimeout && sleep(s.open, checkInterval); waited += checkInterval {
-		if s.receivedBytes.Load() != before {
-			replaceSignal(a.silent, a.resumed, struct{}{})
-			return true
+func (a *attempt) finish(conn *Conn, err error) {
+	a.update(func(c *Connector) {
+		if err == nil {
+			a.conn = conn
+			a.isAwaited = true
+			context.AfterFunc(conn.socket.open, a.cancel)
+			return
 		}
-	}
-	return false
+		if a.isAwaited {
+			c.failure = err
+		}
+		c.dropIf(func(other *attempt) bool { return other == a })
+	})
 }
 
-// replaceSignal withdraws a signal that nobody has received yet, and sends another without blocking.
-func replaceSignal[Old, New any](old chan Old, next chan New, value New) {
-	select {
-	case <-old:
-	default:
-	}
-	select {
-	case next <- value:
-	default:
-	}
+// onBytes closes the attempts that have heard nothing. The first round trip precedes the costly part of TLS, so a race
+// that it decides costs the server one handshake.
+func (a *attempt) onBytes() {
+	a.update(func(c *Connector) {
+		a.isHeard = true
+		a.isAwaited = true
+		c.dropIf(func(other *attempt) bool { return !other.isHeard })
+	})
+}
+
+// onLate opens a spare if the first response is late, unless this attempt is a spare itself.
+func (a *attempt) onLate() {
+	a.update(func(c *Connector) {
+		if a.isAwaited && !a.isHeard {
+			c.start("")
+		}
+	})
+}
+
+// onSilence lets the calls move on, while the handshakes continue.
+func (a *attempt) onSilence() {
+	a.update(func(c *Connector) {
+		if a.isAwaited {
+			a.isAwaited = false
+			c.failure = errServerHangs
+		}
+	})
 }

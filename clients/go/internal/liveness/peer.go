@@ -53,10 +53,13 @@ func (p *Peer) addRoundTrip(elapsed time.Duration) {
 	p.roundTrip.Store(int64(min(sample, previous+(sample-previous)/4)))
 }
 
-// open connects without monitoring. If resolved is not empty, it replaces the lookup of the server's host name.
-// Without an attempt, a silent connection is closed after the usual time.
-func (p *Peer) open(ctx context.Context, resolved string, attempt *attempt) (*Conn, error) {
-	conn := &Conn{peer: p}
+// pingAfter returns how long a connection may be silent before a ping.
+func (p *Peer) pingAfter() time.Duration { return pingDelay + 2*p.RoundTrip() }
+
+// open makes the handshakes, of which confirm is the last. If resolved is not empty, it replaces the lookup of the
+// server's host name.
+func (p *Peer) open(ctx context.Context, resolved string, attempt *attempt, confirm func(*Conn) error) (*Conn, error) {
+	conn := &Conn{peer: p, monitored: make(chan struct{})}
 	handshakeDone := make(chan struct{})
 	defer close(handshakeDone)
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -65,7 +68,7 @@ func (p *Peer) open(ctx context.Context, resolved string, attempt *attempt) (*Co
 			return nil, err
 		}
 		conn.socket = newSocket(ctx, raw, p, attempt)
-		go conn.socket.limitHandshake(handshakeDone)
+		go conn.socket.watchHandshakes(attempt, handshakeDone)
 		return conn.socket, nil
 	}
 	options := oncrpc.Options{Dialer: tcp.DialFunc(dial)}
@@ -80,6 +83,9 @@ func (p *Peer) open(ctx context.Context, resolved string, attempt *attempt) (*Co
 		if conn.socket != nil && resolved == "" && ctx.Err() == nil {
 			p.host.Avoid(conn.socket.RemoteAddr())
 		}
+		return nil, err
+	}
+	if err = confirm(conn); err != nil {
 		return nil, err
 	}
 	return conn, nil

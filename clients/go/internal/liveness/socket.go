@@ -11,8 +11,8 @@ import (
 type socket struct {
 	net.Conn
 	peer *Peer
-	// attempt has opened the socket. It is nil for a probe.
-	attempt *attempt
+	// attempt has opened the socket. It is nil once the handshakes have ended.
+	attempt atomic.Pointer[attempt]
 	// open is done when the socket is closed. Its cause is the reason.
 	open    context.Context
 	abandon context.CancelCauseFunc
@@ -27,7 +27,8 @@ type socket struct {
 }
 
 func newSocket(ctx context.Context, raw net.Conn, peer *Peer, attempt *attempt) *socket {
-	s := &socket{Conn: raw, peer: peer, attempt: attempt, wrote: make(chan struct{}, 1), connectedAt: time.Now()}
+	s := &socket{Conn: raw, peer: peer, wrote: make(chan struct{}, 1), connectedAt: time.Now()}
+	s.attempt.Store(attempt)
 	s.open, s.abandon = context.WithCancelCause(ctx)
 	context.AfterFunc(s.open, func() { raw.Close() })
 	return s
@@ -43,6 +44,9 @@ func (s *socket) Read(buffer []byte) (int, error) {
 		s.receivedBytes.Add(int64(count))
 		s.owesReply.Store(false)
 		s.peer.signsOfLife.Add(1)
+		if attempt := s.attempt.Load(); attempt != nil {
+			attempt.onBytes()
+		}
 	}
 	return count, s.explain("read", err)
 }
@@ -71,36 +75,35 @@ func (s *socket) explain(operation string, err error) error {
 	return &net.OpError{Op: operation, Err: context.Cause(s.open)}
 }
 
-// limitHandshake gives the socket up if the server falls silent before done is closed.
-func (s *socket) limitHandshake(done <-chan struct{}) {
-	for s.open.Err() == nil && s.fallsSilent(done) {
-		s.giveUp(errServerHangs)
-	}
-}
-
-// giveUp closes a silent socket. A new connection first gets more time, and stays open if it responds.
-func (s *socket) giveUp(reason error) {
-	if s.attempt != nil {
-		s.peer.host.Avoid(s.RemoteAddr())
-	}
-	if s.attempt == nil || s.attempt.isDone() || !s.attempt.outlasts(s, reason) {
-		s.abandon(reason)
-	}
-}
-
-// fallsSilent waits until nothing has arrived for connectStepTimeout. It returns false if done is closed first.
-func (s *socket) fallsSilent(done <-chan struct{}) bool {
-	for silence := time.Duration(0); silence < connectStepTimeout; {
+// watchHandshakes reports each silence to the attempt, and gives the socket up in the end. It runs until done is closed.
+func (s *socket) watchHandshakes(attempt *attempt, done <-chan struct{}) {
+	defer s.attempt.Store(nil)
+	isLate := false
+	for silence := time.Duration(0); ; {
 		before := s.receivedBytes.Load()
 		select {
 		case <-done:
-			return false
+			return
 		case <-time.After(checkInterval):
 		}
 		silence += checkInterval
-		if s.receivedBytes.Load() != before {
+		switch {
+		case s.receivedBytes.Load() != before:
 			silence = 0
+		case silence == connectStepTimeout:
+			s.peer.host.Avoid(s.RemoteAddr())
+			attempt.onSilence()
+		case silence >= connectStepTimeout+SlowConnectTimeout:
+			s.abandon(errServerHangs)
+		case !isLate && hasReached(silence, 2*s.peer.pingAfter()):
+			isLate = true
+			attempt.onLate()
 		}
 	}
-	return true
+}
+
+// giveUp closes a silent socket.
+func (s *socket) giveUp(reason error) {
+	s.peer.host.Avoid(s.RemoteAddr())
+	s.abandon(reason)
 }

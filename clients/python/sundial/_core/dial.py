@@ -49,11 +49,14 @@ class DialOwner(Protocol):
     def on_failure(self, dial: Dial, failure: RpcError) -> None:
         """Must cancel the dial."""
 
+    def on_late(self, dial: Dial) -> None:
+        """The server has accepted the connection, but its first response is late."""
+
     def on_silence(self, dial: Dial, failure: RpcError) -> None:
         """The server has not responded in the usual time. The handshakes continue unless the dial is cancelled."""
 
-    def on_resume(self, dial: Dial) -> None:
-        """The server has responded after a silence."""
+    def on_step(self, dial: Dial) -> None:
+        """The server has responded, and another round trip follows."""
 
 
 class Dial:
@@ -62,11 +65,13 @@ class Dial:
     The handshakes need about 25 iterations of an event loop, so they run on a helper thread if the loop is busy.
     """
 
-    def __init__(self, endpoint: Endpoint, loop_delay: LoopDelay, owner: DialOwner) -> None:
+    def __init__(self, endpoint: Endpoint, loop_delay: LoopDelay, owner: DialOwner, only: Target | None) -> None:
         self._endpoint = endpoint
         self._loop_delay = loop_delay
         self._owner = owner
-        self._is_silent = False
+        self._only = only
+        #: How many round trips have begun since the TCP handshake.
+        self.steps = 0
         self._loop = asyncio.get_running_loop()
         self._timer: RoundTripTimer | None = None
         #: The connected socket, and the address that has accepted it.
@@ -113,7 +118,7 @@ class Dial:
     async def _shake_hands(self) -> None:
         is_handed_over = False
         try:
-            self.sock, self.target = await self._endpoint.connect()
+            self.sock, self.target = await self._endpoint.connect(self._only)
             tls = await self._endpoint.secure(self.sock, self._restart_timer)
             self._restart_timer()
             link = Link(self.sock, self.target, tls, await self._confirm_cluster(self.sock, tls))
@@ -152,14 +157,21 @@ class Dial:
     def _restart_timer(self) -> None:
         """Runs before each round trip."""
         self._stop_timer()
-        self._timer = RoundTripTimer(2 + 2 * self._endpoint.rtt, self._fall_silent)
-        if self._is_silent:
-            self._is_silent = False
-            call_from_thread(self._loop, self._owner.on_resume, self)
+        self.steps += 1
+        timeout = 2 + 2 * self._endpoint.rtt
+        if self.steps > 1:
+            self._timer = RoundTripTimer(timeout, self._fall_silent)
+            call_from_thread(self._loop, self._owner.on_step, self)
+        else:
+            late = min(2 * self._endpoint.ping_after, timeout)
+            self._timer = RoundTripTimer(late, lambda: self._be_late(timeout - late))
+
+    def _be_late(self, time_left: float) -> None:
+        self._timer = RoundTripTimer(time_left, self._fall_silent)
+        call_from_thread(self._loop, self._owner.on_late, self)
 
     def _fall_silent(self) -> None:
         failure = RpcError("TIMEOUT", "the server hangs")
-        self._is_silent = True
         self._timer = RoundTripTimer(_SLOW_CONNECT_TIMEOUT, lambda: self._fail(failure))
         call_from_thread(self._loop, self._owner.on_silence, self, failure)
 

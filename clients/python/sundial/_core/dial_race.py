@@ -11,13 +11,13 @@ from .loop_delay import LoopDelay
 
 
 class DialRace:
-    """Keeps one silent dial open while calls try fresh ones, and uses whichever responds first.
+    """Opens spares beside a silent dial, and uses whichever responds first.
 
     Silence does not tell why. The server may be slow, and would only get slower if each handshake were abandoned. Or
     the next connection may reach another server behind the same name or proxy.
 
     In the end, `on_link` takes over a socket, or `on_failure` must call `cancel`. Until then, `on_setback` is called
-    whenever the waiting calls should move on.
+    whenever the waiting calls should move on. A connection with `only` is itself a spare, and gets none.
     """
 
     def __init__(
@@ -27,6 +27,7 @@ class DialRace:
         on_link: Callable[[Link], None],
         on_failure: Callable[[RpcError], None],
         on_setback: Callable[[RpcError], None],
+        only: Target | None,
     ) -> None:
         self._endpoint = endpoint
         self._loop_delay = loop_delay
@@ -35,7 +36,11 @@ class DialRace:
         self._on_setback = on_setback
         #: The dial that calls wait for, or that has succeeded.
         self._current: Dial | None = None
+        #: The spare that was opened because the current dial is late.
+        self._fresh: Dial | None = None
+        #: The oldest dial that the calls have given up on.
         self._slow: Dial | None = None
+        self._only = only
         self._dials: list[Dial] = []
         self._is_cancelled = False
         self.dial()
@@ -56,8 +61,12 @@ class DialRace:
     def dial(self) -> None:
         """Starts a fresh dial, unless there is a current one."""
         if self._current is None and not self._is_cancelled:
-            self._current = Dial(self._endpoint, self._loop_delay, self)
-            self._dials = [*(dial for dial in self._dials if dial.unfinished), self._current]
+            self._current = self._start()
+
+    def _start(self) -> Dial:
+        dial = Dial(self._endpoint, self._loop_delay, self, self._only)
+        self._dials = [*(other for other in self._dials if other.unfinished), dial]
+        return dial
 
     def cancel(self) -> None:
         self._is_cancelled = True
@@ -74,7 +83,7 @@ class DialRace:
             await asyncio.wait(unfinished)
 
     def on_link(self, dial: Dial, link: Link) -> None:
-        if dial not in (self._current, self._slow):
+        if dial not in (self._current, self._fresh, self._slow):
             link.sock.close()
             return
         self._keep_only(dial)
@@ -82,7 +91,9 @@ class DialRace:
 
     def on_failure(self, dial: Dial, failure: RpcError) -> None:
         dial.cancel()
-        if dial is self._slow:
+        if dial is self._fresh:
+            self._fresh = None
+        elif dial is self._slow:
             self._slow = None
             if self._current is None:
                 self._on_failure(failure)
@@ -90,6 +101,10 @@ class DialRace:
             self._on_failure(failure)
         elif dial is self._current:
             self._set_back(dial, failure)
+
+    def on_late(self, dial: Dial) -> None:
+        if dial is self._current and self._only is None and not self._is_cancelled:
+            self._fresh = self._start()
 
     def on_silence(self, dial: Dial, failure: RpcError) -> None:
         if dial is not self._current:
@@ -100,20 +115,33 @@ class DialRace:
             dial.cancel()
         self._set_back(dial, failure)
 
-    def on_resume(self, dial: Dial) -> None:
-        if dial is self._slow:
+    def on_step(self, dial: Dial) -> None:
+        """Lets the dial that is ahead win.
+
+        The first round trip precedes the costly part of TLS, so a race that it decides costs the server one handshake.
+        """
+        racing = [one for one in (self._current, self._fresh, self._slow) if one is not None]
+        if dial in racing and all(other is dial or other.steps < dial.steps for other in racing):
             self._keep_only(dial)
+        elif dial is self._current:
+            self._close_fresh()
+
+    def _close_fresh(self) -> None:
+        if self._fresh is not None:
+            self._fresh.cancel()
+            self._fresh = None
 
     def _set_back(self, dial: Dial, failure: RpcError) -> None:
         if dial.target is not None:
             self._endpoint.host.avoid(dial.target)
         self._current = None
+        self._close_fresh()
         self._on_setback(failure)
 
     def _keep_only(self, winner: Dial) -> None:
-        for dial in (self._current, self._slow):
+        for dial in (self._current, self._fresh, self._slow):
             if dial is not None and dial is not winner:
                 dial.cancel()
-        self._current, self._slow = winner, None
+        self._current, self._fresh, self._slow = winner, None, None
         if winner not in self._dials:
             self._dials.append(winner)

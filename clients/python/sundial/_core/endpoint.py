@@ -38,10 +38,17 @@ class Endpoint:
         sample = min(sample, _RTT_MAX)
         self.rtt = (3 * self.rtt + sample) / 4 if 0 < self.rtt < sample else sample
 
-    async def connect(self) -> tuple[socket.socket, Target]:
+    @property
+    def ping_after(self) -> float:
+        """How long a connection may be silent before a ping. After twice as long, it gets a spare."""
+        return 0.25 + 2 * self.rtt
+
+    async def connect(self, only: Target | None) -> tuple[socket.socket, Target]:
         """Returns a connected socket, and the address of the host that accepted it."""
-        if self.address.startswith("unix:"):
-            targets: list[Target] = [(socket.AF_UNIX, self.address.removeprefix("unix:"))]
+        if only is not None:
+            targets = [only]
+        elif self.address.startswith("unix:"):
+            targets = [(socket.AF_UNIX, self.address.removeprefix("unix:"))]
         else:
             targets = await self.host.targets()
         return await self._connect_to_any(targets)
@@ -91,19 +98,12 @@ class Endpoint:
         if self.cluster.certificates is None:
             return None
         on_step()
-        messages.require_tls_offer(*await self._call_null(sock, messages.AUTH_TLS))
+        offer_request = messages.encode_call(0, KV_PROGRAM, KV_V1, 0, b"", messages.AUTH_TLS)
+        messages.require_tls_offer(*await self.exchange(sock, offer_request, None))
         tls = Tls(self.cluster.certificates.current(), without_zone(self.host.name))
         on_step()
         await tls.shake_hands(sock)
         return tls
-
-    async def probe(self, target: Target) -> None:
-        """Calls KV_NULL on a new connection. It needs no TLS, because even a rejection is a sign of life."""
-        with await self._connect_to(target) as sock:
-            await self._call_null(sock, messages.AUTH_NONE)
-
-    async def _call_null(self, sock: socket.socket, credential: bytes) -> tuple[bytes, messages.RecordReader]:
-        return await self.exchange(sock, messages.encode_call(0, KV_PROGRAM, KV_V1, 0, b"", credential), None)
 
     async def exchange(self, sock: socket.socket, call: bytes, tls: Tls | None) -> tuple[bytes, messages.RecordReader]:
         """Sends one call. Returns the reply, and a reader with any bytes that followed it."""

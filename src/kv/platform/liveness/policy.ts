@@ -29,8 +29,8 @@ export const LIVENESS_CHECK_MS = 250;
 export const REPORTING_CHECK_MS = 125;
 /** How long a connection on a fast network may be silent before a ping. */
 export const PING_AFTER_MS = 250;
-/** How long a probe may take on a fast network. */
-export const PROBE_MS = 1_000;
+/** How long a spare connection may take to respond on a fast network. */
+export const SPARE_RESPONSE_MS = 1_000;
 /** How long a connection to a live server may be silent on a fast network. */
 export const DEAD_CONNECTION_MS = 2_000;
 /**
@@ -46,6 +46,6 @@ assertPolicy(
   "checks are frequent enough to measure the shortest silence",
 );
 assertPolicy(
-  2 * PING_AFTER_MS + PROBE_MS < DEAD_CONNECTION_MS,
+  2 * PING_AFTER_MS + SPARE_RESPONSE_MS < DEAD_CONNECTION_MS,
   "a hung server is detected before its connection counts as dead",
 );

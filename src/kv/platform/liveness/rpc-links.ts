@@ -1,9 +1,9 @@
 import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { processClock } from "../process-clock.ts";
+import type { LivenessClock, RawLinkEvents } from "./connection-race.ts";
 import { PeerPath } from "./peer-path.ts";
 import { CONNECT_STEP_TIMEOUT_MS } from "./policy.ts";
-import type { LivenessClock, RawLinkEvents } from "./racing-link.ts";
 import { WatchedLink, type WatchedLinkEvents } from "./watched-link.ts";
 
 /** Creates watched links over real transports. Links to the same server share what they learn about it. */

@@ -6,10 +6,16 @@
  */
 
 import type { ConnectionTraffic } from "../../../oncrpc/client/client-connection.ts";
-import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CallOptions, Procedure } from "../../../oncrpc/procedure.ts";
 import { KV_NULL } from "../../gen/kv.ts";
 import type { Drain, Link, LinkEvents, PeerLink } from "../ports.ts";
+import {
+  ConnectionRace,
+  hasResponded,
+  type LivenessClock,
+  type RawLink,
+  type RawLinkEvents,
+} from "./connection-race.ts";
 import type { PeerPath } from "./peer-path.ts";
 import {
   BACKLOG_CALLS,
@@ -18,11 +24,9 @@ import {
   FIRST_CALL_ROUND_TRIPS,
   LIVENESS_CHECK_MS,
   PING_AFTER_MS,
-  PROBE_MS,
   REPORTING_CHECK_MS,
+  SPARE_RESPONSE_MS,
 } from "./policy.ts";
-import type { LivenessClock, RawLink, RawLinkEvents } from "./racing-link.ts";
-import { RacingLink } from "./racing-link.ts";
 import { BULK_BYTES, transferMs } from "./timeouts.ts";
 
 /**
@@ -32,8 +36,6 @@ import { BULK_BYTES, transferMs } from "./timeouts.ts";
 const LARGEST_CALL_BYTES = 2 << 20;
 /** The lowest receive rate that counts as a download. Anything less is just responses to pings or other small calls. */
 const DATA_MIN_BYTES_PER_MS = 4;
-
-const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /** The time from a ping until the server's next sign of life. */
 export interface Silence {
@@ -62,22 +64,20 @@ export class DeadConnectionError extends Error {}
  * A link that drops its connection when the server hangs or the connection is dead (ADR 32).
  *
  * A server is alive while bytes arrive from it. If a connection that expects a response is silent, the link sends a
- * NULL call on it (a ping), and then on a new connection (a probe). The timeouts of calls play no part in this.
+ * NULL call on it (a ping), and then opens a spare connection beside it. If only the spare responds, it takes over. The
+ * timeouts of calls play no part in this.
  */
 export class WatchedLink implements PeerLink {
-  private readonly open: (events: RawLinkEvents) => RawLink;
   private readonly path: PeerPath;
   private readonly clock: LivenessClock;
   private readonly onSilence: WatchedLinkEvents["onSilence"];
   private readonly checkMs: number;
-  private readonly racing: RacingLink;
+  private readonly race: ConnectionRace;
   private latestTraffic: ConnectionTraffic | undefined;
   private earlierReceivedBytes = 0;
   /** The time of the latest check that found a download in progress. */
   private dataSeenMs = Number.NEGATIVE_INFINITY;
   private stopChecks: (() => void) | undefined;
-  private probe: RawLink | undefined;
-  private isProbing = false;
   private hasPinged = false;
   /** Whether a call's round trip is being timed. Only one call is timed at a time, to keep the overhead low. */
   private isMeasuring = false;
@@ -91,14 +91,18 @@ export class WatchedLink implements PeerLink {
   private readonly seen = { receivedBytes: 0, signsOfLife: 0 };
 
   /** @param open  creates a client for the server */
-  constructor(open: WatchedLink["open"], path: PeerPath, clock: LivenessClock, events: WatchedLinkEvents) {
-    this.open = open;
+  constructor(
+    open: (events: RawLinkEvents) => RawLink,
+    path: PeerPath,
+    clock: LivenessClock,
+    events: WatchedLinkEvents,
+  ) {
     this.path = path;
     this.clock = clock;
     this.onSilence = events.onSilence;
     this.checkMs = events.onSilence === undefined ? LIVENESS_CHECK_MS : REPORTING_CHECK_MS;
-    this.racing = new RacingLink(open, clock, {
-      onConnectStep: this.onConnectStep,
+    this.race = new ConnectionRace(open, path, clock, {
+      onConnectStep: () => this.endSilence(),
       reusesOutput: events.reusesOutput,
       onConnect: () => {
         this.earlierReceivedBytes = this.receivedBytes;
@@ -119,7 +123,7 @@ export class WatchedLink implements PeerLink {
 
   /** Whether a silent new connection is still open, because the server may just be slow. */
   get hasSlowConnection(): boolean {
-    return this.racing.hasSlowConnection;
+    return this.race.hasSlowSpare;
   }
 
   get peer(): string | undefined {
@@ -170,8 +174,7 @@ export class WatchedLink implements PeerLink {
 
   close(): void {
     this.stopChecks?.();
-    this.endSilence();
-    this.racing.close();
+    this.race.close();
   }
 
   private get isWaiting(): boolean {
@@ -179,14 +182,8 @@ export class WatchedLink implements PeerLink {
   }
 
   private get raw(): RawLink {
-    return this.racing.current;
+    return this.race.current;
   }
-
-  private readonly onConnectStep = (step: number, elapsedMs: number): void => {
-    this.path.addRoundTrip(elapsedMs);
-    // The TCP handshake (step 0) is no sign of life, because the kernel completes it even if the server hangs.
-    if (step > 0) this.path.signsOfLife += 1;
-  };
 
   /**
    * Times a call. A response shows how long a round trip takes, and that the server has read everything up to the call.
@@ -207,43 +204,69 @@ export class WatchedLink implements PeerLink {
   }
 
   private check(): void {
+    const { race } = this;
     const { traffic } = this.raw;
     this.isMeasuring = false;
+    race.closeExpiredSpares();
     if (traffic !== undefined && traffic.receivedBytes !== this.seen.receivedBytes) {
       this.dataSeenMs = this.lastDataMs;
       this.seen.receivedBytes = traffic.receivedBytes;
       this.path.signsOfLife += 1;
       this.endSilence();
+      race.closeSpares();
+    } else if (
+      race.hasSpareResponded &&
+      !hasResponded(this.raw) &&
+      this.hasReached(this.connectionSilentMs, this.excusedMs())
+    ) {
+      this.leave(new Error("another connection has responded first"));
     } else if (!this.isWaiting) {
+      this.endSilence();
+      if (race.hasFreshSpare || race.hasSlowSpare) return;
       this.stopChecks?.();
       this.stopChecks = undefined;
-      this.endSilence();
-    } else if (traffic !== undefined) {
+    } else if (traffic !== undefined || race.awaitsHandshake) {
       this.connectionSilentMs += this.checkMs;
       this.serverSilentMs =
         this.path.signsOfLife === this.seen.signsOfLife ? this.serverSilentMs + this.checkMs : 0;
       this.seen.signsOfLife = this.path.signsOfLife;
-      this.judgeSilence(traffic);
+      // A handshake cannot carry a ping, and has a timeout of its own.
+      if (traffic === undefined) this.pingSpareIfDue();
+      else this.judgeSilence(traffic);
     }
   }
 
   private judgeSilence(traffic: ConnectionTraffic): void {
-    const { connectionSilentMs, serverSilentMs, roundTripMs } = this;
-    const pingAfterMs = PING_AFTER_MS + 2 * roundTripMs;
-    const probeAfterMs = 2 * pingAfterMs;
-    const hangsAfterMs = probeAfterMs + PROBE_MS + FIRST_CALL_ROUND_TRIPS * roundTripMs;
+    const { connectionSilentMs, serverSilentMs, roundTripMs, pingAfterMs } = this;
+    const hangsAfterMs = 2 * pingAfterMs + SPARE_RESPONSE_MS + FIRST_CALL_ROUND_TRIPS * roundTripMs;
+    const deadAfterMs = DEAD_CONNECTION_MS + 4 * roundTripMs + this.excusedMs();
     const wasHeardElsewhere = serverSilentMs < connectionSilentMs;
     if (this.hasReached(serverSilentMs, hangsAfterMs)) {
-      this.abandon(traffic, new ServerHangsError());
-    } else if (wasHeardElsewhere && this.hasReached(connectionSilentMs, this.deadAfterMs())) {
-      this.abandon(traffic, new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
+      this.leave(new ServerHangsError());
+    } else if (wasHeardElsewhere && this.hasReached(connectionSilentMs, deadAfterMs)) {
+      this.leave(new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
     } else if (!this.hasPinged && this.hasReached(connectionSilentMs, pingAfterMs)) {
       this.hasPinged = true;
       this.call(KV_NULL, undefined).catch(ignore);
       this.onSilence?.(this.silenceOf(traffic));
-    } else if (!this.isProbing && this.hasReached(serverSilentMs, probeAfterMs)) {
-      void this.sendProbe();
+    } else {
+      this.pingSpareIfDue();
     }
+  }
+
+  private get pingAfterMs(): number {
+    return PING_AFTER_MS + 2 * this.roundTripMs;
+  }
+
+  /**
+   * A spare shows whether a silent server is alive. It is also needed if other connections to the address have
+   * responses, because they may lead to another server.
+   */
+  private pingSpareIfDue(): void {
+    const afterMs = 2 * this.pingAfterMs;
+    const needsSuccessor =
+      !this.race.hasFreshSpare && this.hasReached(this.connectionSilentMs, afterMs + this.excusedMs());
+    if (needsSuccessor || this.hasReached(this.serverSilentMs, afterMs)) this.race.pingSpare();
   }
 
   /** Whether a silence has reached `limitMs`, rounded to the nearest multiple of the check interval. */
@@ -259,40 +282,25 @@ export class WatchedLink implements PeerLink {
         this.raw.traffic === traffic &&
         traffic.receivedBytes === receivedBytes &&
         this.path.signsOfLife === signsOfLife,
-      abandon: () => this.abandon(traffic, new ServerHangsError()),
+      abandon: () => this.leave(new ServerHangsError()),
     };
   }
 
-  private abandon(traffic: ConnectionTraffic, cause: Error): void {
-    this.racing.leave(traffic, cause);
+  private leave(cause: Error): void {
+    this.race.leave(cause);
     this.endSilence();
   }
 
   /**
-   * How long a connection to a live server may be silent. This includes the time for an upload, because nothing arrives
-   * meanwhile, and the operating system does not report the upload's progress.
+   * How much of a silence the connection's own load explains. This includes the time for an upload, because nothing
+   * arrives meanwhile, and the operating system does not report the upload's progress.
    */
-  private deadAfterMs(): number {
-    const baseMs = DEAD_CONNECTION_MS + 4 * this.roundTripMs;
+  private excusedMs(): number {
+    if (!this.connected) return 0;
     const backlogMs = this.callsInFlight >= BACKLOG_CALLS ? BACKLOG_MS : 0;
     const bytesToPing = this.pingEndBytes - this.confirmedBytes;
     const uploadBytes = bytesToPing > 0 ? bytesToPing : this.unconfirmedBytes;
-    return baseMs + backlogMs + transferMs(Math.min(uploadBytes, LARGEST_CALL_BYTES));
-  }
-
-  private async sendProbe(): Promise<void> {
-    this.probe ??= this.open({ onConnectStep: this.onConnectStep, onConnect: ignore, onDisconnect: ignore });
-    const { probe } = this;
-    this.isProbing = true;
-    // Count every outcome except a connect timeout as a response. A server that refuses may just be
-    // at its connection limit.
-    const hasResponded = await probe.call(KV_NULL, undefined, NO_TIMEOUT).then(
-      () => true,
-      (error: unknown) => !(error instanceof RpcError && error.code === "CONNECT_TIMEOUT"),
-    );
-    if (this.probe !== probe) return;
-    this.isProbing = false;
-    if (hasResponded) this.path.signsOfLife += 1;
+    return backlogMs + transferMs(Math.min(uploadBytes, LARGEST_CALL_BYTES));
   }
 
   private endSilence(): void {
@@ -300,9 +308,6 @@ export class WatchedLink implements PeerLink {
     this.serverSilentMs = 0;
     this.seen.signsOfLife = this.path.signsOfLife;
     this.hasPinged = false;
-    this.isProbing = false;
-    this.probe?.close();
-    this.probe = undefined;
   }
 }
 
