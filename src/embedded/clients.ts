@@ -18,8 +18,9 @@ export class Clients {
 
   create(servers: readonly string[], options: EmbeddedClientOptions | undefined): KvClient {
     if (this.isClosed) throw new EmbeddedServerError("CLOSED", "cannot create a client after close()");
-    const given = withInherited(options ?? {}, ["transport"]);
-    const transport = given.transport ?? (this.certs === undefined ? undefined : certificates(this.certs));
+    const given = withInherited(options ?? {}, ["transport", "certs"]);
+    const certs = given.certs === undefined ? this.certs : undefined;
+    const transport = given.transport ?? (certs === undefined ? undefined : certificates(certs));
     const client = new KvClient({ ...given, ...(transport !== undefined && { transport }), servers });
     this.clients.push(client);
     return client;

@@ -7,7 +7,7 @@ import { KV_ALARM_TLS_OFF } from "../kv/gen/kv.ts";
 import { Deadline } from "../kv/platform/deadline.ts";
 import { processClock } from "../kv/platform/process-clock.ts";
 import { sleep } from "../kv/platform/sleep.ts";
-import { warnOfOption } from "../oncrpc/ignored-options.ts";
+import { warnOfOption } from "../oncrpc/option-warning.ts";
 import { Clients, type EmbeddedClientOptions } from "./clients.ts";
 import { EmbeddedServerError } from "./errors.ts";
 import { CLUSTER_OPTIONS, checkOptions, LEADER_OPTIONS } from "./flags.ts";

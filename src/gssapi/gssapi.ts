@@ -5,7 +5,7 @@
  */
 
 import { stat } from "node:fs/promises";
-import { warnOfIgnoredOptions } from "../oncrpc/ignored-options.ts";
+import { checkOptions, NO_OPTION_NAMES, type OptionNames } from "../base/options.ts";
 import { type GssContext, GssError, type GssStep } from "../oncrpc/index.ts";
 import {
   type Koffi,
@@ -70,6 +70,8 @@ export interface GssInitiateOptions {
   readonly keytab?: string | undefined;
 }
 
+const INITIATE_NAMES: OptionNames<GssInitiateOptions> = { cache: "value", keytab: "value" };
+
 /**
  * Provides Kerberos for `GssCaller` and for the `gss` option of `RpcServer`, using the system's GSS-API library
  * (MIT krb5).
@@ -118,7 +120,7 @@ export class Gssapi {
    * @throws GssError
    */
   initiate(service: string, options: GssInitiateOptions = {}): GssContext {
-    warnOfIgnoredOptions("Gssapi.initiate", options, { reads: ["cache", "keytab"] });
+    checkOptions(options, INITIATE_NAMES);
     const { functions, memory } = this;
     const name = outParameter();
     const type = memory.describe(service.includes("/") ? PRINCIPAL : HOST_BASED_SERVICE);
@@ -201,7 +203,7 @@ export class Gssapi {
   /** Creates the server's side of a security context, for any service whose key is in the keytab. */
   accept(): GssContext {
     // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
-    warnOfIgnoredOptions("Gssapi.accept", arguments[0]);
+    checkOptions(arguments[0], NO_OPTION_NAMES);
     const { functions } = this;
     const client = outParameter();
     const lifetime = outParameter();

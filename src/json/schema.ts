@@ -1,4 +1,5 @@
 import { brandErrors } from "../base/brand-errors.ts";
+import { checkOptions, type OptionNames } from "../base/options.ts";
 import type { Procedure } from "../oncrpc/procedure.ts";
 import { type CompileOptions, Source } from "../rpcgen/index.ts";
 import { resolveModules } from "../rpcgen/project/compile.ts";
@@ -15,6 +16,13 @@ export interface SchemaOptions extends Pick<CompileOptions, "defines" | "include
   /** Whether to decode readable opaque data as `{"text": …}` instead of hex. Default: false. */
   readonly showText?: boolean | undefined;
 }
+
+const SCHEMA_NAMES: OptionNames<SchemaOptions> = {
+  defines: "value",
+  includeDirectories: "value",
+  readFile: "value",
+  showText: "flag",
+};
 
 /** Thrown when the name of a type or procedure is unknown or ambiguous. */
 export class SchemaError extends Error {
@@ -92,6 +100,7 @@ export class Schema {
    * @throws RpcgenError
    */
   constructor(sources: string | Source | readonly Source[], options: SchemaOptions = {}) {
+    checkOptions(options, SCHEMA_NAMES);
     const all = [sources].flat().map((source) => (typeof source === "string" ? new Source(source) : source));
     const models = resolveModules(all, options);
     this.types = [...new Set(models.flatMap(allTypes))];

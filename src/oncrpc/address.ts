@@ -1,3 +1,4 @@
+import { checkOptions, type OptionNames } from "../base/options.ts";
 import { RpcAddressError } from "./errors.ts";
 
 /** The network address of a server. */
@@ -6,6 +7,16 @@ export interface HostPort {
   readonly host: string;
   /** The TCP or UDP port number. */
   readonly port: number;
+}
+
+export const HOST_PORT_NAMES: OptionNames<HostPort> = { host: "value", port: "value" };
+
+/**
+ * Rejects options among the fields of an address, where they would have no effect. A running server that has a `host`
+ * and a `port`, such as an `NfsServer`, can stand for its address.
+ */
+export function checkAddress(address: HostPort): void {
+  if (!("close" in address)) checkOptions(address, HOST_PORT_NAMES);
 }
 
 export const PORT_MAX = 65535;

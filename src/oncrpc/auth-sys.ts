@@ -1,9 +1,19 @@
 import { hostname } from "node:os";
+import { checkOptions, type OptionNames } from "../base/options.ts";
 import { AUTH_SYS_GIDS_MAX, AUTH_SYS_NAME_MAX } from "./gen/rpc.ts";
 import type { Credential } from "./procedure.ts";
 
 /** The fields of an AUTH_SYS credential (RFC 5531 appendix A). */
 export type AuthSysCredential = Credential & { readonly flavor: "sys" };
+
+const CLAIM_NAMES: OptionNames<AuthSysCredential> = {
+  stamp: "value",
+  machineName: "value",
+  uid: "value",
+  gid: "value",
+  gids: "value",
+  flavor: "internal",
+};
 
 /** The ID of the user and group `nobody`, which is used on platforms where a process has no uid or gid. */
 const NOBODY = 65_534;
@@ -18,6 +28,7 @@ const NOBODY = 65_534;
  * @param claims  the fields to set, for example `{ uid: 1000, gid: 100, gids: [4, 27] }`
  */
 export function authSys(claims: Partial<Omit<AuthSysCredential, "flavor">> = {}): AuthSysCredential {
+  checkOptions(claims, CLAIM_NAMES);
   const ownUid = process.geteuid?.() ?? NOBODY;
   const ownGid = process.getegid?.() ?? NOBODY;
   const {

@@ -1,4 +1,14 @@
-import type { CallContext, CallOptions, Procedure, RpcCaller, RpcSender, RpcService } from "./procedure.ts";
+import { checkOptions, type OptionTable, pickOptions } from "../base/options.ts";
+import {
+  CALL_NAMES,
+  type CallContext,
+  type CallOptions,
+  type Procedure,
+  type RpcCaller,
+  type RpcSender,
+  type RpcService,
+  SEND_NAMES,
+} from "./procedure.ts";
 
 /** A call, as an {@link Interceptor} sees it. */
 export interface InterceptedCall {
@@ -19,6 +29,8 @@ export type Interceptor = (
   next: (call: InterceptedCall) => Promise<unknown>,
 ) => Promise<unknown>;
 
+type Next = Parameters<Interceptor>[1];
+
 /**
  * Returns a caller that passes all calls, including one-way calls, through `interceptor`. You must still close
  * `caller`.
@@ -27,15 +39,21 @@ export function interceptCaller(
   caller: RpcCaller & RpcSender,
   interceptor: Interceptor,
 ): RpcCaller & RpcSender {
+  const passCall: Next = async ({ procedure, args, options }) => caller.call(procedure, args, options);
+  // An interceptor may set a timeout or a signal for every call, although a one-way call waits for no reply.
+  const passOneWay: Next = async ({ procedure, args, options }) =>
+    caller.send(procedure, args, options && pickOptions(options, SEND_NAMES));
   const through =
-    (method: "call" | "send") =>
-    async (procedure: InterceptedCall["procedure"], args: unknown, options?: CallOptions): Promise<never> =>
-      interceptor({ procedure, args, options }, async (call) =>
-        method === "call"
-          ? caller.call(call.procedure, call.args, call.options)
-          : caller.send(call.procedure, call.args, call.options),
-      ) as Promise<never>;
-  return { timeoutMs: caller.timeoutMs, call: through("call"), send: through("send") };
+    (next: Next, names: OptionTable) =>
+    async (procedure: InterceptedCall["procedure"], args: unknown, options?: CallOptions): Promise<never> => {
+      checkOptions(options, names);
+      return interceptor({ procedure, args, options }, next) as Promise<never>;
+    };
+  return {
+    timeoutMs: caller.timeoutMs,
+    call: through(passCall, CALL_NAMES),
+    send: through(passOneWay, SEND_NAMES),
+  };
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { OptionNames } from "../base/options.ts";
 import type { Codec } from "../xdr/index.ts";
 import type { CallCredential } from "./call-credential.ts";
 import type { CallReservation, ConnectionBudget } from "./connection-budget.ts";
@@ -22,8 +23,10 @@ export interface SendOptions {
   /** The credential for this call. Default: the credential of the client or connection. */
   readonly credential?: Credential | undefined;
   /** The signed RPCSEC_GSS credential for this one call. It overrides `credential`. @internal */
-  readonly secured?: CallCredential;
+  readonly secured?: CallCredential | undefined;
 }
+
+export const SEND_NAMES: OptionNames<SendOptions> = { credential: "value", secured: "internal" };
 
 /** Options of one call. */
 export interface CallOptions extends SendOptions {
@@ -32,6 +35,8 @@ export interface CallOptions extends SendOptions {
   /** Aborting it cancels the call: the promise rejects at once, and a late reply is dropped. */
   readonly signal?: AbortSignal | undefined;
 }
+
+export const CALL_NAMES: OptionNames<CallOptions> = { timeoutMs: "value", signal: "value", ...SEND_NAMES };
 
 /** An object that can make calls. The generated client classes are built on this interface. */
 export interface RpcCaller {

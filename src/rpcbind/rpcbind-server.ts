@@ -23,7 +23,7 @@ import { callerOf } from "./caller.ts";
 import { CallerIdentity } from "./caller-identity.ts";
 import { type Owner, ownerOfUid } from "./owner.ts";
 import { Registry } from "./registry.ts";
-import { checkOptions, type RpcbindServerOptions, requestedHosts } from "./server-options.ts";
+import { checkServerOptions, type RpcbindServerOptions, requestedHosts } from "./server-options.ts";
 import { rpcbindServices } from "./services.ts";
 import { loadState, saveState } from "./state-file.ts";
 
@@ -64,7 +64,7 @@ export class RpcbindServer {
    * @throws RpcTransportError `LISTEN_FAILED`
    */
   static async start(options: RpcbindServerOptions = {}): Promise<RpcbindServer> {
-    checkOptions(options);
+    checkServerOptions(options);
     const { port = RPCB_PORT } = options;
     for (let tries = 1; ; tries++) {
       try {

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { warnOfIgnoredOptions } from "../oncrpc/ignored-options.ts";
+import { checkOptions, type OptionNames } from "../base/options.ts";
 
 /** The options of `RpcbindServer.start`. */
 export interface RpcbindServerOptions {
@@ -22,19 +22,19 @@ export interface RpcbindServerOptions {
   readonly onWarning?: ((text: string) => void) | undefined;
 }
 
-const OPTION_NAMES: readonly string[] = [
-  "hosts",
-  "host",
-  "port",
-  "socketPath",
-  "remoteCalls",
-  "stateFile",
-  "onWarning",
-] satisfies (keyof RpcbindServerOptions)[];
+const RPCBIND_SERVER_NAMES: OptionNames<RpcbindServerOptions> = {
+  hosts: "value",
+  host: "value",
+  port: "value",
+  socketPath: "value",
+  remoteCalls: "flag",
+  stateFile: "value",
+  onWarning: "value",
+};
 
-/** Rejects invalid addresses. Unknown fields may be the program's own, so only likely mistakes cause a warning. */
-export function checkOptions(options: RpcbindServerOptions): void {
-  warnOfIgnoredOptions("RpcbindServer.start", options, { reads: OPTION_NAMES });
+/** Rejects unknown options and invalid addresses. */
+export function checkServerOptions(options: RpcbindServerOptions): void {
+  checkOptions(options, RPCBIND_SERVER_NAMES);
   if (!Array.isArray(options.hosts ?? []))
     throw new TypeError(`hosts must be an array of IP addresses; got ${JSON.stringify(options.hosts)}`);
   const invalid = requestedHosts(options).find((host) => isIP(host) === 0);

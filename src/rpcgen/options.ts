@@ -1,3 +1,5 @@
+import type { OptionNames } from "../base/options.ts";
+
 /** The options of `compile`, `compileModule` and `compileModules`. */
 export interface CompileOptions {
   /**
@@ -70,6 +72,24 @@ export interface CompileOptions {
    */
   readonly imports?: Readonly<Record<string, string>> | undefined;
 }
+
+export const COMPILE_NAMES: OptionNames<CompileOptions> = {
+  target: "value",
+  shareTypes: "flag",
+  package: "value",
+  hyper: "value",
+  strings: "value",
+  client: "flag",
+  server: "flag",
+  methodPrefixes: "value",
+  importXdr: "value",
+  importOncrpc: "value",
+  strict: "flag",
+  defines: "value",
+  includeDirectories: "value",
+  readFile: "value",
+  imports: "value",
+};
 
 type EmitterOption = "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc";
 

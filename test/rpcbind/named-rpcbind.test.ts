@@ -26,7 +26,7 @@ testThatNeeds(LACK, "a named port or socket never leads to the system's rpcbind"
   withRpcbind({}, async ({ port, overTcp }) => {
     const system = await RpcbindServer.start({ socketPath: RPCBIND_SOCKET });
     const server = new RpcServer({ services: [echoService()] });
-    const client = new RpcClient(boundTransport({ ...ECHO_TCP, rpcbindPort: port }));
+    const client = new RpcClient(boundTransport({ prog: ECHO_PROG, vers: ECHO_VERS, rpcbindPort: port }));
     const named = new RpcbindClient(overTcp());
     try {
       const at = await server.listen();

@@ -17,8 +17,7 @@ import { ECHO_PROG, ECHO_VERS, echoService } from "../support/echo-service.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { lackOfLoopbackSubnet, testThatNeeds } from "../support/needs.ts";
-import { optionWarningsOf } from "../support/option-warnings.ts";
-import { type TestRpcbind, withRpcbind } from "../support/rpcbind-server.ts";
+import { addressOf, type TestRpcbind, withRpcbind } from "../support/rpcbind-server.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const ECHO_TCP = { prog: ECHO_PROG, vers: ECHO_VERS, netid: "tcp" };
@@ -43,7 +42,7 @@ test("programs are registered, and taken back", () =>
         { ...ECHO_TCP, netid: "tcp6", at: { host: "::1", port: 9001 } },
         { ...ECHO_TCP, netid: "local", at: { path } },
       ],
-      rpcbind,
+      addressOf(rpcbind),
     );
     assert.equal(await registered(rpcbind), [
       `${ECHO_VERS} tcp 127.0.0.1.35.41`,
@@ -56,8 +55,8 @@ test("programs are registered, and taken back", () =>
 
 test("a server that was killed and came back at the same place is registered still", () =>
   withRpcbind({}, async (rpcbind) => {
-    await registerWithRpcbind([at(9001)], rpcbind);
-    const again = await registerWithRpcbind([at(9001)], rpcbind);
+    await registerWithRpcbind([at(9001)], addressOf(rpcbind));
+    const again = await registerWithRpcbind([at(9001)], addressOf(rpcbind));
     assert.is((await registered(rpcbind)).length, 1);
     await again.unregister();
     assert.is((await registered(rpcbind)).length, 0);
@@ -66,8 +65,8 @@ test("a server that was killed and came back at the same place is registered sti
 test("what a server that has ended left at another place is replaced", () =>
   withRpcbind({}, async (rpcbind) => {
     const [gone] = await freePorts(1);
-    await registerWithRpcbind([at(gone!)], rpcbind);
-    await registerWithRpcbind([at(9001, "0.0.0.0")], rpcbind);
+    await registerWithRpcbind([at(gone!)], addressOf(rpcbind));
+    await registerWithRpcbind([at(9001, "0.0.0.0")], addressOf(rpcbind));
     assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp 0.0.0.0.35.41`]);
   }));
 
@@ -75,9 +74,12 @@ test("a server that answers keeps its registration, and nothing is left of an at
   withRpcbind({}, async (rpcbind) => {
     const server = new RpcServer({ services: [echoService()] });
     const { port } = await server.listen();
-    await registerWithRpcbind([at(port, "0.0.0.0")], rpcbind);
+    await registerWithRpcbind([at(port, "0.0.0.0")], addressOf(rpcbind));
     const other = { ...at(9001), vers: 77 };
-    const error = await failureOfClass(RpcBindingError, registerWithRpcbind([other, at(9001)], rpcbind));
+    const error = await failureOfClass(
+      RpcBindingError,
+      registerWithRpcbind([other, at(9001)], addressOf(rpcbind)),
+    );
     assert.is(error.code, "REGISTRATION_REFUSED");
     const address = `0.0.0.0.${port >> 8}.${port & 255}`;
     assert.match(error.message, address);
@@ -88,7 +90,7 @@ test("a server that answers keeps its registration, and nothing is left of an at
 test("an rpcbind that refuses is said to do so", () =>
   withRpcbind({}, async (rpcbind) => {
     const invalid = { ...at(9001), netid: "no such netid" };
-    const error = await failureOfClass(RpcBindingError, registerWithRpcbind([invalid], rpcbind));
+    const error = await failureOfClass(RpcBindingError, registerWithRpcbind([invalid], addressOf(rpcbind)));
     assert.match(error.message, "rpcbind rejected");
   }));
 
@@ -156,7 +158,7 @@ test("an address that does not match its netid is rejected, and the error names 
       [at(0), /port is 0/],
     ];
     for (const [program, advice] of mismatches) {
-      const error = await failureOfClass(RpcBindingError, registerWithRpcbind([program], rpcbind));
+      const error = await failureOfClass(RpcBindingError, registerWithRpcbind([program], addressOf(rpcbind)));
       assert.match(error.message, advice);
       assert.throws(() => rpcbind.server.register(program), advice);
     }
@@ -164,7 +166,7 @@ test("an address that does not match its netid is rejected, and the error names 
 
 test("unregister keeps the entry that another process has taken over, and removes the rest", () =>
   withRpcbind({}, async (rpcbind) => {
-    const old = await registerWithRpcbind([at(9001), { ...at(9001), netid: "udp" }], rpcbind);
+    const old = await registerWithRpcbind([at(9001), { ...at(9001), netid: "udp" }], addressOf(rpcbind));
     const successor = new RpcbindClient(rpcbind.overUnix());
     await successor.unset(ECHO_TCP);
     await successor.set({ ...ECHO_TCP, address: "127.0.0.1.35.42" });
@@ -174,7 +176,7 @@ test("unregister keeps the entry that another process has taken over, and remove
 
 test("a successor in the same process keeps its registration even at the same address", () =>
   withRpcbind({}, async (rpcbind) => {
-    const remotely = async () => (await registerWithRpcbind([at(9001)], rpcbind)).unregister;
+    const remotely = async () => (await registerWithRpcbind([at(9001)], addressOf(rpcbind))).unregister;
     const directly = () => rpcbind.server.register(at(9001));
     for (const register of [remotely, directly]) {
       const unregisterOld = await register();
@@ -186,25 +188,17 @@ test("a successor in the same process keeps its registration even at the same ad
     }
   }));
 
-testThatNeeds(
-  lackOfLoopbackSubnet(),
-  "RpcbindServer.start listens on host, accepts a program's own fields, and warns of a misspelling",
-  async () => {
-    const options = { host: "127.0.0.2", name: "simulator", statefile: "registrations.json" };
-    const warnings = await optionWarningsOf(() =>
-      withRpcbind(options, async ({ server, port }) => {
-        assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
-      }),
-    );
-    assert.equal(warnings, ["RpcbindServer.start ignores the option statefile; did you mean stateFile?"]);
-  },
+testThatNeeds(lackOfLoopbackSubnet(), "RpcbindServer.start listens on host", () =>
+  withRpcbind({ host: "127.0.0.2" }, async ({ server, port }) => {
+    assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
+  }),
 );
 
 test("a failed registration keeps an identical entry that existed before", () =>
   withRpcbind({}, async (rpcbind) => {
-    await registerWithRpcbind([at(9001)], rpcbind);
+    await registerWithRpcbind([at(9001)], addressOf(rpcbind));
     const invalid = { ...at(9001), netid: "no such netid" };
-    await failureOfClass(RpcBindingError, registerWithRpcbind([at(9001), invalid], rpcbind));
+    await failureOfClass(RpcBindingError, registerWithRpcbind([at(9001), invalid], addressOf(rpcbind)));
     assert.is((await registered(rpcbind)).length, 1);
   }));
 
@@ -214,8 +208,8 @@ test("a stale entry is replaced if its port now belongs to this server or to ano
     const server = new RpcServer({ services: [echoService()] });
     const { port } = await server.listen();
     for (const stale of [at((await unrelated.listen()).port), at(port, "0.0.0.0")]) {
-      await registerWithRpcbind([stale], rpcbind);
-      const registration = await registerWithRpcbind([at(port)], rpcbind);
+      await registerWithRpcbind([stale], addressOf(rpcbind));
+      const registration = await registerWithRpcbind([at(port)], addressOf(rpcbind));
       assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp 127.0.0.1.${port >> 8}.${port & 255}`]);
       await registration.unregister();
     }
@@ -224,7 +218,7 @@ test("a stale entry is replaced if its port now belongs to this server or to ano
 
 test("a dual-stack listener is registered for IPv4 clients as 0.0.0.0", () =>
   withRpcbind({}, async (rpcbind) => {
-    const registration = await registerWithRpcbind([at(9001, "::")], rpcbind);
+    const registration = await registerWithRpcbind([at(9001, "::")], addressOf(rpcbind));
     assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp 0.0.0.0.35.41`]);
     await registration.unregister();
     assert.equal(await registered(rpcbind), []);

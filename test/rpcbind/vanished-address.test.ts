@@ -15,7 +15,7 @@ import { ECHO_PROG, ECHO_VERS } from "../support/echo-service.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
-import { withRpcbind } from "../support/rpcbind-server.ts";
+import { addressOf, withRpcbind } from "../support/rpcbind-server.ts";
 
 const lack = enterNamespaces();
 
@@ -32,8 +32,8 @@ testThatNeeds(lack, "a registration at an address that has left the machine is r
       "link set far up",
     ];
     execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") });
-    await registerWithRpcbind([at("10.77.0.100", 9001)], rpcbind);
-    await registerWithRpcbind([at("10.77.0.1", 9001)], rpcbind);
+    await registerWithRpcbind([at("10.77.0.100", 9001)], addressOf(rpcbind));
+    await registerWithRpcbind([at("10.77.0.1", 9001)], addressOf(rpcbind));
     const entries = await new RpcbindClient(rpcbind.overUnix()).dump();
     assert.equal(
       entries.filter(({ prog }) => prog === ECHO_PROG).map(({ address }) => address),
@@ -49,10 +49,10 @@ testThatNeeds(
     withRpcbind({}, async (rpcbind) => {
       const silent = createServer((socket) => socket.resume()).listen(9001, "127.0.0.2");
       await once(silent, "listening");
-      await registerWithRpcbind([at("127.0.0.2", 9001)], rpcbind);
+      await registerWithRpcbind([at("127.0.0.2", 9001)], addressOf(rpcbind));
       const error = await failureOfClass(
         RpcBindingError,
-        registerWithRpcbind([at("127.0.0.1", 9002)], rpcbind),
+        registerWithRpcbind([at("127.0.0.1", 9002)], addressOf(rpcbind)),
       );
       assert.match(error.message, "rpcinfo -d");
       silent.close();

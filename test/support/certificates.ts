@@ -57,6 +57,29 @@ const VALIDITY = {
   later: ["20980101000000Z", "20990101000000Z"],
 } as const;
 
+/** The file names are getters, so that the object can be passed or spread as the TLS options `cert` and `key`. */
+class Issued implements Certified {
+  readonly cert: string;
+  readonly key: string;
+  readonly #certFile: string;
+  readonly #keyFile: string;
+
+  constructor(certFile: string, keyFile: string) {
+    this.cert = readFileSync(certFile, "utf8");
+    this.key = readFileSync(keyFile, "utf8");
+    this.#certFile = certFile;
+    this.#keyFile = keyFile;
+  }
+
+  get certFile(): string {
+    return this.#certFile;
+  }
+
+  get keyFile(): string {
+    return this.#keyFile;
+  }
+}
+
 /** An authority that signs what it is asked to; each has a key of its own. Made by the `openssl` program. */
 export class Authority implements Certified {
   readonly cert: string;
@@ -119,12 +142,7 @@ export class Authority implements Certified {
     const sign = ["-cert", "ca.pem", "-keyfile", "ca.key", "-in", file("csr"), "-out", file("pem")];
     const times = ["-startdate", from, "-enddate", to];
     this.openssl("ca", "-batch", "-config", "config", "-notext", ...sign, ...times);
-    return {
-      cert: readFileSync(file("pem"), "utf8"),
-      key: readFileSync(file("key"), "utf8"),
-      certFile: file("pem"),
-      keyFile: file("key"),
-    };
+    return new Issued(file("pem"), file("key"));
   }
 
   /** Revokes certificates, and returns the list of all that this authority has revoked so far. */

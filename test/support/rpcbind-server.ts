@@ -2,6 +2,7 @@ import { join } from "node:path";
 import {
   type ByteStream,
   memoryStreamPair,
+  type RpcbindAddress,
   RpcClient,
   type RpcClientOptions,
   streamTransport,
@@ -23,6 +24,10 @@ export interface TestRpcbind {
   overTcp(host?: string): RpcClient;
   /** A caller whose address is `peer`, though it is none of this machine. */
   from(kind: TransportKind, peer: string, options?: RpcClientOptions): RpcClient;
+}
+
+export function addressOf({ port, socketPath }: TestRpcbind): RpcbindAddress {
+  return { port, socketPath };
 }
 
 export async function withRpcbind(

@@ -61,7 +61,7 @@ export async function connect(
   flags: CallFlags,
   xdr: XdrReaderOptions,
 ): Promise<Connection> {
-  const { uid, gid, gids, timeoutMs, udp } = flags;
+  const { uid, gid, gids, timeoutMs, udp, rpcbindPort, reservedPort, localAddress } = flags;
   const ids = { ...(uid !== undefined && { uid }), ...(gid !== undefined && { gid }), ...(gids && { gids }) };
   const auth = flags.auth ?? (Object.keys(ids).length > 0 ? "sys" : "none");
   if (auth !== "sys" && Object.keys(ids).length > 0)
@@ -78,8 +78,13 @@ export async function connect(
     throw new Failure(Exit.USAGE, "--udp cannot be used with TLS or Kerberos");
   const program = { ...flags, prog, vers };
   if (at !== undefined && udp) {
-    const target = at.port === BY_RPCBIND ? boundUdp({ ...program, host: at.host }) : at;
-    const rpc = new RpcUdpClient(target, { ...flags, ...options, callLimitBytes: UDP_MESSAGE_MAX });
+    const target = at.port === BY_RPCBIND ? boundUdp({ prog, vers, rpcbindPort, host: at.host }) : at;
+    const rpc = new RpcUdpClient(target, {
+      ...options,
+      reservedPort,
+      localAddress,
+      callLimitBytes: UDP_MESSAGE_MAX,
+    });
     return { caller: rpc, close: async () => rpc.close() };
   }
   const transport = at === undefined ? unixTransport(server.slice(UNIX.length)) : overTcp(at, program, isTls);
@@ -97,18 +102,20 @@ export async function connect(
 }
 
 function overTcp({ host, port }: HostPort, program: Program & CallFlags, isTls: boolean): ClientTransport {
-  const { ca, cert, key, tls, ...target } = program;
+  const { prog, vers, ca, cert, key, rpcbindPort, reservedPort, localAddress } = program;
+  const localEnd = { reservedPort, localAddress };
   const plain =
-    port === BY_RPCBIND ? boundTransport({ ...target, host }) : tcpTransport({ host, port }, target);
+    port === BY_RPCBIND
+      ? boundTransport({ prog, vers, host, rpcbindPort, ...localEnd })
+      : tcpTransport({ host, port }, localEnd);
   if (!isTls) return plain;
-  const { prog, vers, reservedPort, localAddress } = target;
   const files = {
     ...(ca && { ca: read(ca) }),
     ...(cert && { cert: read(cert) }),
     ...(key && { key: read(key) }),
   };
   const secured = (to: number): ClientTransport =>
-    tlsTransport({ host, port: to }, { prog, vers, reservedPort, localAddress, ...files });
+    tlsTransport({ host, port: to }, { prog, vers, ...localEnd, ...files });
   if (port !== BY_RPCBIND) return secured(port);
   return {
     target: plain.target,

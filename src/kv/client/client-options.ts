@@ -1,6 +1,6 @@
-import { warnOfIgnoredOptions } from "../../oncrpc/ignored-options.ts";
-import { kindOf } from "./arguments/key-value-bytes.ts";
-import { CLIENT_OPTIONS } from "./arguments/known-options.ts";
+import { kindOf } from "../../base/options.ts";
+import { ArgumentError } from "./arguments/argument-error.ts";
+import { type KnownOptions, knownOptions } from "./arguments/known-options.ts";
 import type { CallPolicy } from "./calls/call-policy.ts";
 import type { OnOutage } from "./calls/outages.ts";
 import type { ClientWorld, TransportFactory } from "./client-world.ts";
@@ -33,8 +33,11 @@ export interface KvClientOptions {
    */
   readonly tryTimeoutMs?: number | undefined;
   /**
-   * Creates the transport for each server. Use `certificates(directory)` for TLS. Default: unencrypted TCP.
+   * Connects with TLS, using the certificates in this directory. If they cannot be used, calls fail with
+   * `KvUnavailableError`; `transport: certificates(directory)` checks them at once. Cannot be combined with `transport`.
    */
+  readonly certs?: string | undefined;
+  /** Creates the transport for each server. Default: TLS with `certs`, and otherwise unencrypted TCP. */
   readonly transport?: TransportFactory | undefined;
   /**
    * Called with the error when no server responds, and with undefined when a server responds again. Watches,
@@ -51,17 +54,32 @@ export interface KvClientOptions {
   readonly world?: ClientWorld | undefined;
 }
 
-/** @throws TypeError if an option is misspelled or has the wrong type */
+const CLIENT_OPTIONS: KnownOptions = knownOptions<KvClientOptions>({
+  servers: "value",
+  certs: "value",
+  transport: "value",
+  preferNearest: "flag",
+  discoverMembers: "flag",
+  timeoutMs: "value",
+  tryTimeoutMs: "value",
+  onOutage: "value",
+  reportLockWaits: "flag",
+  callPolicy: "internal",
+  world: "internal",
+});
+
+/** @throws TypeError if an option is unknown or has the wrong type */
 export function checkClientOptions(options: KvClientOptions): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
   CLIENT_OPTIONS.check(options);
-  // Warn about unused options. `certs` and `tls` are tolerated next to `transport`, which may have been built from
-  // them.
-  warnOfIgnoredOptions("KvClient", options, {
-    reads: options.transport ? ["certs", "tls"] : [],
-    advice: "for TLS, set transport: certificates(directory)",
-  });
+  const { certs, transport } = options;
+  if (certs !== undefined && (typeof certs !== "string" || certs === ""))
+    throw new TypeError(
+      `certs must be the path of a directory; got ${certs === "" ? "an empty string" : kindOf(certs)}`,
+    );
+  if (certs !== undefined && transport !== undefined)
+    throw new ArgumentError("certs cannot be combined with transport");
   if (options.preferNearest !== undefined && typeof options.preferNearest !== "boolean")
     throw new TypeError(`preferNearest must be true or false; got ${kindOf(options.preferNearest)}`);
   for (const name of ["transport", "onOutage"] as const) {

@@ -1,3 +1,4 @@
+import type { OptionNames } from "../../base/options.ts";
 import { RECONNECT_MAX_MS, RECONNECT_MIN_MS } from "../policy.ts";
 
 /** How long to wait before the next attempt to connect. */
@@ -10,6 +11,8 @@ export interface BackoffOptions {
    */
   readonly maxMs?: number | undefined;
 }
+
+export const BACKOFF_NAMES: OptionNames<BackoffOptions> = { minMs: "value", maxMs: "value" };
 
 /**
  * Returns the delay after `failures` consecutive failures. It grows exponentially, and is randomly reduced by up to

@@ -4,6 +4,7 @@
  * Tested in `test/oncrpc/client/client-calls.test.ts`.
  */
 
+import { checkOptions, type OptionTable } from "../../base/options.ts";
 import { voidCodec, XdrReader, type XdrReaderOptions, type XdrWriter } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
 import {
@@ -113,11 +114,15 @@ export class CallTable {
   /**
    * The credential for a call with these options. A per-call credential applies to that call alone: an AUTH_SHORT
    * returned for it is not kept or used for other calls.
+   * @throws TypeError if an option is not in `names`
    * @throws XdrError if the credential exceeds the limits of RFC 5531 appendix A
    */
-  credentialOf(options: SendOptions | undefined): CallCredential {
-    if (options?.secured !== undefined) return options.secured;
-    const own = options?.credential;
+  credentialOf(options: SendOptions | undefined, names: OptionTable): CallCredential {
+    if (options === undefined || options === null) return this.options.credential;
+    // A caller with an extender belongs to this package, and passes its own state as the options to save an allocation.
+    if ((options as ExtendableCallOptions).extender === undefined) checkOptions(options, names);
+    if (options.secured !== undefined) return options.secured;
+    const own = options.credential;
     return own === undefined ? this.options.credential : new ClientCredential(own);
   }
 

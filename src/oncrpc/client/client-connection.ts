@@ -1,8 +1,9 @@
 import { freeBuffer } from "../../base/free-buffer.ts";
+import { pickOptions } from "../../base/options.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import type { HostPort } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
-import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
+import { RECORD_READER_NAMES, RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
 import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_PER_BYTE } from "../policy.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
@@ -73,7 +74,10 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     this.local = stream.local;
     this.output = options.reusesOutput ? new ReusingOutput(this.stream) : new CorkedOutput(this.stream);
     this.backpressure = new Backpressure(this.output, options.unsentLimitBytes, options.writeTimeoutMs);
-    this.reader = new RecordReader({ ...options, free: isOwn(stream) ? freeBuffer : undefined });
+    this.reader = new RecordReader({
+      ...pickOptions(options, RECORD_READER_NAMES),
+      free: isOwn(stream) ? freeBuffer : undefined,
+    });
     this.owner = owner;
     this.writeTimeoutMs = options.writeTimeoutMs;
     this.stream.start(this);

@@ -5,13 +5,14 @@
  * Tested in `test/oncrpc/client/client-calls.test.ts` and `test/oncrpc/client/client-connection.test.ts`.
  */
 
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
+import { XDR_READER_NAMES } from "../../xdr/reader.ts";
 import type { HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
 import { contain, type OnConnectionError, reporter } from "../contain.ts";
 import { RpcCancelledError, RpcTransportError } from "../errors.ts";
-import { appliedOptionsOf, warnOfIgnoredOptions } from "../ignored-options.ts";
-import type { RecordReaderOptions } from "../message/record-reader.ts";
+import { RECORD_READER_NAMES, type RecordReaderOptions } from "../message/record-reader.ts";
 import {
   CLIENT_UNSENT_LIMIT_BYTES,
   CLIENT_WRITE_TIMEOUT_MS,
@@ -19,10 +20,19 @@ import {
   DEFAULT_CONNECT_TIMEOUT_MS,
   DEFAULT_RECORD_LIMIT_BYTES,
 } from "../policy.ts";
-import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
+import {
+  CALL_NAMES,
+  type CallOptions,
+  type Credential,
+  type Procedure,
+  type RpcCaller,
+  type RpcSender,
+  SEND_NAMES,
+  type SendOptions,
+} from "../procedure.ts";
 import type { ClientTransport } from "../stream/byte-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
-import type { BackoffOptions } from "./backoff.ts";
+import { BACKOFF_NAMES, type BackoffOptions } from "./backoff.ts";
 import { abortedError, CallTable } from "./call-table.ts";
 import type { ClientConnection, ConnectionTraffic } from "./client-connection.ts";
 import { ClientCredential } from "./client-credential.ts";
@@ -78,6 +88,24 @@ export interface RpcClientOptions extends RecordReaderOptions {
    */
   readonly onConnectionError?: OnConnectionError | undefined;
 }
+
+export const RPC_CLIENT_NAMES: OptionNames<RpcClientOptions> = {
+  timeoutMs: "value",
+  connectTimeoutMs: "value",
+  silenceTimeoutMs: "value",
+  unsentLimitBytes: "value",
+  writeTimeoutMs: "value",
+  backoff: BACKOFF_NAMES,
+  credential: "value",
+  xdr: XDR_READER_NAMES,
+  onConnect: "value",
+  onDisconnect: "value",
+  onConnectionError: "value",
+  ...RECORD_READER_NAMES,
+  onConnectStep: "internal",
+  keepsHandshake: "internal",
+  reusesOutput: "internal",
+};
 
 /** Counters for events that are otherwise invisible. */
 export interface RpcClientStats {
@@ -138,10 +166,7 @@ export class RpcClient implements RpcCaller, RpcSender {
 
   /** Creates a client. It does not connect until the first call. */
   constructor(transport: ClientTransport, options: RpcClientOptions = {}) {
-    warnOfIgnoredOptions("RpcClient", options, {
-      reads: ["credential"],
-      applied: appliedOptionsOf(transport),
-    });
+    checkOptions(options, RPC_CLIENT_NAMES);
     this.target = transport.target;
     this.options = options;
     this.silenceTimeoutMs = options.silenceTimeoutMs ?? Number.POSITIVE_INFINITY;
@@ -243,7 +268,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     const xid = calls.nextXid();
     let credential: CallCredential;
     try {
-      credential = calls.credentialOf(options);
+      credential = calls.credentialOf(options, CALL_NAMES);
       calls.encodeRecord(writer, xid, procedure, args, credential);
     } catch (error) {
       return Promise.reject(error);
@@ -270,7 +295,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     const { calls } = this;
     const writer = this.connection?.output.writer ?? this.unsentWriter;
     const xid = calls.nextXid();
-    calls.encodeRecord(writer, xid, procedure, args, calls.credentialOf(options), true);
+    calls.encodeRecord(writer, xid, procedure, args, calls.credentialOf(options, SEND_NAMES), true);
     calls.batches.addOneWayCall(xid, options?.secured);
     const { output, backpressure } =
       this.connection ??

@@ -1,4 +1,5 @@
 import { logFor } from "../../base/debug-log.ts";
+import type { OptionNames } from "../../base/options.ts";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import { synchronous } from "../contain.ts";
 import {
@@ -33,6 +34,8 @@ export interface GssServerOptions {
    */
   readonly contextsLimit?: number | undefined;
 }
+
+export const GSS_SERVER_NAMES: OptionNames<GssServerOptions> = { accept: "value", contextsLimit: "value" };
 
 /** A verified call, with its arguments unwrapped. */
 export interface AdmittedCall extends Pick<CallHeader, "xid" | "prog" | "vers" | "proc" | "argsStart"> {

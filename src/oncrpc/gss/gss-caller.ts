@@ -3,11 +3,19 @@
  * which ../dispatch/gss-gate.ts uses. Start reading at `GssCaller.call` in this file.
  */
 
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { withCapturedArgs } from "../client/captured-args.ts";
 import { synchronous } from "../contain.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
-import type { CallOptions, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
+import {
+  CALL_NAMES,
+  type CallOptions,
+  type Procedure,
+  type RpcCaller,
+  type RpcSender,
+  SEND_NAMES,
+  type SendOptions,
+} from "../procedure.ts";
 import { CallTime } from "./call-time.ts";
 import { type GssProgram, GssSession, isForgotten } from "./gss-session.ts";
 
@@ -20,6 +28,13 @@ export interface GssCallerOptions extends GssProgram {
   /** The level of protection for calls. Default: `privacy`. */
   readonly protection?: GssProtection | undefined;
 }
+
+const GSS_CALLER_NAMES: OptionNames<GssCallerOptions> = {
+  prog: "value",
+  vers: "value",
+  initiate: "value",
+  protection: "value",
+};
 
 /**
  * Makes authenticated calls: RPCSEC_GSS (RFC 2203), over the connection of another client.
@@ -43,7 +58,7 @@ export class GssCaller implements RpcCaller, RpcSender {
   private readonly starting = new Set<Promise<unknown>>();
 
   constructor(rpc: RpcCaller & RpcSender, options: GssCallerOptions) {
-    warnOfIgnoredOptions("GssCaller", options, { reads: ["protection"] });
+    checkOptions(options, GSS_CALLER_NAMES);
     this.rpc = rpc;
     this.options = options;
   }
@@ -53,6 +68,7 @@ export class GssCaller implements RpcCaller, RpcSender {
     args: Args,
     options?: CallOptions,
   ): Promise<Result> {
+    checkOptions(options, CALL_NAMES);
     checkCredential(procedure.name, options);
     const time = new CallTime(procedure.name, options, this.rpc.timeoutMs);
     const captured = withCapturedArgs(procedure, args);
@@ -68,6 +84,7 @@ export class GssCaller implements RpcCaller, RpcSender {
   }
 
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
+    checkOptions(options, SEND_NAMES);
     checkCredential(procedure.name, options);
     const time = new CallTime(procedure.name, {}, this.rpc.timeoutMs);
     const captured = withCapturedArgs(procedure, args);

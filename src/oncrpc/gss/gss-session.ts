@@ -214,8 +214,8 @@ export class GssSession {
 
   /** Makes a one-way call. No reply shows when the server has processed it, so it frees its window slot once sent. */
   send<Args>(procedure: Procedure<Args, unknown>, args: Args, time: CallTime): Promise<void> {
-    return this.inTurn(RpcGssProc.RPCSEC_GSS_DATA, procedure, time, (sealed, options) =>
-      this.rpc.send(sealed, args, options),
+    return this.inTurn(RpcGssProc.RPCSEC_GSS_DATA, procedure, time, (sealed, { secured }) =>
+      this.rpc.send(sealed, args, { secured }),
     );
   }
 

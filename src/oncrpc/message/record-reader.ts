@@ -3,6 +3,7 @@
  * `RecordReader.push` in this file, and then call-header.ts and reply.ts.
  */
 
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { DEFAULT_FRAGMENTS_LIMIT, DEFAULT_RECORD_LIMIT_BYTES } from "../policy.ts";
 import type { ByteBudget } from "./byte-budget.ts";
@@ -27,6 +28,14 @@ export interface RecordReaderOptions {
    */
   readonly free?: ((buffer: ArrayBufferLike) => void) | undefined;
 }
+
+export const RECORD_READER_NAMES: OptionNames<RecordReaderOptions> = {
+  recordLimitBytes: "value",
+  fragmentsLimit: "value",
+  lastFragmentAfterBytes: "value",
+  budget: "internal",
+  free: "internal",
+};
 
 const HEADER_BYTES = 4;
 const LENGTH_MASK = 0x7fff_ffff;
@@ -80,6 +89,7 @@ export class RecordReader {
   private violation: RpcProtocolError | undefined;
 
   constructor(options: RecordReaderOptions = {}) {
+    checkOptions(options, RECORD_READER_NAMES);
     this.recordLimitBytes = options.recordLimitBytes ?? DEFAULT_RECORD_LIMIT_BYTES;
     this.fragmentsLimit = options.fragmentsLimit ?? DEFAULT_FRAGMENTS_LIMIT;
     this.enoughBytes = options.lastFragmentAfterBytes ?? Number.POSITIVE_INFINITY;

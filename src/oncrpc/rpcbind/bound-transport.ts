@@ -1,14 +1,14 @@
 import { isIPv6 } from "node:net";
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { parseAddress } from "../address.ts";
 import { RpcClient } from "../client/client.ts";
 import { RpcBindingError, RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { streamTransport } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
-import { type TcpOptions, tcpTransport } from "../stream/tcp-stream.ts";
+import { TCP_TRANSPORT_NAMES, type TcpOptions, tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
 import { hostAddresses } from "../udp/udp-target.ts";
 import { AS_DEVICES_ANSWER, findAddress, PORT_REPLY_BYTES } from "./find-port.ts";
@@ -23,12 +23,21 @@ export interface BoundTarget extends LocalEnd, TcpOptions {
    * The machine that serves the program. Default: the local machine, over Unix-domain sockets, or over TCP if
    * only `rpcbindPort` identifies the rpcbind.
    */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** The TCP port of the host's rpcbind. Default: 111. */
-  readonly rpcbindPort?: number;
+  readonly rpcbindPort?: number | undefined;
   /** The Unix-domain socket of the local rpcbind. Default: `/run/rpcbind.sock`. */
-  readonly rpcbindSocket?: string;
+  readonly rpcbindSocket?: string | undefined;
 }
+
+const BOUND_TARGET_NAMES: OptionNames<BoundTarget> = {
+  prog: "value",
+  vers: "value",
+  host: "value",
+  rpcbindPort: "value",
+  rpcbindSocket: "value",
+  ...TCP_TRANSPORT_NAMES,
+};
 
 /**
  * Returns a transport that looks up a program's port with rpcbind. It repeats the lookup for each connection,
@@ -39,7 +48,7 @@ export interface BoundTarget extends LocalEnd, TcpOptions {
  * `RpcBindingError`.
  */
 export function boundTransport(target: BoundTarget): ClientTransport {
-  warnOfIgnoredOptions("boundTransport", target);
+  checkOptions(target, BOUND_TARGET_NAMES);
   const { rpcbindPort = RPCB_PORT, rpcbindSocket = RPCBIND_SOCKET } = target;
   const isNamedByPort = rpcbindPort !== RPCB_PORT && rpcbindSocket === RPCBIND_SOCKET;
   const host = target.host ?? (isNamedByPort ? "localhost" : undefined);

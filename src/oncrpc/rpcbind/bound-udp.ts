@@ -1,9 +1,9 @@
 import { isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import type { HostPort } from "../address.ts";
 import { RpcBindingError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { UDP_LOOKUP_TIMEOUT_MS } from "../policy.ts";
 import { RpcUdpClient } from "../udp/udp-client.ts";
 import { hostAddresses, type UdpOrigin, type UdpTarget } from "../udp/udp-target.ts";
@@ -15,10 +15,17 @@ export interface BoundUdpTarget {
   readonly prog: number;
   readonly vers: number;
   /** The machine that serves the program. Default: the local machine. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** The UDP port of the host's rpcbind. Default: 111. */
-  readonly rpcbindPort?: number;
+  readonly rpcbindPort?: number | undefined;
 }
+
+const BOUND_UDP_NAMES: OptionNames<BoundUdpTarget> = {
+  prog: "value",
+  vers: "value",
+  host: "value",
+  rpcbindPort: "value",
+};
 
 /** The least time to wait for the remaining lookups after one has succeeded, like the Resolution Delay of RFC 8305 §3. */
 const OTHER_LOOKUPS_MIN_MS = 50;
@@ -32,7 +39,7 @@ const OTHER_LOOKUPS_MIN_MS = 50;
  * is an `RpcBindingError`.
  */
 export function boundUdp(target: BoundUdpTarget): UdpTarget {
-  warnOfIgnoredOptions("boundUdp", target);
+  checkOptions(target, BOUND_UDP_NAMES);
   const { prog, vers, host = "localhost" } = target;
   return {
     target: `program ${prog} version ${vers} on ${host}`,

@@ -1,13 +1,13 @@
 import { isLoopbackHost } from "../../base/loopback-host.ts";
+import { checkOptions, type OptionNames, pickOptions } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { RpcClient, type RpcClientOptions } from "../client/client.ts";
+import { RPC_CLIENT_NAMES, RpcClient, type RpcClientOptions } from "../client/client.ts";
 import { RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
-import { RpcbindClient, type RpcbindClientOptions } from "./rpcbind-client.ts";
+import { RPCBIND_CLIENT_NAMES, RpcbindClient, type RpcbindClientOptions } from "./rpcbind-client.ts";
 import type { ServiceAddress } from "./universal-address.ts";
 import { RPCBIND_SOCKET } from "./well-known.ts";
 
@@ -23,6 +23,12 @@ export interface RpcbindAddress {
   /** The Unix-domain socket on the local machine. Default: `/run/rpcbind.sock`. */
   readonly socketPath?: string | undefined;
 }
+
+export const RPCBIND_ADDRESS_NAMES: OptionNames<RpcbindAddress> = {
+  host: "value",
+  port: "value",
+  socketPath: "value",
+};
 
 /** An {@link RpcbindClient} with a connection of its own. */
 export class RpcbindConnection extends RpcbindClient {
@@ -53,19 +59,20 @@ export async function connectRpcbind(
   address: RpcbindAddress = {},
   options: RpcClientOptions & RpcbindClientOptions = {},
 ): Promise<RpcbindConnection> {
-  const rpc = new RpcClient(rpcbindTransport(address), options);
+  checkOptions(options, { ...RPC_CLIENT_NAMES, ...RPCBIND_CLIENT_NAMES });
+  const rpc = new RpcClient(rpcbindTransport(address), pickOptions(options, RPC_CLIENT_NAMES));
   try {
     await rpc.connect();
   } catch (error) {
     rpc.close();
     throw error;
   }
-  return new RpcbindConnection(rpc, options);
+  return new RpcbindConnection(rpc, pickOptions(options, RPCBIND_CLIENT_NAMES));
 }
 
 /** Returns the transport that {@link connectRpcbind} uses. */
 export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport {
-  warnOfIgnoredOptions("the address of an rpcbind", address);
+  checkOptions(address, RPCBIND_ADDRESS_NAMES);
   const [first, second] = rpcbindEndpoints(address).map((endpoint) =>
     "path" in endpoint ? unixTransport(endpoint.path) : tcpTransport(endpoint),
   );

@@ -4,6 +4,7 @@
  */
 
 import { isIP } from "node:net";
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import { plainIp } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
@@ -43,6 +44,8 @@ export interface RpcbindClientOptions {
   readonly versions?: readonly RpcbindVersion[] | undefined;
 }
 
+export const RPCBIND_CLIENT_NAMES: OptionNames<RpcbindClientOptions> = { owner: "value", versions: "value" };
+
 /**
  * A client for rpcbind and the older port mapper (RFC 1833). It tries protocol version 4, then 3, then 2.
  *
@@ -64,6 +67,7 @@ export class RpcbindClient {
 
   /** @param caller  a client connected to rpcbind over any transport; this class does not close it */
   constructor(caller: RpcCaller, options: RpcbindClientOptions = {}) {
+    checkOptions(options, RPCBIND_CLIENT_NAMES);
     this.owner = options.owner ?? String(process.getuid?.() ?? UNKNOWN_OWNER);
     this.caller = caller;
     this.versions = new VersionFallback(options.versions);

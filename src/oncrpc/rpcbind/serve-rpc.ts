@@ -1,15 +1,15 @@
 import { openFilesLimit } from "../../base/open-files-limit.ts";
+import { checkOptions, type OptionNames, pickOptions } from "../../base/options.ts";
 import { closeOnSignals } from "../../base/stop-signals.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
-import { withInherited } from "../../base/with-inherited.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
 import { RpcTransportError } from "../errors.ts";
 import type { RpcService } from "../procedure.ts";
-import { RpcServer, type RpcServerOptions } from "../server/server.ts";
+import { RPC_SERVER_NAMES, RpcServer, type RpcServerOptions } from "../server/server.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../server/server-limits.ts";
-import type { UdpListenOptions } from "../udp/udp-limits.ts";
-import type { RpcbindAddress } from "./connect-rpcbind.ts";
+import { UDP_LISTEN_NAMES, type UdpListenOptions } from "../udp/udp-limits.ts";
+import { RPCBIND_ADDRESS_NAMES, type RpcbindAddress } from "./connect-rpcbind.ts";
 import {
   type RpcbindRegistration,
   registerWithRpcbind,
@@ -39,6 +39,17 @@ export interface ServeRpcOptions extends RpcServerOptions {
    */
   readonly closeOnSignals?: boolean | undefined;
 }
+
+const SERVE_RPC_NAMES: OptionNames<ServeRpcOptions> = {
+  host: "value",
+  port: "value",
+  tcp: "flag",
+  udp: UDP_LISTEN_NAMES,
+  rpcbind: RPCBIND_ADDRESS_NAMES,
+  replaceRegistration: "flag",
+  closeOnSignals: "flag",
+  ...RPC_SERVER_NAMES,
+};
 
 /** A server that {@link serveRpc} has started. */
 export interface RunningRpcServer {
@@ -78,6 +89,7 @@ const C_DECODING: XdrReaderOptions = {
  * @throws RpcBindingError `REGISTRATION_REFUSED`, for example if another user has registered one of the programs
  */
 export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServer> {
+  checkOptions(options, SERVE_RPC_NAMES);
   const { host = "0.0.0.0", port, rpcbind = {} } = options;
   if (options.tcp === false && options.udp === false)
     throw new TypeError("serveRpc needs a transport, but the options tcp and udp are both false");
@@ -125,7 +137,7 @@ function withCDefaults(options: ServeRpcOptions): RpcServerOptions {
   const limits = withDefaults(C_LIMITS, options.limits);
   const { unfinishedLimitBytes } = DEFAULT_SERVER_LIMITS;
   return {
-    ...withInherited(options, ["services", "tls", "authenticate", "gss", "credential"]),
+    ...pickOptions(options, RPC_SERVER_NAMES),
     oneCallAtATime: options.oneCallAtATime ?? true,
     convertNumbers: options.convertNumbers ?? true,
     tcpKeepAlive: options.tcpKeepAlive ?? false,

@@ -1,5 +1,6 @@
+import { pickOptions } from "../../base/options.ts";
 import type { ConnectionBudget, Upload } from "../connection-budget.ts";
-import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
+import { RECORD_READER_NAMES, RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
 import { FRAGMENTED_UPLOAD_BYTES, UPLOAD_BYTES } from "../policy.ts";
 import type { Holding } from "./give-up.ts";
 import type { Stall } from "./stalls.ts";
@@ -35,7 +36,7 @@ export class CallInput extends RecordReader implements Holding {
     uploads: CallInput["uploads"],
     onGivenUp: () => void,
   ) {
-    super({ ...options, budget: unfinished });
+    super({ ...pickOptions(options, RECORD_READER_NAMES), budget: unfinished });
     this.uploads = uploads;
     this.unfinished = unfinished;
     this.onGivenUp = onGivenUp;

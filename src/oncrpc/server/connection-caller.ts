@@ -4,7 +4,16 @@ import { Backpressure } from "../client/backpressure.ts";
 import { abortedError, CallTable } from "../client/call-table.ts";
 import { ClientCredential } from "../client/client-credential.ts";
 import { RpcTransportError } from "../errors.ts";
-import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
+import {
+  CALL_NAMES,
+  type CallOptions,
+  type Credential,
+  type Procedure,
+  type RpcCaller,
+  type RpcSender,
+  SEND_NAMES,
+  type SendOptions,
+} from "../procedure.ts";
 import type { CorkedOutput } from "../stream/corked-output.ts";
 
 export interface ConnectionCallerOptions {
@@ -70,7 +79,7 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
     if (signal?.aborted) throw abortedError(procedure.name, signal, false);
     const batchFailure = this.calls.batches.takeFailure(procedure.name, options?.secured);
     if (batchFailure !== undefined) throw batchFailure;
-    const credential = this.calls.credentialOf(options);
+    const credential = this.calls.credentialOf(options, CALL_NAMES);
     const xid = this.write(procedure, args, credential, false);
     const call = this.calls.add(xid, procedure, args, performance.now(), true, credential, options);
     call.promise.then(this.onActivity, this.onActivity);
@@ -80,7 +89,7 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
     const { calls, backpressure } = this;
     calls.batches.addOneWayCall(
-      this.write(procedure, args, calls.credentialOf(options), true),
+      this.write(procedure, args, calls.credentialOf(options, SEND_NAMES), true),
       options?.secured,
     );
     if (backpressure.mustWait && !(await backpressure.wait())) throw this.lostError(procedure.name, true);

@@ -1,3 +1,4 @@
+import type { OptionNames } from "../../base/options.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { ConnectionBudget } from "../connection-budget.ts";
 import type { OnConnectionError } from "../contain.ts";
@@ -45,6 +46,8 @@ export interface ServeOptions {
   /** The credential for outgoing calls on this connection. Default: `RpcServerOptions.credential`. */
   readonly credential?: Credential | undefined;
 }
+
+export const SERVE_NAMES: OptionNames<ServeOptions> = { credential: "value" };
 
 /** Creates the budget of a new connection. The budget calls `resume` when a throttled connection may continue. */
 export type BudgetFactory = (

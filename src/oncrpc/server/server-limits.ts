@@ -1,5 +1,5 @@
 import { heapLimitBytes } from "../../base/memory-limit.ts";
-import { warnOfOption } from "../ignored-options.ts";
+import type { OptionNames } from "../../base/options.ts";
 import {
   DEFAULT_CALL_TIMEOUT_MS,
   DEFAULT_FRAGMENTS_LIMIT,
@@ -15,7 +15,6 @@ import {
   SERVER_UNSENT_LIMIT_BYTES,
   SERVER_WRITE_TIMEOUT_MS,
 } from "../policy.ts";
-import { DEFAULT_UDP_LIMITS } from "../udp/udp-limits.ts";
 
 /**
  * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
@@ -91,6 +90,24 @@ export interface ServerLimits {
   readonly closeTimeoutMs: number;
 }
 
+export const SERVER_LIMIT_NAMES: OptionNames<ServerLimits> = {
+  recordLimitBytes: "value",
+  fragmentsLimit: "value",
+  unfinishedLimitBytes: "value",
+  connectionsLimit: "value",
+  guestsLimit: "value",
+  callsInFlightLimit: "value",
+  allInFlightLimitBytes: "value",
+  unsentLimitBytes: "value",
+  allUnsentLimitBytes: "value",
+  idleTimeoutMs: "value",
+  recordTimeoutMs: "value",
+  writeTimeoutMs: "value",
+  handshakeTimeoutMs: "value",
+  callTimeoutMs: "value",
+  closeTimeoutMs: "value",
+};
+
 /**
  * The limits that a server's owner adapts to its free memory while the server runs.
  * @internal
@@ -129,21 +146,6 @@ export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {
   callTimeoutMs: DEFAULT_CALL_TIMEOUT_MS,
   closeTimeoutMs: SERVER_CLOSE_TIMEOUT_MS,
 };
-
-/** Warns about each limit at the top level of a server's options, unless `limits` sets it too. */
-export function warnOfMisplacedLimits(options: {
-  readonly limits?: Partial<ServerLimits> | undefined;
-}): void {
-  for (const name of Object.keys({ ...DEFAULT_SERVER_LIMITS, ...DEFAULT_UDP_LIMITS })) {
-    if (
-      Reflect.get(options, name) === undefined ||
-      options.limits?.[name as keyof ServerLimits] !== undefined
-    )
-      continue;
-    const advice = name in DEFAULT_SERVER_LIMITS ? `use limits: { ${name} }` : "it is an option of listenUdp";
-    warnOfOption(`RpcServer ignores the option ${name}; ${advice}`);
-  }
-}
 
 const SWEEP_MIN_MS = 5;
 const SWEEP_MAX_MS = 1000;

@@ -6,37 +6,45 @@
  */
 
 import { logFor } from "../../base/debug-log.ts";
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
 import { withInherited } from "../../base/with-inherited.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
+import { XDR_READER_NAMES } from "../../xdr/reader.ts";
 import type { HostPort } from "../address.ts";
 import { contain, type OnConnectionError, reporter, synchronous } from "../contain.ts";
 import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
-import type { GssServerOptions } from "../dispatch/gss-gate.ts";
+import { GSS_SERVER_NAMES, type GssServerOptions } from "../dispatch/gss-gate.ts";
 import { warnOfUnmatchedHandlers } from "../dispatch/missing-handlers.ts";
 import { type DroppedCall, droppedCallReporter, unfinishedCall } from "../dropped-calls.ts";
 import { RpcTransportError } from "../errors.ts";
-import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { encodeCredential } from "../message/credential.ts";
+import { warnOfOption } from "../option-warning.ts";
 import type { Credential, RpcService } from "../procedure.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
 import {
+  INHERITED_SOCKET_NAMES,
   type InheritedSocket,
   isInherited,
   listenInheritedTcp,
   listenInheritedUnix,
 } from "../stream/inherited-socket.ts";
-import { checkListenPort, type ListenAddress, type Listener } from "../stream/listener.ts";
+import {
+  checkListenPort,
+  LISTEN_ADDRESS_NAMES,
+  type ListenAddress,
+  type Listener,
+} from "../stream/listener.ts";
 import { markOwn } from "../stream/own-sockets.ts";
 import { listenTcp } from "../stream/tcp-listener.ts";
 import type { TcpOptions } from "../stream/tcp-stream.ts";
 import { listenUnix } from "../stream/unix-listener.ts";
 import type { TlsIdentity } from "../tls/tls-identity.ts";
 import { TlsOffer, type TlsServerOptions } from "../tls/tls-offer.ts";
-import { type UdpListenOptions, udpSettings } from "../udp/udp-limits.ts";
+import { UDP_LISTEN_NAMES, type UdpListenOptions, udpSettings } from "../udp/udp-limits.ts";
 import { noUdpStats, type UdpPort, type UdpServerStats } from "../udp/udp-listener.ts";
 import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
@@ -44,20 +52,21 @@ import { InFlightMemory } from "./in-flight-memory.ts";
 import { MessageRoom } from "./message-room.ts";
 import { OutputBuffers } from "./output-buffers.ts";
 import { RoomBudget } from "./room-budget.ts";
-import type {
-  BudgetFactory,
-  RpcConnection,
-  ServeOptions,
-  ServerConnectionOwner,
-  SharedMemory,
+import {
+  type BudgetFactory,
+  type RpcConnection,
+  SERVE_NAMES,
+  type ServeOptions,
+  type ServerConnectionOwner,
+  type SharedMemory,
 } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import {
   DEFAULT_SERVER_LIMITS,
   type MemoryLimits,
+  SERVER_LIMIT_NAMES,
   type ServerLimits,
   sweepIntervalMs,
-  warnOfMisplacedLimits,
 } from "./server-limits.ts";
 import { StallDetector } from "./stalls.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
@@ -66,13 +75,6 @@ import { UnreadReplies } from "./unread-replies.ts";
 const log = logFor("oncrpc:server");
 
 const DEFAULT_ADDRESS: ListenAddress = { host: "127.0.0.1", port: 0 };
-const SECURITY_OPTION_NAMES: readonly (keyof RpcServerOptions)[] = [
-  "tls",
-  "authenticate",
-  "gss",
-  "credential",
-];
-
 export interface RpcServerOptions extends TcpOptions {
   /** The programs and versions to serve. */
   readonly services: readonly RpcService[];
@@ -147,6 +149,26 @@ export interface RpcServerOptions extends TcpOptions {
   readonly newConnectionMs?: number | undefined;
 }
 
+export const RPC_SERVER_NAMES: OptionNames<RpcServerOptions> = {
+  services: "value",
+  limits: SERVER_LIMIT_NAMES,
+  oneCallAtATime: "flag",
+  xdr: XDR_READER_NAMES,
+  convertNumbers: "flag",
+  onHandlerError: "value",
+  onConnectionError: "value",
+  onDroppedCall: "value",
+  authenticate: "value",
+  gss: GSS_SERVER_NAMES,
+  credential: "value",
+  tls: "value",
+  tcpKeepAlive: "value",
+  budgetFor: "internal",
+  awaitsAbandonedCalls: "internal",
+  awaitsDelivery: "internal",
+  newConnectionMs: "internal",
+};
+
 /** Counters since the server was created. */
 export interface RpcServerStats {
   /** Connections that are open now. */
@@ -205,11 +227,9 @@ export class RpcServer {
    * @throws XdrError when `credential` is beyond the limits of RFC 5531 appendix A
    */
   constructor(options: RpcServerOptions) {
+    checkOptions(options, RPC_SERVER_NAMES);
     const { tls, credential } = options;
     this.options = withInherited(options, ["tls", "authenticate", "gss", "oneCallAtATime"]);
-    warnOfIgnoredOptions("RpcServer", options, { reads: SECURITY_OPTION_NAMES, applied: tls });
-    warnOfIgnoredOptions("gss", options.gss);
-    warnOfMisplacedLimits(options);
     warnOfUnmatchedHandlers(options.services);
     if (credential !== undefined) encodeCredential(credential);
     const onError = reporter(options.onConnectionError);
@@ -354,7 +374,7 @@ export class RpcServer {
    * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
-    warnOfIgnoredOptions("listen", address, { applied: this.options });
+    checkOptions(address, isInherited(address) ? INHERITED_SOCKET_NAMES : LISTEN_ADDRESS_NAMES);
     const { tcpKeepAlive = "slow" } = this.options;
     const bound = await this.startListener(() => {
       if (isInherited(address))
@@ -374,12 +394,12 @@ export class RpcServer {
    * @returns the bound address and port
    * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
-  listenUdp(
+  async listenUdp(
     address: Partial<ListenAddress> | InheritedSocket = {},
     options: UdpListenOptions = {},
   ): Promise<HostPort> {
-    for (const given of [address, options])
-      warnOfIgnoredOptions("listenUdp", given, { applied: this.options });
+    checkOptions(address, isInherited(address) ? INHERITED_SOCKET_NAMES : LISTEN_ADDRESS_NAMES);
+    checkOptions(options, UDP_LISTEN_NAMES);
     if (this.tls?.isRequired)
       warnOfOption(
         "listenUdp: every UDP call is denied, because the server requires TLS; to serve plaintext calls, set tls.require to false",
@@ -399,7 +419,7 @@ export class RpcServer {
    * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   async listenUnix(path: string | InheritedSocket): Promise<void> {
-    warnOfIgnoredOptions("listenUnix", path, { applied: this.options });
+    if (typeof path !== "string") checkOptions(path, INHERITED_SOCKET_NAMES);
     await this.startListener(() =>
       typeof path === "string"
         ? listenUnix(path, this.accept, this.owner.onError)
@@ -414,7 +434,7 @@ export class RpcServer {
    * @throws XdrError if `credential` exceeds the limits of RFC 5531 appendix A
    */
   serve(stream: ByteStream, options: ServeOptions = {}): RpcConnection | undefined {
-    warnOfIgnoredOptions("serve", options, { reads: ["credential"], applied: this.options });
+    checkOptions(options, SERVE_NAMES);
     const { credential } = options;
     if (credential !== undefined) encodeCredential(credential);
     const slot = this.closing === undefined ? this.connections.find() : null;

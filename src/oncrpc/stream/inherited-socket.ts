@@ -1,3 +1,4 @@
+import type { OptionNames } from "../../base/options.ts";
 import type { HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { ByteStream } from "./byte-stream.ts";
@@ -12,6 +13,8 @@ export interface InheritedSocket {
   /** For `listenUdp` only: whether it is an IPv6 socket, which Node must know in advance. Default: false. */
   readonly ipv6?: boolean;
 }
+
+export const INHERITED_SOCKET_NAMES: OptionNames<InheritedSocket> = { fd: "value", ipv6: "flag" };
 
 export function isInherited(address: object): address is InheritedSocket {
   return "fd" in address && address.fd !== undefined;

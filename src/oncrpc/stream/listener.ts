@@ -1,6 +1,7 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
+import type { OptionNames } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { formatAddress, type HostPort, PORT_MAX } from "../address.ts";
+import { formatAddress, HOST_PORT_NAMES, type HostPort, PORT_MAX } from "../address.ts";
 import { type OnConnectionError, warn } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
 
@@ -12,6 +13,8 @@ export interface ListenAddress extends HostPort {
   /** When listening on `::`, accept IPv6 only. Default: false. */
   readonly ipv6Only?: boolean;
 }
+
+export const LISTEN_ADDRESS_NAMES: OptionNames<ListenAddress> = { ...HOST_PORT_NAMES, ipv6Only: "flag" };
 
 /** A socket that accepts connections, or takes datagrams. */
 export interface Listener<Address> {

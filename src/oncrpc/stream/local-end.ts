@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import type { OptionNames } from "../../base/options.ts";
 import { errnoOf } from "../../base/system-error.ts";
 
 /** Options for the source address and port of a client. */
@@ -12,6 +13,8 @@ export interface LocalEnd {
   /** The source IP address. By default, the operating system chooses it. */
   readonly localAddress?: string | undefined;
 }
+
+export const LOCAL_END_NAMES: OptionNames<LocalEnd> = { reservedPort: "flag", localAddress: "value" };
 
 /** The lowest reserved source port to use, as in Linux's NFS client. Lower ports belong to well-known services. */
 const FIRST_PORT = 665;

@@ -1,3 +1,4 @@
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { warn } from "../contain.ts";
 import { isPromise } from "../late-result.ts";
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
@@ -11,6 +12,12 @@ export interface MemoryStreamOptions {
   readonly windowBytes?: number | undefined;
 }
 
+const MEMORY_STREAM_NAMES: OptionNames<MemoryStreamOptions> = {
+  peer: "value",
+  chunkBytes: "value",
+  windowBytes: "value",
+};
+
 const DEFAULT_WINDOW_BYTES = 64 * 1024;
 
 /**
@@ -18,6 +25,7 @@ const DEFAULT_WINDOW_BYTES = 64 * 1024;
  * later turn of the event loop. Delivery is deterministic.
  */
 export function memoryStreamPair(options: MemoryStreamOptions = {}): [ByteStream, ByteStream] {
+  checkOptions(options, MEMORY_STREAM_NAMES);
   const one = new MemoryStream(options);
   const two = new MemoryStream(options);
   one.connect(two);
@@ -30,6 +38,7 @@ export function memoryTransport(
   accept: (stream: ByteStream) => void,
   options: MemoryStreamOptions = {},
 ): ClientTransport {
+  checkOptions(options, MEMORY_STREAM_NAMES);
   return {
     target: options.peer ?? "memory",
     connect: async (signal) => {

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
+import { checkOptions, NO_OPTION_NAMES } from "../../base/options.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
 import { DuplexStream } from "./duplex-stream.ts";
@@ -14,7 +14,7 @@ export function unixStream(socket: Socket, path: string): ByteStream {
 /** Connects to a local server over the Unix-domain socket at `path`. */
 export function unixTransport(path: string): ClientTransport {
   // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
-  warnOfIgnoredOptions("unixTransport", arguments[1]);
+  checkOptions(arguments[1], NO_OPTION_NAMES);
   return {
     target: showPath(path),
     connect: async (signal) => {

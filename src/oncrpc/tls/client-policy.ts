@@ -1,6 +1,6 @@
-import { warnOfOption } from "../ignored-options.ts";
+import { RpcTlsOptionsError } from "../errors.ts";
 
-/** The options that decide which TLS clients a server accepts. If they disagree, the strictest applies. */
+/** The options that decide which TLS clients a server accepts. They must not contradict each other. */
 export interface ClientPolicyOptions {
   /**
    * Whether clients must present a certificate that a CA in `ca` has signed. `required` also denies plaintext calls,
@@ -32,29 +32,28 @@ export interface ClientPolicyOptions {
  */
 export type ClientPolicy = "unrequested" | "lenient" | "optional" | "required";
 
-/** Combines the options, and warns about each one that does not take effect. */
+/**
+ * Combines the options.
+ * @throws RpcTlsOptionsError if one of them would not take effect
+ */
 export function clientPolicyOf(options: ClientPolicyOptions): ClientPolicy {
   const { clientCertificates, requestCert, rejectUnauthorized } = options;
-  // As in `node:tls`, only the exact values true and false count, not other truthy or falsy values.
-  const isLenient = rejectUnauthorized === false;
-  if (requestCert === true && !isLenient) {
-    if (clientCertificates === "optional")
-      warnOfOption('tls ignores clientCertificates: "optional", because requestCert: true is stricter');
-    return "required";
+  if (clientCertificates) {
+    const contradiction = (other: string): Error =>
+      new RpcTlsOptionsError(
+        `tls: clientCertificates: "${clientCertificates}" cannot be combined with ${other}`,
+      );
+    for (const name of ["requestCert", "rejectUnauthorized"] as const)
+      if (options[name] === false) throw contradiction(`${name}: false`);
+    if (clientCertificates === "optional" && requestCert === true) throw contradiction("requestCert: true");
+    return clientCertificates;
   }
-  if (clientCertificates !== "required") {
-    const effect = "so clients without a certificate are served";
-    if (requestCert && requestCert !== true)
-      warnOfOption(`tls ignores requestCert unless it is true or false, ${effect}`);
-    else if (rejectUnauthorized && requestCert === undefined)
-      warnOfOption(`tls has rejectUnauthorized without requestCert: true, ${effect}`);
-  }
-  if (!clientCertificates) {
-    if (requestCert === false) return "unrequested";
-    return isLenient ? "lenient" : "optional";
-  }
-  for (const name of ["requestCert", "rejectUnauthorized"] as const)
-    if (options[name] === false)
-      warnOfOption(`tls ignores ${name}: false, because clientCertificates is stricter`);
-  return clientCertificates;
+  if (requestCert === false) return "unrequested";
+  if (rejectUnauthorized === false) return "lenient";
+  if (requestCert === true) return "required";
+  if (rejectUnauthorized === true)
+    throw new RpcTlsOptionsError(
+      "tls: rejectUnauthorized alone does not reject clients without a certificate; add requestCert: true, or set clientCertificates",
+    );
+  return "optional";
 }

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import type { OptionNames } from "../../base/options.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
-import { warnOfOption } from "../ignored-options.ts";
 import { TLS_VERSION_MIN } from "../tls-session.ts";
 
 /** The contents of a PEM file with certificates or a key. A file name is not accepted. */
@@ -24,36 +24,30 @@ export interface TlsIdentity {
   readonly crl?: Pem | readonly Pem[] | undefined;
 }
 
+export const TLS_IDENTITY_NAMES: OptionNames<TlsIdentity> = {
+  cert: "value",
+  key: "value",
+  passphrase: "value",
+  ca: "value",
+  crl: "value",
+};
+
 /** The options of `node:tls` that servers and clients share. */
 export interface TlsCommonOptions extends TlsIdentity {
   /** The allowed cipher suites, as in `node:tls`. The names of TLS 1.3 suites start with `TLS_`. */
   readonly ciphers?: string | undefined;
-  /** RPC always uses TLS 1.3 (RFC 9289 §5). Any value other than `TLSv1.3` only causes a process warning. */
+  /** RPC always uses TLS 1.3 (RFC 9289 §5). A range of versions that excludes it is an error. */
   readonly minVersion?: string | undefined;
   /** See `minVersion`. */
   readonly maxVersion?: string | undefined;
 }
 
-export const IDENTITY_OPTION_NAMES: readonly (keyof TlsIdentity)[] = [
-  "cert",
-  "key",
-  "passphrase",
-  "ca",
-  "crl",
-];
-export const COMMON_OPTION_NAMES: readonly (keyof TlsCommonOptions)[] = [
-  ...IDENTITY_OPTION_NAMES,
-  "ciphers",
-  "minVersion",
-  "maxVersion",
-];
-/** Options of `node:tls` that have no effect here, and cause a warning. See `OptionUse.unsupported`. */
-export const UNSUPPORTED_OPTION_NAMES: readonly string[] = [
-  "enableTrace",
-  "handshakeTimeout",
-  "session",
-  "sessionTimeout",
-];
+export const TLS_COMMON_NAMES: OptionNames<TlsCommonOptions> = {
+  ...TLS_IDENTITY_NAMES,
+  ciphers: "value",
+  minVersion: "value",
+  maxVersion: "value",
+};
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 const REVOCATION_LIST = /-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/g;
@@ -81,9 +75,7 @@ export function tlsContext(given: TlsCommonOptions): SecureContext {
  */
 export function tlsContextOptions(given: TlsCommonOptions): SecureContextOptions {
   const { cert, key, passphrase, ca, crl, ciphers } = given;
-  for (const name of ["minVersion", "maxVersion"] as const)
-    if (given[name] && given[name] !== TLS_VERSION_MIN)
-      warnOfOption(`tls ignores ${name}: ${given[name]}; RPC always uses TLS 1.3 (RFC 9289)`);
+  checkVersions(given);
   const options: SecureContextOptions = { minVersion: TLS_VERSION_MIN, maxVersion: "TLSv1.3" };
   if (ca !== undefined) options.ca = authoritiesOf(ca);
   if (isCrlGiven(crl)) options.crl = revocationListsOf(crl);
@@ -95,6 +87,15 @@ export function tlsContextOptions(given: TlsCommonOptions): SecureContextOptions
   if (!own!.checkPrivateKey(privateKeyOf(key, passphrase)))
     throw new RpcTlsOptionsError("tls: key is not the private key of cert");
   return { ...options, cert: cert.toString(), key: key.toString(), passphrase };
+}
+
+/** TLS 1.3 satisfies any lower bound, but no lower upper bound. */
+function checkVersions({ minVersion, maxVersion }: TlsCommonOptions): void {
+  const reason = "RPC always uses TLS 1.3 (RFC 9289)";
+  if (minVersion && !/^TLSv1(\.[123])?$/.test(minVersion))
+    throw new RpcTlsOptionsError(`tls: minVersion cannot be ${minVersion}; ${reason}`);
+  if (maxVersion && maxVersion !== TLS_VERSION_MIN)
+    throw new RpcTlsOptionsError(`tls: maxVersion cannot be ${maxVersion}; ${reason}`);
 }
 
 function authoritiesOf(ca: Pem | readonly Pem[]): string[] {
@@ -135,8 +136,8 @@ function checkedCiphers(ciphers: string): string {
     throw new RpcTlsOptionsError(`tls: ciphers cannot be used: ${messageOf(error)}; got ${ciphers}`, error);
   }
   if (!/(^|:)TLS_/.test(ciphers))
-    warnOfOption(
-      "tls: ciphers names no TLS 1.3 suite, such as TLS_AES_256_GCM_SHA384, so the default suites are allowed",
+    throw new RpcTlsOptionsError(
+      `tls: ciphers must name a TLS 1.3 suite, such as TLS_AES_256_GCM_SHA384; got ${ciphers}`,
     );
   return ciphers;
 }

@@ -1,9 +1,8 @@
 import { logFor } from "../../base/debug-log.ts";
+import { checkOptions, type OptionNames, pickOptions } from "../../base/options.ts";
 import { errnoOf } from "../../base/system-error.ts";
-import { withInherited } from "../../base/with-inherited.ts";
 import { contain, type OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
-import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { isPromise } from "../late-result.ts";
 import { DEFAULT_HANDSHAKES_LIMIT, HANDSHAKE_STARTS_PER_PASS } from "../policy.ts";
 import {
@@ -18,11 +17,10 @@ import { type ClientPolicy, type ClientPolicyOptions, clientPolicyOf } from "./c
 import { Semaphore } from "./semaphore.ts";
 import { TlsAcceptor } from "./tls-acceptor.ts";
 import {
-  COMMON_OPTION_NAMES,
-  IDENTITY_OPTION_NAMES,
+  TLS_COMMON_NAMES,
+  TLS_IDENTITY_NAMES,
   type TlsCommonOptions,
   type TlsIdentity,
-  UNSUPPORTED_OPTION_NAMES,
 } from "./tls-identity.ts";
 
 const log = logFor("oncrpc:server");
@@ -55,14 +53,18 @@ export interface TlsServerOptions extends TlsCommonOptions, ClientPolicyOptions 
   readonly onOutcome?: ((outcome: TlsOutcome) => void) | undefined;
 }
 
-const OPTION_NAMES: readonly (keyof TlsServerOptions)[] = [
-  ...COMMON_OPTION_NAMES,
-  "clientCertificates",
-  "requestCert",
-  "rejectUnauthorized",
-  "require",
-  "renewal",
-];
+const TLS_SERVER_NAMES: OptionNames<TlsServerOptions> = {
+  ...TLS_COMMON_NAMES,
+  clientCertificates: "value",
+  requestCert: "flag",
+  rejectUnauthorized: "flag",
+  alpn: "value",
+  require: "flag",
+  handshakesLimit: "value",
+  probe: "value",
+  renewal: "value",
+  onOutcome: "value",
+};
 
 const CA_MISSING =
   "tls: client certificates are required, so the ca option must contain the CA that signs them";
@@ -97,20 +99,16 @@ export class TlsOffer {
       );
     this.semaphore = new Semaphore(handshakesLimit, HANDSHAKE_STARTS_PER_PASS);
     checkAccessOptions(options);
-    warnOfIgnoredOptions("tls", options, { reads: OPTION_NAMES, unsupported: UNSUPPORTED_OPTION_NAMES });
+    checkOptions(options, TLS_SERVER_NAMES, "tls");
     this.policy = clientPolicyOf(options);
     this.isRequired = options.require === true || (this.policy === "required" && options.require !== false);
     const alpn = options.alpn ?? "required";
     this.acceptor = new TlsAcceptor(
-      { ...withInherited(options, COMMON_OPTION_NAMES), alpn, policy: this.policy },
+      { ...pickOptions(options, TLS_COMMON_NAMES), alpn, policy: this.policy },
       this.semaphore,
     );
-    if (this.policy === "required" && options.ca === undefined) {
-      if (options.clientCertificates === "required") throw new RpcTlsOptionsError(CA_MISSING);
-      // `requestCert` without `ca` is valid in `node:tls`, so only warn. Unlike Node, do not fall back to the public
-      // CAs, which sign certificates for anybody.
-      warnOfOption("tls has requestCert: true without the ca option, so every client is rejected");
-    }
+    // Unlike `node:tls`, do not fall back to the public CAs, which sign certificates for anybody.
+    if (this.policy === "required" && options.ca === undefined) throw new RpcTlsOptionsError(CA_MISSING);
   }
 
   get stats(): { readonly done: number; readonly failed: number; readonly waiting: number } {
@@ -136,11 +134,7 @@ export class TlsOffer {
    * @throws RpcTlsOptionsError if the identity is invalid; the previous identity stays in use
    */
   renew(identity: TlsIdentity, sequence: number = ++this.lastStarted): void {
-    warnOfIgnoredOptions("a TLS renewal", identity, {
-      reads: IDENTITY_OPTION_NAMES,
-      unsupported: UNSUPPORTED_OPTION_NAMES,
-      applied: this.options,
-    });
+    checkOptions(identity, TLS_IDENTITY_NAMES);
     if (this.policy === "required" && identity.ca === undefined) throw new RpcTlsOptionsError(CA_MISSING);
     this.acceptor.renew(identity);
     this.lastApplied = sequence;

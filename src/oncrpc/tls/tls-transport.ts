@@ -9,21 +9,28 @@ import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, type PeerCertificate, type SecureContext, type TLSSocket } from "node:tls";
 import { logFor } from "../../base/debug-log.ts";
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { formatAddress, type HostPort } from "../address.ts";
+import { checkAddress, formatAddress, type HostPort } from "../address.ts";
 import { warn } from "../contain.ts";
 import { RpcTransportError, type RpcTransportErrorCode } from "../errors.ts";
-import { recordAppliedOptions, warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { isPromise } from "../late-result.ts";
 import { RecordSearch } from "../message/record-search.ts";
 import { isReply, replyXid } from "../message/reply.ts";
+import { warnOfOption } from "../option-warning.ts";
 import { DEFAULT_RECORD_LIMIT_BYTES } from "../policy.ts";
 import { avoidAddress } from "../stream/address-race.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { DuplexStream } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
 import { markOwn } from "../stream/own-sockets.ts";
-import { connectTcp, prepareTcp, type TcpOptions, tcpStream } from "../stream/tcp-stream.ts";
+import {
+  connectTcp,
+  prepareTcp,
+  TCP_TRANSPORT_NAMES,
+  type TcpOptions,
+  tcpStream,
+} from "../stream/tcp-stream.ts";
 import {
   ALPN_SUNRPC,
   type AlpnRule,
@@ -33,12 +40,7 @@ import {
 } from "../tls-session.ts";
 import { isForHost } from "./certificate-host.ts";
 import { certificateProblem, describeTlsError, isTlsError, isUntrustedIssuer } from "./tls-failure.ts";
-import {
-  COMMON_OPTION_NAMES,
-  type TlsCommonOptions,
-  tlsContext,
-  UNSUPPORTED_OPTION_NAMES,
-} from "./tls-identity.ts";
+import { TLS_COMMON_NAMES, type TlsCommonOptions, tlsContext } from "./tls-identity.ts";
 import { encodeNullCall, encodeTlsProbe, refusalOfTls } from "./tls-probe.ts";
 
 const log = logFor("oncrpc:client");
@@ -75,6 +77,20 @@ export interface TlsClientOptions extends TlsCommonOptions, LocalEnd, TcpOptions
   readonly onOutcome?: ((outcome: TlsOutcome) => void) | undefined;
 }
 
+const TLS_CLIENT_NAMES: OptionNames<TlsClientOptions> = {
+  prog: "value",
+  vers: "value",
+  ...TLS_COMMON_NAMES,
+  mode: "value",
+  probe: "value",
+  servername: "value",
+  rejectUnauthorized: "flag",
+  requestCert: "flag",
+  alpn: "value",
+  onOutcome: "value",
+  ...TCP_TRANSPORT_NAMES,
+};
+
 /** The server ended the connection right after the handshake, which is how TLS 1.3 refuses a client certificate. */
 export class TlsRefusedError extends RpcTransportError {
   /**
@@ -90,16 +106,6 @@ export class TlsRefusedError extends RpcTransportError {
 
 /** The server did not complete a handshake that began without the probe. */
 class ProbeNeededError extends Error {}
-
-const OPTION_NAMES: readonly (keyof TlsClientOptions)[] = [
-  ...COMMON_OPTION_NAMES,
-  "mode",
-  "servername",
-  "rejectUnauthorized",
-  "requestCert",
-];
-/** The socket options of `tls.connect`. This transport does not support them, and warns if they are set. */
-const SOCKET_OPTION_NAMES = ["host", "port", "path", "socket", "lookup", "timeout"];
 
 /** The size limit for the reply to the AUTH_TLS probe. A reply without results has at most 436 bytes (RFC 5531 §9). */
 const REPLY_LIMIT_BYTES = 512;
@@ -117,9 +123,14 @@ const REPLY_LIMIT_BYTES = 512;
  * @throws RpcTlsOptionsError
  */
 export function tlsTransport(server: HostPort, options: TlsClientOptions): ClientTransport {
+  checkAddress(server);
+  checkOptions(options, TLS_CLIENT_NAMES);
   const target = formatAddress(server.host, server.port);
   const context = tlsContext(options);
-  warnOfClientOptions(server, options);
+  if (options.rejectUnauthorized === false)
+    warnOfOption(
+      "tlsTransport has rejectUnauthorized: false, so it accepts any server, including an impostor",
+    );
   const connectWith =
     (sendsProbe: boolean): ClientTransport["connect"] =>
     async (signal, timeoutMs, onStep = () => {}) => {
@@ -143,22 +154,7 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
         signal.removeEventListener("abort", giveUp);
       }
     };
-  const transport = { target, connect: connectWith(options.probe !== "fallback") };
-  recordAppliedOptions(transport, options);
-  return transport;
-}
-
-function warnOfClientOptions(server: HostPort, options: TlsClientOptions): void {
-  warnOfIgnoredOptions("the address of tlsTransport", server, { applied: options });
-  warnOfIgnoredOptions("tlsTransport", options, {
-    reads: OPTION_NAMES,
-    unsupported: [...UNSUPPORTED_OPTION_NAMES, ...SOCKET_OPTION_NAMES],
-    applied: { host: server.host, port: server.port },
-  });
-  if (options.rejectUnauthorized === false)
-    warnOfOption(
-      "tlsTransport has rejectUnauthorized: false, so it accepts any server, including an impostor",
-    );
+  return { target, connect: connectWith(options.probe !== "fallback") };
 }
 
 /** Takes one connected socket through the probe and the handshake. */

@@ -1,10 +1,11 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { XdrReader, type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
+import { XDR_READER_NAMES } from "../../xdr/reader.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import { RpcError, RpcProtocolError, RpcTransportError } from "../errors.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
 import { encodeCredential } from "../message/credential.ts";
 import { withRpcDefaults } from "../message/leniency.ts";
@@ -12,7 +13,7 @@ import { decodeReply, replyXid } from "../message/reply.ts";
 import { BROADCAST_TIMEOUT_MS } from "../policy.ts";
 import type { Credential, Procedure } from "../procedure.ts";
 import { broadcastAddresses } from "./broadcast-addresses.ts";
-import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
+import { RETRANSMISSION_NAMES, type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
 import { createUdpSocket, setReceiveBuffer, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 
 const log = logFor("oncrpc:client");
@@ -29,6 +30,14 @@ export interface BroadcastOptions {
   /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions | undefined;
 }
+
+const BROADCAST_NAMES: OptionNames<BroadcastOptions> = {
+  timeoutMs: "value",
+  retransmission: RETRANSMISSION_NAMES,
+  addresses: "value",
+  credential: "value",
+  xdr: XDR_READER_NAMES,
+};
 
 /** One server's reply to a broadcast. */
 export interface BroadcastReply<Result> {
@@ -54,7 +63,7 @@ export async function* broadcastCall<Args, Result>(
   port: number,
   options: BroadcastOptions = {},
 ): AsyncGenerator<BroadcastReply<Result>, void, undefined> {
-  warnOfIgnoredOptions("a broadcast", options, { reads: ["credential"] });
+  checkOptions(options, BROADCAST_NAMES);
   const { timeoutMs = BROADCAST_TIMEOUT_MS, retransmission = {}, xdr } = options;
   const addresses = options.addresses ?? broadcastAddresses();
   const xid = Math.floor(Math.random() * 0x1_0000_0000);

@@ -1,3 +1,4 @@
+import type { OptionNames } from "../../base/options.ts";
 import { DUPLICATE_LIFETIME_MS } from "../policy.ts";
 import { ByteRing } from "./byte-ring.ts";
 import { callChecksum, wordAt } from "./call-checksum.ts";
@@ -18,6 +19,13 @@ export interface DuplicateCacheLimits {
    */
   readonly privilegedPorts?: boolean | undefined;
 }
+
+export const DUPLICATE_CACHE_NAMES: OptionNames<DuplicateCacheLimits> = {
+  entriesLimit: "value",
+  bytesLimit: "value",
+  lifetimeMs: "value",
+  privilegedPorts: "flag",
+};
 
 export const DEFAULT_DUPLICATE_CACHE_LIMITS: DuplicateCacheLimits = {
   entriesLimit: 65_536,

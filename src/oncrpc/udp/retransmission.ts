@@ -1,3 +1,4 @@
+import type { OptionNames } from "../../base/options.ts";
 import { RETRANSMIT_MAX_MS, RETRANSMIT_MIN_MS } from "../policy.ts";
 
 /** The intervals at which an unanswered UDP call is retransmitted. */
@@ -14,6 +15,8 @@ export interface RetransmissionOptions {
    */
   readonly maxMs?: number | undefined;
 }
+
+export const RETRANSMISSION_NAMES: OptionNames<RetransmissionOptions> = { minMs: "value", maxMs: "value" };
 
 /**
  * How long to wait for a reply to a call that was sent `sends` times. The delay doubles each time, and is randomly

@@ -4,20 +4,31 @@
  * server.
  */
 
+import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
-import type { HostPort } from "../address.ts";
+import { XDR_READER_NAMES } from "../../xdr/reader.ts";
+import { checkAddress, type HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
 import type { CallDatagram, DatagramSocket } from "../client/call-datagram.ts";
 import { abortedError, CallTable } from "../client/call-table.ts";
 import { ClientCredential } from "../client/client-credential.ts";
 import type { PendingCall } from "../client/pending-calls.ts";
 import { RpcCancelledError, RpcProtocolError, RpcTransportError } from "../errors.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { DEFAULT_CALL_TIMEOUT_MS } from "../policy.ts";
-import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
+import {
+  CALL_NAMES,
+  type CallOptions,
+  type Credential,
+  type Procedure,
+  type RpcCaller,
+  type RpcSender,
+  SEND_NAMES,
+  type SendOptions,
+} from "../procedure.ts";
+import { LOCAL_END_NAMES } from "../stream/local-end.ts";
 import { RefusedSends } from "./refused-sends.ts";
-import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
+import { RETRANSMISSION_NAMES, type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
 import { UdpLink, type UdpLinkOwner } from "./udp-link.ts";
 import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 import { portTarget, type UdpOrigin, type UdpTarget } from "./udp-target.ts";
@@ -37,6 +48,17 @@ export interface RpcUdpClientOptions extends UdpOrigin {
   /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions | undefined;
 }
+
+const UDP_CLIENT_NAMES: OptionNames<RpcUdpClientOptions> = {
+  timeoutMs: "value",
+  retransmission: RETRANSMISSION_NAMES,
+  callLimitBytes: "value",
+  credential: "value",
+  xdr: XDR_READER_NAMES,
+  ...LOCAL_END_NAMES,
+  anyPort: "flag",
+  anyAddress: "flag",
+};
 
 const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, remove anyAddress: false";
 /** The minimum interval between retransmission checks, so that calls due at about the same time are sent together. */
@@ -94,8 +116,8 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
 
   /** @param server  the server's address, or a target that looks it up, such as `boundUdp` */
   constructor(server: HostPort | UdpTarget, options: RpcUdpClientOptions = {}) {
-    for (const given of [server, options])
-      warnOfIgnoredOptions("RpcUdpClient", given, { reads: ["credential"] });
+    if (!("locate" in server)) checkAddress(server);
+    checkOptions(options, UDP_CLIENT_NAMES);
     this.retransmission = options.retransmission ?? {};
     const messageLimitBytes = Math.min(options.callLimitBytes ?? UDP_MESSAGE_STOCK, UDP_MESSAGE_MAX);
     const owner: UdpLinkOwner = {
@@ -151,7 +173,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     let bytes: Uint8Array;
     let credential: CallCredential;
     try {
-      credential = this.calls.credentialOf(options);
+      credential = this.calls.credentialOf(options, CALL_NAMES);
       bytes = this.encode(xid, procedure, args, credential, false);
     } catch (error) {
       return Promise.reject(error);
@@ -175,7 +197,13 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
     const { name } = procedure;
     if (this.link.isClosed) throw this.closedError(name, false);
-    const bytes = this.encode(this.calls.nextXid(), procedure, args, this.calls.credentialOf(options), true);
+    const bytes = this.encode(
+      this.calls.nextXid(),
+      procedure,
+      args,
+      this.calls.credentialOf(options, SEND_NAMES),
+      true,
+    );
     this.link.reviewAddress();
     while (!this.link.isUp) await this.whenUp(name);
     const error = await new Promise<Error | null>((resolve) => this.link.send(bytes, resolve));

@@ -1,5 +1,10 @@
+import type { OptionNames } from "../../base/options.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
-import { DEFAULT_DUPLICATE_CACHE_LIMITS, type DuplicateCacheLimits } from "./duplicate-cache.ts";
+import {
+  DEFAULT_DUPLICATE_CACHE_LIMITS,
+  DUPLICATE_CACHE_NAMES,
+  type DuplicateCacheLimits,
+} from "./duplicate-cache.ts";
 import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 
 /** Resource limits for untrusted clients of one UDP socket. */
@@ -50,6 +55,17 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
    */
   readonly duplicateCache?: Partial<DuplicateCacheLimits> | false | undefined;
 }
+
+export const UDP_LISTEN_NAMES: OptionNames<UdpListenOptions> = {
+  callLimitBytes: "value",
+  replyLimitBytes: "value",
+  callsInFlightLimit: "value",
+  unsentLimitBytes: "value",
+  receiveBufferBytes: "value",
+  oneSocket: "flag",
+  exclusive: "flag",
+  duplicateCache: DUPLICATE_CACHE_NAMES,
+};
 
 /** The options with all defaults filled in. */
 export interface UdpSettings extends UdpLimits, Pick<UdpListenOptions, "oneSocket" | "exclusive"> {

@@ -2,10 +2,12 @@
  * Runs the compiler's phases over a set of `.x` files, and resolves the imports between them. Start reading at
  * `compileModules` in this file.
  */
+
+import { checkOptions } from "../../base/options.ts";
 import { emitFile } from "../emit/emit-file.ts";
 import type { Names } from "../emit/names.ts";
 import { RpcgenError } from "../errors.ts";
-import { type CompileOptions, type ResolvedOptions, withDefaults } from "../options.ts";
+import { COMPILE_NAMES, type CompileOptions, type ResolvedOptions, withDefaults } from "../options.ts";
 import { lastName } from "../preprocess/file-names.ts";
 import { depthFirst } from "../resolve/depth-first.ts";
 import type { Model } from "../resolve/model.ts";
@@ -58,6 +60,7 @@ export function compileModules(
   sources: readonly Source[],
   options: CompileOptions = {},
 ): (Compilation | RpcgenError)[] {
+  checkOptions(options, COMPILE_NAMES);
   const project = new Project(sources, options);
   const names = new Map<Model, Names>();
   const units = project.analyze();

@@ -71,7 +71,10 @@ test("a rejection of accept or initiate fails only the call", async () => {
   const server = new RpcServer({ services: [echoService()], gss: { accept: rejecting } });
   const rpc = connectTo(server);
   for (const initiate of [rejecting, () => new FakeGss(true, { name: "alice" })])
-    await failureOfClass(Error, new GssCaller(rpc, { ...ECHO, initiate }).call(ECHO, DATA));
+    await failureOfClass(
+      Error,
+      new GssCaller(rpc, { prog: ECHO.prog, vers: ECHO.vers, initiate }).call(ECHO, DATA),
+    );
   await rpc.call(ECHO, DATA);
   rpc.close();
   await server.close();

@@ -218,7 +218,8 @@ test("RPCSEC_GSS: a context that cannot be closed, when it is refused or after i
   const accept = (): FakeGss => Object.assign(new FakeGss(false, { name: "server" }), { close: throwing });
   const secured = (rpc: RpcClient, key?: Uint8Array): GssCaller =>
     new GssCaller(rpc, {
-      ...ECHO,
+      prog: ECHO.prog,
+      vers: ECHO.vers,
       initiate: () => new FakeGss(true, { name: "alice", ...(key && { key }) }),
     });
   await play(throwing, { gss: { accept } }, ({ client }) =>

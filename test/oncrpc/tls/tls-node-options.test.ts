@@ -46,49 +46,49 @@ async function suiteOf(echo: TlsEcho, options: Partial<TlsClientOptions> = {}) {
   return client.tls!.cipher;
 }
 
-testThatNeeds(
-  LACK,
-  "requestCert and rejectUnauthorized select the clients, and the strictest option wins",
-  async () => {
-    const valid = trusted().issue({ commonName: "ann" });
-    const revoked = trusted().issue({ commonName: "ann" });
-    const crl = trusted().revocationList([revoked]);
-    // The forger's CA has the name of the real one.
-    const forged = new Authority("Trusted").issue({ commonName: "ann" });
-    const required = ["CN=ann", REJECTED, REJECTED, REJECTED];
-    const optional = ["CN=ann", "anonymous", REJECTED, REJECTED];
-    const lenient = ["CN=ann", "anonymous", "anonymous", "anonymous"];
-    const cases: [Partial<TlsServerOptions>, string[], RegExp?][] = [
-      [{}, optional],
-      [{ requestCert: true }, required],
-      [{ requestCert: true, rejectUnauthorized: true }, required],
-      [{ requestCert: true, clientCertificates: "required" }, required],
-      [{ requestCert: true, rejectUnauthorized: false }, lenient],
-      [{ rejectUnauthorized: false }, lenient],
-      [{ requestCert: false }, ["anonymous", "anonymous", "anonymous", "anonymous"]],
-      [{ rejectUnauthorized: true }, optional, /rejectUnauthorized without requestCert/],
-      [{ requestCert: "yes" as never }, optional, /ignores requestCert unless it is true or false/],
-      [{ requestCert: true, clientCertificates: "optional" }, required, /ignores clientCertificates/],
-      [{ requestCert: false, clientCertificates: "required" }, required, /ignores requestCert: false/],
-      [{ rejectUnauthorized: false, clientCertificates: "required" }, required, /ignores rejectUnauthorized/],
-      [
-        { requestCert: true, ca: undefined },
-        [REJECTED, REJECTED, REJECTED, REJECTED],
-        /without the ca option/,
-      ],
-    ];
-    for (const [options, expected, warning] of cases) {
-      const seen: string[] = [];
-      const warnings = await optionWarningsOf(() =>
-        serve({ ...options, crl }, async (echo) => {
-          for (const identity of [valid, {}, revoked, forged]) seen.push(await identityOf(echo, identity));
-        }),
-      );
-      assert.equal(seen, expected, JSON.stringify(options));
-      assert.match(warnings.join("\n"), warning ?? /^$/);
-    }
-  },
-);
+testThatNeeds(LACK, "requestCert and rejectUnauthorized select the clients", async () => {
+  const valid = trusted().issue({ commonName: "ann" });
+  const revoked = trusted().issue({ commonName: "ann" });
+  const crl = trusted().revocationList([revoked]);
+  // The forger's CA has the name of the real one.
+  const forged = new Authority("Trusted").issue({ commonName: "ann" });
+  const required = ["CN=ann", REJECTED, REJECTED, REJECTED];
+  const optional = ["CN=ann", "anonymous", REJECTED, REJECTED];
+  const lenient = ["CN=ann", "anonymous", "anonymous", "anonymous"];
+  const cases: [Partial<TlsServerOptions>, string[]][] = [
+    [{}, optional],
+    [{ requestCert: true }, required],
+    [{ requestCert: true, rejectUnauthorized: true }, required],
+    [{ requestCert: true, clientCertificates: "required" }, required],
+    [{ requestCert: true, rejectUnauthorized: false }, lenient],
+    [{ rejectUnauthorized: false }, lenient],
+    [{ requestCert: false }, ["anonymous", "anonymous", "anonymous", "anonymous"]],
+    [{ rejectUnauthorized: true, clientCertificates: "optional" }, optional],
+  ];
+  for (const [options, expected] of cases) {
+    const seen: string[] = [];
+    await serve({ ...options, crl }, async (echo) => {
+      for (const identity of [valid, {}, revoked, forged]) seen.push(await identityOf(echo, identity));
+    });
+    assert.equal(seen, expected, JSON.stringify(options));
+  }
+});
+
+testThatNeeds(LACK, "options for client certificates that cannot all apply are rejected", async () => {
+  const cases: [Partial<TlsServerOptions>, RegExp][] = [
+    [{ rejectUnauthorized: true }, /rejectUnauthorized alone/],
+    [{ requestCert: "yes" as never }, /requestCert must be true or false/],
+    [{ requestCert: true, clientCertificates: "optional" }, /combined with requestCert: true/],
+    [{ requestCert: false, clientCertificates: "required" }, /combined with requestCert: false/],
+    [
+      { rejectUnauthorized: false, clientCertificates: "required" },
+      /combined with rejectUnauthorized: false/,
+    ],
+    [{ requestCert: true, ca: undefined }, /the ca option must contain/],
+  ];
+  for (const [options, problem] of cases)
+    assert.match(String(await failureOf(serve(options, async () => {}))), problem);
+});
 
 testThatNeeds(LACK, "a server reads every list in crl, and needs a current list from each CA", async () => {
   const root = new Authority("Root");
@@ -153,9 +153,8 @@ testThatNeeds(
   },
 );
 
-testThatNeeds(LACK, "a revoked client cannot resume its earlier session, even with fixed ticket keys", () => {
-  const tickets = { ticketKeys: Buffer.alloc(48), secureOptions: 0 };
-  return serve({ requestCert: true, ...tickets }, async (echo) => {
+testThatNeeds(LACK, "a revoked client cannot resume its earlier session", () => {
+  return serve({ requestCert: true }, async (echo) => {
     const me = trusted().issue();
     const options = { ...PROPER, cert: me.cert, key: me.key };
     const before = await securePeer(echo.address, options);
@@ -247,37 +246,29 @@ testThatNeeds(LACK, "ciphers limits the suites of either side", async () => {
   });
 });
 
-testThatNeeds(
-  LACK,
-  "RFC 9289 §5: options for older versions cause a warning, and both sides use TLS 1.3",
-  async () => {
-    const cases: [object, RegExp][] = [
-      [{ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" }, /^$/],
-      [{ minVersion: "TLSv1.2" }, /ignores minVersion: TLSv1.2; RPC always uses TLS 1.3/],
-      [{ maxVersion: "TLSv1.2" }, /ignores maxVersion: TLSv1.2; RPC always uses TLS 1.3/],
-      [
-        { secureProtocol: "TLSv1_2_method" },
-        /^tls ignores the option secureProtocol.*\ntlsTransport ignores/,
-      ],
-      [
-        { secureOptions: constants.SSL_OP_NO_TLSv1_3 },
-        /^tls ignores the option secureOptions.*\ntlsTransport ignores/,
-      ],
-      [{ ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256" }, /ciphers names no TLS 1.3 suite/],
-    ];
-    for (const [options, warning] of cases) {
-      const warnings = await optionWarningsOf(() =>
-        serve(options, async (echo) => {
-          const client = echo.client(options);
-          await client.call(ECHO, A);
-          assert.is(client.tls!.protocol, "TLSv1.3");
-          const refusal = await failureOf(securePeer(echo.address, { ...PROPER, maxVersion: "TLSv1.2" }));
-          assert.match(String(refusal), /protocol version/);
-        }),
-      );
-      assert.match(warnings.join("\n"), warning);
-    }
-  },
-);
+testThatNeeds(LACK, "RFC 9289 §5: both sides use TLS 1.3, also with a lower minVersion", async () => {
+  for (const options of [{ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" }, { minVersion: "TLSv1.2" }])
+    await serve(options, async (echo) => {
+      const client = echo.client(options);
+      await client.call(ECHO, A);
+      assert.is(client.tls!.protocol, "TLSv1.3");
+      const refusal = await failureOf(securePeer(echo.address, { ...PROPER, maxVersion: "TLSv1.2" }));
+      assert.match(String(refusal), /protocol version/);
+    });
+});
+
+testThatNeeds(LACK, "RFC 9289 §5: both sides reject options that ask for an older version", async () => {
+  const cases: [object, RegExp][] = [
+    [{ maxVersion: "TLSv1.2" }, /maxVersion cannot be TLSv1.2; RPC always uses TLS 1.3/],
+    [{ minVersion: "1.3" }, /minVersion cannot be 1.3/],
+    [{ secureProtocol: "TLSv1_2_method" }, /unknown option (tls.)?secureProtocol/],
+    [{ secureOptions: constants.SSL_OP_NO_TLSv1_3 }, /unknown option (tls.)?secureOptions/],
+    [{ ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256" }, /ciphers must name a TLS 1.3 suite/],
+  ];
+  for (const [options, problem] of cases) {
+    assert.match(String(await failureOf(serve(options, async () => {}))), problem);
+    await serve({}, async (echo) => assert.throws(() => echo.client(options), problem));
+  }
+});
 
 test.run();

@@ -20,7 +20,7 @@ const LOOPBACK = "DNS:localhost,IP:127.0.0.1";
 
 /** Calls a server that shows `shown`, by the name `host`. */
 async function call(
-  shown: Certified,
+  shown: Pick<Certified, "cert" | "key">,
   tls: Partial<TlsClientOptions>,
   use: (result: Promise<Uint8Array>) => Promise<void>,
 ): Promise<void> {
@@ -41,7 +41,7 @@ async function isAccepted(wish: Wish, tls: Partial<TlsClientOptions> = {}): Prom
 }
 
 async function isRefused(
-  shown: Certified,
+  shown: Pick<Certified, "cert" | "key">,
   expected: RegExp,
   tls: Partial<TlsClientOptions> = {},
 ): Promise<void> {
@@ -86,7 +86,7 @@ testThatNeeds(
 
 testThatNeeds(LACK, "a self-signed server certificate is rejected unless it is itself trusted", async () => {
   const self = new Authority("Self", LOOPBACK);
-  const shown = { cert: self.cert, key: self.key, certFile: self.certFile, keyFile: self.keyFile };
+  const shown = { cert: self.cert, key: self.key };
   await isRefused(shown, /DEPTH_ZERO_SELF_SIGNED_CERT/);
   await call(shown, { ca: self.cert }, async (result) => assert.equal(await result, A));
 });

@@ -69,7 +69,7 @@ testAtDistance("kv_client and the library work with their default timeouts", asy
   assert.not(lock.signal.aborted);
 
   let roundTrips = 1;
-  const transport = certificates(server.certs!)(server);
+  const transport = certificates(server.certs!)({ host: server.host, port: server.port });
   const stream = await transport.connect(new AbortController().signal, undefined, () => roundTrips++);
   stream.destroy();
   assert.is(roundTrips, 3, "the round trips of opening a connection");

@@ -40,7 +40,8 @@ export async function ls(
   const request = listOptions(prefix, options, hex);
   const star = text?.search(/[*?]/) ?? -1;
   // Keys can contain * and ?, so the text is a pattern only if no key has it as a literal prefix.
-  const isPattern = star !== -1 && (await kv.count({ ...request, limit: 1 })) === 0;
+  const counted = { ...request, separator: undefined, reverse: undefined, limit: 1 };
+  const isPattern = star !== -1 && (await kv.count(counted)) === 0;
   const isRedisPattern = isPattern && command.parent!.args[0] === "keys" && !long;
   const filtered = async <Item extends KvKeyEntry>(list: Lister<Item>): Promise<Lister<Item>> =>
     exclude === undefined ? list : (await import("./ls-excluding.ts")).excluding(kv, exclude, list);

@@ -28,7 +28,7 @@ export async function snapshotSave(
   if (file !== "-") await requireReplaceable(file);
   else if (options.withoutHistory) throw new CommandFailure(ExitCode.USAGE, NEEDS_FILE);
   const kv = context.connect();
-  const snapshot = await kv.snapshot(options);
+  const snapshot = await kv.snapshot({ serializable: options.serializable });
   if (options.serializable) await noteLeftOut(context, kv, snapshot);
   if (file === "-") {
     io.stdout.requireReader();

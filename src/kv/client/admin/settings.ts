@@ -12,7 +12,7 @@ import {
 } from "../../gen/kv.ts";
 import type { StoreSizes } from "../../protocol/disk-advice.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
-import { SETTINGS_OPTIONS } from "../arguments/known-options.ts";
+import { type KnownOptions, knownOptions } from "../arguments/known-options.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { NO_SESSION } from "../calls/session-writes.ts";
 
@@ -42,6 +42,13 @@ export interface KvSettings {
 
 /** New values for limits. An omitted limit is unchanged, and null removes a limit. */
 export type KvSettingChanges = { readonly [Name in keyof KvSettings]?: number | null | undefined };
+
+const SETTINGS_OPTIONS: KnownOptions = knownOptions<KvSettingChanges>({
+  quotaBytes: "value",
+  historyBytes: "value",
+  historyMs: "value",
+  historyChanges: "value",
+});
 
 export const SETTING_NUMBERS: Readonly<Record<keyof KvSettings, number>> = {
   historyBytes: KV_HISTORY_BYTES,

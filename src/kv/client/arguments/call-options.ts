@@ -36,7 +36,7 @@ export interface KvPutOptions extends KvWriteOptions {
    * revoked. By default, a put detaches the key from any previous lease, so the key does not expire.
    */
   readonly lease?: KvLeaseId | undefined;
-  /** Makes the key expire after this many milliseconds (2 seconds to 30 days). Ignored if `lease` is set. */
+  /** Makes the key expire after this many milliseconds (2 seconds to 30 days). Cannot be combined with `lease`. */
   readonly ttlMs?: number | undefined;
   /**
    * Keeps the key's lease, so that its expiry does not change. Cannot be combined with `lease` or `ttlMs`.

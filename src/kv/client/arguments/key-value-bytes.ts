@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { kindOf } from "../../../base/options.ts";
 import { isUint8Array } from "../../../xdr/typed-array.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../gen/kv.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
@@ -49,11 +50,4 @@ export function toBytes(name: string, data: KvBytes): Uint8Array {
   if (typeof data === "string") return Buffer.from(data);
   if (isUint8Array(data)) return copyBytes(data);
   throw new TypeError(`${name} must be a string or a Uint8Array; got ${kindOf(data)}`);
-}
-
-/** Describes a value's type for an error message: `undefined`, `a number`, `an Object`, `a Promise`. */
-export function kindOf(value: unknown): string {
-  if (value === undefined || value === null) return String(value);
-  const kind = typeof value === "object" ? Object.prototype.toString.call(value).slice(8, -1) : typeof value;
-  return `${/^[aeio]/i.test(kind) ? "an" : "a"} ${kind}`;
 }

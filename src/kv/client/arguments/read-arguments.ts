@@ -1,9 +1,10 @@
+import { kindOf } from "../../../base/options.ts";
 import { KV_RANGE_MAX, KvConsistency } from "../../gen/kv.ts";
 import { KvCancelledError } from "../errors.ts";
 import { TIMEOUT_MAX_MS } from "../policy.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions, KvRangeOptions, KvReadOptions } from "./call-options.ts";
-import { boundBytes, endOfPrefix, kindOf } from "./key-value-bytes.ts";
+import { boundBytes, endOfPrefix } from "./key-value-bytes.ts";
 
 /** Validates call options and converts them to their wire form. An invalid value causes a `RangeError`. */
 

@@ -1,8 +1,8 @@
 /** Shows the calls of all clients in this thread to the application (section 20 of the client specification). */
 import { type Channel, channel } from "node:diagnostics_channel";
+import { kindOf } from "../../../base/options.ts";
 import { isPromise } from "../../../oncrpc/late-result.ts";
 import { processClock } from "../../platform/process-clock.ts";
-import { kindOf } from "../arguments/key-value-bytes.ts";
 import { emitWarning } from "../client-world.ts";
 import type { KvErrorCode } from "../errors.ts";
 import { RepeatedWarning } from "./repeated-warning.ts";

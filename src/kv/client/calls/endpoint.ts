@@ -1,3 +1,4 @@
+import { kindOf } from "../../../base/options.ts";
 import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { CallOptions } from "../../../oncrpc/procedure.ts";
 import { KV_STATUS, type KvHeader } from "../../gen/kv.ts";
@@ -5,7 +6,6 @@ import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/policy.ts";
 import type { Silence } from "../../platform/liveness/watched-link.ts";
 import { isForwarded } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
-import { kindOf } from "../arguments/key-value-bytes.ts";
 import type { ClientWorld, ServerLink } from "../client-world.ts";
 import { CLUSTER_ID_TIMEOUT_MS, SERVER_STALLED_MS } from "../policy.ts";
 import { LinkRenewal } from "./link-renewal.ts";

@@ -1,5 +1,6 @@
+import { kindOf } from "../../../base/options.ts";
 import { type Codec, decodeXdr, encodeXdr } from "../../../xdr/codec.ts";
-import { type KvBytes, kindOf } from "../arguments/key-value-bytes.ts";
+import type { KvBytes } from "../arguments/key-value-bytes.ts";
 import { requireExactNumbers } from "./json-numbers.ts";
 
 /** Converts the values of a namespace to and from bytes. Both functions throw if their argument is invalid. */

@@ -1,3 +1,4 @@
+import { kindOf } from "../../../base/options.ts";
 import {
   KV_LOG,
   KV_LOG_LOCKS,
@@ -11,8 +12,8 @@ import {
 } from "../../gen/kv.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvReadOptions } from "../arguments/call-options.ts";
-import { type KvBytes, keyBytes, kindOf } from "../arguments/key-value-bytes.ts";
-import { LOG_OPTIONS } from "../arguments/known-options.ts";
+import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
+import { type KnownOptions, knownOptions, READ_NAMES, SPAN_NAMES } from "../arguments/known-options.ts";
 import { boundsOf, checkedInteger, consistencyOf, limitOf, revisionOf } from "../arguments/read-arguments.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { type KvPair, ownPair } from "./results.ts";
@@ -44,6 +45,19 @@ export interface KvLogOptions extends KvReadOptions {
   /** The maximum number of revisions to return. Default: all. */
   readonly limit?: number | undefined;
 }
+
+export const LOG_OPTIONS: KnownOptions = knownOptions<KvLogOptions>({
+  key: "value",
+  ...SPAN_NAMES,
+  after: "value",
+  since: "value",
+  until: "value",
+  user: "value",
+  values: "flag",
+  withLocks: "flag",
+  limit: "value",
+  ...READ_NAMES,
+});
 
 /** A change in the log. For a deletion, the value is empty, and `createRevision` and `keyVersion` are 0. */
 export interface KvLogChange<Value = Buffer> extends KvPair<Value> {

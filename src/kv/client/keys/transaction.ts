@@ -4,6 +4,8 @@
  *
  * Tested in `test/kv/client/keys/transactions.test.ts`.
  */
+
+import { kindOf } from "../../../base/options.ts";
 import {
   KV_BRANCHES_MAX,
   KV_ITEM_MAX,
@@ -20,17 +22,15 @@ import {
 import { numberedKey } from "../../protocol/transaction.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvPutOptions, KvRangeOptions } from "../arguments/call-options.ts";
-import { type KvBytes, keyBytes, kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
+import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import {
-  ADD_IN_TRANSACTION_OPTIONS,
-  DELETED_SPAN_OPTIONS,
-  GET_IN_TRANSACTION_OPTIONS,
+  CALL_OPTIONS,
+  checkExtraArgument,
   type KnownOptions,
-  PUT_IN_TRANSACTION_OPTIONS,
-  RANGE_IN_TRANSACTION_OPTIONS,
+  knownOptions,
+  LOCK_FILTER_NAMES,
+  SPAN_NAMES,
   SPAN_OPTIONS,
-  STEP_OPTIONS,
-  TRANSACTION_OPTIONS,
 } from "../arguments/known-options.ts";
 import { boundsOf, includesLocks, limitOf, limitsOf } from "../arguments/read-arguments.ts";
 import { KvLimitError, KvUncertainError } from "../errors.ts";
@@ -44,14 +44,25 @@ import { type Scope, WHOLE_STORE } from "./scope.ts";
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
 
+const RANGE_IN_TRANSACTION_OPTIONS: KnownOptions = knownOptions<
+  KvSpanOptions & Pick<KvRangeOptions, "limit">
+>({ ...SPAN_NAMES, limit: "value" });
+
 /** A key range to delete. The entries of locks remain, unless `withLocks` is set. */
 export type KvDeleteRangeOptions = Pick<
   KvRangeOptions,
   "prefix" | "start" | "end" | "withLocks" | "withoutLocks"
 >;
 
+export const DELETED_SPAN_OPTIONS: KnownOptions = knownOptions<KvDeleteRangeOptions>({
+  ...SPAN_NAMES,
+  ...LOCK_FILTER_NAMES,
+});
+
 /** The lease options of a put in a transaction. */
 export type Binding = Pick<KvPutOptions, "lease" | "keepLease">;
+
+const PUT_IN_TRANSACTION_OPTIONS: KnownOptions = knownOptions<Binding>({ lease: "value", keepLease: "flag" });
 
 /** The outcome of a transaction: the branch that was executed, counted from 0, and its results. */
 export interface KvTransactionOutcome<Branch extends number, Results extends readonly unknown[]> {
@@ -203,7 +214,7 @@ export class KvTransaction<
 
   /** Deletes `key`. The result is true if the key existed. */
   delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean], Value> {
-    checkOptions(STEP_OPTIONS, mistaken[0]);
+    checkExtraArgument(mistaken[0]);
     return this.step(
       [opOf(KvOpKind.KV_OP_DELETE, keyBytes(this.scope.key(key)))],
       ([result]) => result!.number === 1,
@@ -215,7 +226,7 @@ export class KvTransaction<
     range: KvDeleteRangeOptions,
     ...mistaken: unknown[]
   ): KvTransaction<Outcome, Earlier, [...Results, number], Value> {
-    checkOptions(STEP_OPTIONS, mistaken[0]);
+    checkExtraArgument(mistaken[0]);
     return this.step(deletionsOf(deletedRangeIn(this.scope, range)), countDeleted);
   }
 
@@ -242,7 +253,7 @@ export class KvTransaction<
     number: number = 1,
     ...mistaken: never[]
   ): KvTransaction<Outcome, Earlier, [...Results, number], Value> {
-    checkOptions(ADD_IN_TRANSACTION_OPTIONS, mistaken[0]);
+    checkExtraArgument(mistaken[0]);
     const op = { ...opOf(KvOpKind.KV_OP_ADD, keyBytes(this.scope.key(key))), number: wholeNumber(number) };
     return this.step([op], ([result]) => result!.number);
   }
@@ -255,7 +266,7 @@ export class KvTransaction<
     key: KvBytes,
     ...mistaken: unknown[]
   ): KvTransaction<Outcome, Earlier, [...Results, KvPair<Value> | undefined], Value> {
-    checkOptions(GET_IN_TRANSACTION_OPTIONS, mistaken[0]);
+    checkExtraArgument(mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(this.scope.key(key)))], ([result]) => {
       const pair = result!.pairs[0];
       return pair === undefined ? undefined : this.scope.pair(ownPair(pair));
@@ -282,7 +293,7 @@ export class KvTransaction<
    * @throws KvConflictError if that branch has a put with `keepLease` of a missing key
    */
   async commit(options?: KvCallOptions): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
-    checkOptions(TRANSACTION_OPTIONS, options);
+    if (kindOf(options) === "an Object") CALL_OPTIONS.check(options);
     const limits = options ? limitsOf(options) : undefined;
     this.requireCompleteCondition();
     const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
@@ -363,13 +374,6 @@ export async function sendForResults(
 /** The total size of the keys and values. */
 function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
   return items.reduce((sum, { key, end, value }) => sum + key.length + end.length + value.length, 0);
-}
-
-/**
- * Validates an extra argument that a JavaScript caller meant as options. Other values, such as an index, are ignored.
- */
-function checkOptions(known: KnownOptions, options: unknown): void {
-  if (kindOf(options) === "an Object") known.check(options as object);
 }
 
 export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {

@@ -5,7 +5,7 @@
 import { KV_LEASE_GRANT, KV_LEASE_REVOKE, KV_LEASES, KvConsistency, KvStatus } from "../../gen/kv.ts";
 import type { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
-import { LEASE_OPTIONS } from "../arguments/known-options.ts";
+import { CALL_NAMES, CALL_OPTIONS, type KnownOptions, knownOptions } from "../arguments/known-options.ts";
 import { checkedTtl, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
@@ -38,6 +38,12 @@ export interface KvLeaseOptions extends KvCallOptions {
    */
   readonly endsWithKeys?: boolean | undefined;
 }
+
+const LEASE_OPTIONS: KnownOptions = knownOptions<KvLeaseOptions>({
+  keepAlive: "flag",
+  endsWithKeys: "flag",
+  ...CALL_NAMES,
+});
 
 const ID_BYTES = 8;
 const NONE = new Uint8Array(ID_BYTES);
@@ -137,6 +143,7 @@ export class KvLeases {
    * exist.
    */
   async keep(id: string, options: KvCallOptions = {}): Promise<KvLease | undefined> {
+    CALL_OPTIONS.check(options);
     const { world } = this.core;
     for (const deadline = this.core.deadlineOf(options); ;) {
       const since = now(world);
@@ -166,6 +173,7 @@ export class KvLeases {
 
   /** Renews a lease once. Returns its TTL in milliseconds, or undefined if it has expired or was revoked. */
   async renew(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
+    CALL_OPTIONS.check(options);
     const { core, renewals } = this;
     const renewal = {
       lease: leaseBytes(id),
@@ -186,11 +194,13 @@ export class KvLeases {
    * not exist.
    */
   async revoke(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
+    CALL_OPTIONS.check(options);
     return revokeLease(this.core.delivery(KV_LEASE_REVOKE, options), id);
   }
 
   /** Lists all leases. */
   async *list(options: KvCallOptions = {}): AsyncGenerator<KvLeaseState, void> {
+    CALL_OPTIONS.check(options);
     let from: string | undefined;
     do {
       const { leases, next } = await this.page(from, options);

@@ -5,6 +5,7 @@
 import type { KvLockOk } from "../../gen/kv.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import { CALL_NAMES, type KnownOptions, knownOptions } from "../arguments/known-options.ts";
 import { reportWait } from "../calls/call-report.ts";
 import type { Job } from "../calls/job.ts";
 import type { ClientCore } from "../client-core.ts";
@@ -42,6 +43,14 @@ export interface KvLockOptions extends KvCallOptions {
    */
   readonly limit?: number | undefined;
 }
+
+export const LOCK_OPTIONS: KnownOptions = knownOptions<KvLockOptions>({
+  ttlMs: "value",
+  waitMs: "value",
+  value: "value",
+  limit: "value",
+  ...CALL_NAMES,
+});
 
 /**
  * A held lock, which is renewed automatically until it is released.

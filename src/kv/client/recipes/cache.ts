@@ -5,7 +5,7 @@ import type { KeySpan } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
-import { CALL_OPTIONS } from "../arguments/known-options.ts";
+import { CALL_OPTIONS, type KnownOptions, knownOptions } from "../arguments/known-options.ts";
 import {
   boundsOf,
   checkedInteger,
@@ -45,6 +45,8 @@ export interface KvCacheChanges<Value = Buffer> {
   readonly revision: number;
   readonly changes: readonly KvTypedChange<Value>[];
 }
+
+const CHANGES_OPTIONS: KnownOptions = knownOptions<Pick<KvCallOptions, "signal">>({ signal: "value" });
 
 const DEFAULT_MAX_BYTES = 64 << 20;
 /** The pause between polls for a revision that the store has not reached. */
@@ -138,7 +140,7 @@ export class KvCache<Value = Buffer> {
    * is aborted, or the cache or its client is closed.
    */
   changes(options: Pick<KvCallOptions, "signal"> = {}): AsyncGenerator<KvCacheChanges<Value>, void> {
-    const signal = signalOf(CALL_OPTIONS.check(options));
+    const signal = signalOf(CHANGES_OPTIONS.check(options));
     return leavable({}, (left) => {
       const backlog = new ChangeBacklog();
       const ended = new AbortController();

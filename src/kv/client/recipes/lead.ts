@@ -1,5 +1,5 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
-import { LEAD_OPTIONS } from "../arguments/known-options.ts";
+import { type KnownOptions, knownOptions } from "../arguments/known-options.ts";
 import { signalOf } from "../arguments/read-arguments.ts";
 import { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
@@ -12,6 +12,12 @@ export interface KvLeadOptions extends Pick<KvLockOptions, "ttlMs" | "value"> {
   /** Ends the campaign. A leader's `lock.signal` is aborted, and the lock is released when the callback has ended. */
   readonly signal?: AbortSignal | undefined;
 }
+
+const LEAD_OPTIONS: KnownOptions = knownOptions<KvLeadOptions>({
+  ttlMs: "value",
+  value: "value",
+  signal: "value",
+});
 
 /** The pause before another campaign, so that a callback that keeps failing does not cause a busy loop. */
 const CAMPAIGN_PAUSE_MS = 200;

@@ -4,6 +4,7 @@
  * recipes are loaded on first use, so that one-shot commands start quickly.
  */
 
+import { kindOf } from "../../../base/options.ts";
 import type { Codec } from "../../../xdr/codec.ts";
 import { KV_STAMPS, type KvDeleteOk, type KvPutOk } from "../../gen/kv.ts";
 import type {
@@ -16,33 +17,34 @@ import type {
   KvReadOptions,
   KvWriteOptions,
 } from "../arguments/call-options.ts";
-import { type KvBytes, keyBytes, kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
+import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import {
-  CACHE_OPTIONS,
-  ENTRIES_OPTIONS,
+  CALL_NAMES,
+  CALL_OPTIONS,
+  COUNT_OPTIONS,
+  CURRENT_READ_OPTIONS,
   GET_OPTIONS,
-  LOCK_OPTIONS,
-  LOG_OPTIONS,
-  NAMESPACE_OPTIONS,
+  type KnownOptions,
+  knownOptions,
+  LIST_OPTIONS,
+  LOCK_FILTER_NAMES,
   RANGE_OPTIONS,
-  REGISTER_OPTIONS,
-  STAMP_OPTIONS,
-  TRANSACTION_OPTIONS,
-  WATCH_OPTIONS,
+  SPAN_NAMES,
 } from "../arguments/known-options.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
 import { codecOf, type KvCodec, type KvInput } from "../keys/codecs.ts";
-import type {
-  KvEntriesOptions,
-  KvEntry,
-  KvEntryList,
-  KvEntryOptions,
-  KvHistoryOptions,
-  KvHistoryPage,
+import {
+  ENTRIES_OPTIONS,
+  type KvEntriesOptions,
+  type KvEntry,
+  type KvEntryList,
+  type KvEntryOptions,
+  type KvHistoryOptions,
+  type KvHistoryPage,
 } from "../keys/entries.ts";
 import { getMany } from "../keys/get-many.ts";
 import type { KvKeyList, KvPair, KvRange } from "../keys/results.ts";
-import type { KvLogChange, KvLogOptions, KvLogPage } from "../keys/revision-log.ts";
+import { type KvLogChange, type KvLogOptions, type KvLogPage, LOG_OPTIONS } from "../keys/revision-log.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
 import {
   type KvChangeRef,
@@ -54,9 +56,9 @@ import {
 import { deletedRangeIn, type KvDeleteRangeOptions, type KvTransaction } from "../keys/transaction.ts";
 import type { KvHolder } from "../locks/holders.ts";
 import { LockWaiter } from "../locks/lock-waiter.ts";
-import type { KvLock, KvLockOptions } from "../locks/locks.ts";
+import { type KvLock, type KvLockOptions, LOCK_OPTIONS } from "../locks/locks.ts";
 import { leavable } from "../watches/leavable.ts";
-import type { KvBatch, KvWatchOptions } from "../watches/watch.ts";
+import { type KvBatch, type KvWatchOptions, WATCH_OPTIONS } from "../watches/watch.ts";
 import type { KvCache, KvCacheOptions } from "./cache.ts";
 import { type KvLeadOptions, lead } from "./lead.ts";
 import type { KvRegisterOptions, KvRegistration } from "./registration.ts";
@@ -68,6 +70,8 @@ export interface KvNamespaceOptions<Value> {
   readonly codec?: KvCodec<Value> | Codec<Value> | undefined;
 }
 
+const NAMESPACE_OPTIONS: KnownOptions = knownOptions<KvNamespaceOptions<unknown>>({ codec: "value" });
+
 /** A batch of changes in a namespace. See {@link KvBatch}. */
 export interface KvTypedBatch<Value = Buffer> extends Omit<KvBatch, "changes"> {
   readonly changes: readonly (KvTypedChange<Value> & { readonly position: string })[];
@@ -77,6 +81,22 @@ export interface KvTypedBatch<Value = Buffer> extends Omit<KvBatch, "changes"> {
 export interface KvTypedHistoryPage<Value = Buffer> extends Omit<KvHistoryPage, "changes"> {
   readonly changes: readonly KvTypedChange<Value>[];
 }
+
+// These two tables are not beside their types, whose modules are loaded on first use.
+const CACHE_OPTIONS: KnownOptions = knownOptions<KvCacheOptions>({
+  ...SPAN_NAMES,
+  ...LOCK_FILTER_NAMES,
+  maxBytes: "value",
+  waitForCluster: "flag",
+  ...CALL_NAMES,
+});
+const REGISTER_OPTIONS: KnownOptions = knownOptions<KvRegisterOptions>({
+  ttlMs: "value",
+  onLoss: "value",
+  shared: "flag",
+  waitForCluster: "flag",
+  ...CALL_NAMES,
+});
 
 /** Caches the lazily imported module `update.ts`, because a repeated `import()` would slow down every update. */
 let updates: typeof import("./update.ts") | undefined;
@@ -166,7 +186,7 @@ export class KvNamespace<Value = Buffer> {
 
   /** Lists keys without their values. */
   list(options: KvListOptions = {}): AsyncGenerator<KvKeyList, void> {
-    return mapped(this.store.list(this.scope.range(RANGE_OPTIONS, options)), (page) => ({
+    return mapped(this.store.list(this.scope.range(LIST_OPTIONS, options)), (page) => ({
       ...page,
       entries: page.entries.map((entry) => ({ ...entry, key: this.scope.relative(entry.key) })),
     }));
@@ -217,13 +237,13 @@ export class KvNamespace<Value = Buffer> {
   async stamps(changes: readonly KvChangeRef[], options: KvStampOptions = {}): Promise<KvChangeStamp[]> {
     const { core } = this.store;
     const stored = keysAt(changes, (key) => this.scope.key(key));
-    const copy = STAMP_OPTIONS.check(STAMP_OPTIONS.copy(options));
+    const copy = CURRENT_READ_OPTIONS.check(CURRENT_READ_OPTIONS.copy(options));
     return core.lifecycle.run(() => readStamps(() => core.delivery(KV_STAMPS, copy), stored, copy));
   }
 
   /** Counts the keys in a range. */
   async count(options: KvCountOptions = {}): Promise<number> {
-    return this.store.count(this.scope.range(RANGE_OPTIONS, options));
+    return this.store.count(this.scope.range(COUNT_OPTIONS, options));
   }
 
   /** Yields each change once and in order. */
@@ -304,7 +324,7 @@ export class KvNamespace<Value = Buffer> {
     options: KvCallOptions = {},
   ): Promise<Result> {
     return this.store.core.lifecycle.run(async () => {
-      const limits = limitsOf(TRANSACTION_OPTIONS.check(options));
+      const limits = limitsOf(CALL_OPTIONS.check(options));
       updates ??= await import("./update.ts");
       return updates.update(this.store, this.scope, work, limits);
     });

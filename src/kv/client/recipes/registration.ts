@@ -1,8 +1,9 @@
+import { kindOf } from "../../../base/options.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
-import { kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
+import { valueBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
 import { notify } from "../calls/callbacks.ts";

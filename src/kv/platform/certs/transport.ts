@@ -1,6 +1,6 @@
+import { checkOptions, NO_OPTION_NAMES } from "../../../base/options.ts";
 import type { HostPort } from "../../../oncrpc/address.ts";
 import { RpcTransportError } from "../../../oncrpc/errors.ts";
-import { warnOfIgnoredOptions } from "../../../oncrpc/ignored-options.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { type TlsClientOptions, TlsRefusedError, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
@@ -89,7 +89,7 @@ export function directoryTransport(
  */
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
   // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
-  warnOfIgnoredOptions("certificates", arguments[1]);
+  checkOptions(arguments[1], NO_OPTION_NAMES);
   return watchedCertificates(directory, () => {});
 }
 

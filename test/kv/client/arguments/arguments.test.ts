@@ -51,8 +51,12 @@ test("iterators are not affected when the caller reuses the options object", () 
     const options = { prefix: "a", signal: new AbortController().signal };
     const scan = kv.scan(options);
     const lists = [kv.list(options), kv.entries(options)];
-    const history = kv.history("a", options);
-    const deletions = kv.deletions(options, options);
+    const range = { prefix: "a" };
+    const limits = { signal: options.signal };
+    const history = kv.history("a", limits);
+    const deletions = kv.deletions(range, limits);
+    range.prefix = "b";
+    limits.signal = AbortSignal.abort();
     Object.assign(options, { prefix: "b", signal: AbortSignal.abort() });
     assert.is((await scan.next()).value?.key.toString(), "a");
     for (const list of lists) assert.is((await list.next()).value?.entries.length, 1);

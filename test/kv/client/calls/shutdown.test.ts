@@ -40,13 +40,6 @@ simulated("a commit ignores operations that are added while it is in flight", as
   assert.equal((await committed).results, [1]);
 });
 
-simulated("a watch's options still select keys to delete after its signal is aborted", async ({ kv }) => {
-  await kv.txn().put("k1", "v").put("k2", "v").commit();
-  const watched = { prefix: "k", signal: AbortSignal.abort() };
-  const shared = { limit: 1, timeoutMs: 30_000 };
-  assert.is(await kv.deleteRange(watched, shared), 2);
-});
-
 simulated("shutdown ends a loop of calls, and a watch", async ({ cluster, kv }) => {
   const loop = async (): Promise<void> => {
     for (;;) await kv.add("n");

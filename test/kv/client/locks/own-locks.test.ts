@@ -152,7 +152,7 @@ simulated("deleting an entry that was already gone does not hide the loss", asyn
 });
 
 simulated("withoutLocks is rejected where it would have no effect", async ({ kv }) => {
-  const range = { prefix: "a/", withoutLocks: true, timeoutMs: 1_000 };
+  const range = { withoutLocks: true, prefix: "a/", timeoutMs: 1_000 };
   assert.throws(() => kv.txn().range(range), /withoutLocks/);
   assert.throws(() => kv.txn().if(range), /withoutLocks/);
   assert.throws(() => kv.txn().deleteRange({ prefix: "a/" }, range), /withoutLocks/);
