@@ -3,12 +3,13 @@ import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { type Command, Option } from "commander";
+import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdOptions } from "../../kv/etcd/client.ts";
 import type { EtcdTls } from "../../kv/etcd/dial.ts";
 import { GATEWAY_VALIDITY_MS } from "../../kv/gen/gateway.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
-import { formatAddress, parseAddress } from "../../oncrpc/address.ts";
+import { formatAddress, type HostPort, parseAddress } from "../../oncrpc/address.ts";
 import { RpcAddressError } from "../../oncrpc/errors.ts";
 import { integerParser } from "../command-line.ts";
 
@@ -101,15 +102,12 @@ export function etcdOptions(flags: EtcdFlags, env: NodeJS.ProcessEnv): EtcdOptio
     cert: pemFile("--etcd-cert", flags.etcdCert ?? variable("CERT")),
     key: pemFile("--etcd-key", flags.etcdKey ?? variable("KEY")),
   }));
-  const urls = urlsOf(
-    flags.etcd ?? variable("ENDPOINTS") ?? "",
-    tls.ca !== undefined || tls.cert !== undefined,
-  );
-  return {
-    urls,
-    tls,
-    user: userOf(flags.etcdUser ?? variable("USER"), flags.etcdPassword ?? variable("PASSWORD")),
-  };
+  const hasTls = tls.ca !== undefined || tls.cert !== undefined;
+  const endpoints = parseEndpoints(flags.etcd ?? variable("ENDPOINTS") ?? "");
+  const urls = urlsOf(endpoints, hasTls);
+  const user = userOf(flags.etcdUser ?? variable("USER"), flags.etcdPassword ?? variable("PASSWORD"));
+  if (user !== undefined && !hasTls) requireSchemeForPassword(endpoints);
+  return { urls, tls, user };
 }
 
 /**
@@ -132,23 +130,44 @@ function renewable(read: () => EtcdTls, files: EtcdTls = read()): EtcdTls {
   return { ...files, renewed };
 }
 
-function urlsOf(list: string, hasTls: boolean): string[] {
-  const urls = list
+/** An entry of `--etcd`. */
+interface Endpoint extends HostPort {
+  /** `http` or `https`, or undefined if the entry has no scheme. */
+  readonly scheme: string | undefined;
+}
+
+function parseEndpoints(list: string): Endpoint[] {
+  return list
     .split(/[\s,]+/)
     .filter((text) => text !== "")
     .map((text) => {
-      const [, scheme = hasTls ? "https" : "http", address] =
-        /^(?:(https?):\/\/)?([^/@]+)\/?$/i.exec(text) ?? [];
+      const [, scheme, address] = /^(?:(https?):\/\/)?([^/@]+)\/?$/i.exec(text) ?? [];
       // The error message does not quote the endpoint, because it may contain a password.
       if (address === undefined)
         throw usage("--etcd: each endpoint must be https://host:port, http://host:port or host:port");
       try {
         const { host, port } = parseAddress(/:[^\]]*$/.test(address) ? address : `${address}:2379`);
-        return `${scheme.toLowerCase()}://${formatAddress(host, port)}`;
+        return { scheme: scheme?.toLowerCase(), host, port };
       } catch (error) {
         throw error instanceof RpcAddressError ? usage(`--etcd: ${error.message}`) : error;
       }
     });
+}
+
+/** Rejects an endpoint on another machine that would receive the password in plain text only by default. */
+function requireSchemeForPassword(endpoints: readonly Endpoint[]): void {
+  const exposed = endpoints.find(({ scheme, host }) => scheme === undefined && !isLoopbackHost(host));
+  if (exposed === undefined) return;
+  const address = formatAddress(exposed.host, exposed.port);
+  throw usage(
+    `--etcd: the password would be sent to ${address} in plain text; use https://${address}, or allow this with http://${address}`,
+  );
+}
+
+function urlsOf(endpoints: readonly Endpoint[], hasTls: boolean): string[] {
+  const urls = endpoints.map(
+    ({ scheme = hasTls ? "https" : "http", host, port }) => `${scheme}://${formatAddress(host, port)}`,
+  );
   if (urls.length === 0)
     throw usage("--engine=etcd needs etcd's endpoints, for example --etcd=http://localhost:2379");
   const plain = urls.filter((url) => url.startsWith("http:"));
