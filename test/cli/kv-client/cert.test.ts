@@ -5,6 +5,7 @@ import {
   appendFileSync,
   chmodSync,
   copyFileSync,
+  cpSync,
   existsSync,
   readFileSync,
   statSync,
@@ -15,7 +16,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
 import { certificateInPkcs12 } from "../../../src/cli/kv-client/certs/pkcs12.ts";
-import { holderOf, urisOf } from "../../../src/kv/platform/certs/certificate.ts";
+import { holderOf, hostsOf, urisOf } from "../../../src/kv/platform/certs/certificate.ts";
 import { CertificateDirectory } from "../../../src/kv/platform/certs/directory.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
@@ -173,18 +174,70 @@ test("no command overwrites the ca.crt of another CA, or recommends doing so", a
   assert.match(await refused(1, home, "server", "staging"), "ca.crt");
 });
 
-test("a renewal warns about the previous certificate, a stale client.p12, and dropped groups and hosts", async () => {
+test("a renewal warns about the previous certificate and a stale client.p12", async () => {
   const home = scratchDirectory();
   await made(home, "ca");
-  await made(home, "client", "alice", "--group=ops", "--group=dev", "--p12");
+  await made(home, "client", "alice", "--p12");
   const { serialNumber } = certificateIn(home, "alice", "client.crt");
-  const { stderr } = await cert(home, "client", "alice", "--group=dev");
-  for (const part of [serialNumber, "client.p12", "--group=ops"]) assert.match(stderr, part);
-  assert.not.match(stderr, "--group=dev");
-  await made(home, "server", "db1", "10.0.0.1");
-  assert.match((await cert(home, "server", "db1")).stderr, "10.0.0.1");
-  writeFileSync(join(home, "db1", "server.crt"), "damaged");
+  const { stderr } = await cert(home, "client", "alice");
+  for (const part of [serialNumber, "client.p12"]) assert.match(stderr, part);
+});
+
+test("a renewal keeps a client's groups and URI, unless --replace-names is given", async () => {
+  const home = scratchDirectory();
+  const names = (): string[] => {
+    const certificate = certificateIn(home, "alice", "client.crt");
+    return [...holderOf(certificate)!.groups.toSorted(), ...urisOf(certificate)];
+  };
+  await made(home, "ca");
+  await made(home, "client", "alice", "--group=ops", "--group=dev", "--uri=urn:a:b");
+  await made(home, "client", "alice");
+  assert.equal(names(), ["dev", "ops", "urn:a:b"]);
+  const added = await cert(home, "client", "alice", "--group=dev", "--group=qa");
+  assert.match(added.stderr, "kept the group ops, the URI urn:a:b from");
+  assert.equal(names(), ["dev", "ops", "qa", "urn:a:b"]);
+  assert.match(await refused(1, home, "client", "alice", "--uri=urn:c:d"), /urn:a:b.*--replace-names/);
+  assert.equal(names(), ["dev", "ops", "qa", "urn:a:b"]);
+  const replaced = await cert(home, "client", "alice", "--group=qa", "--replace-names");
+  assert.match(replaced.stderr, "removed the group dev, the group ops, the URI urn:a:b");
+  assert.equal(names(), ["qa"]);
+});
+
+test("a renewal keeps each host of a server once, unless --replace-names is given", async () => {
+  const home = scratchDirectory();
+  const hosts = (): readonly string[] => hostsOf(certificateIn(home, "db1", "server.crt"));
+  await made(home, "ca");
+  await made(home, "server", "db1", "10.0.0.1", "KV.example.com", "fd00::a", "::1");
+  await made(home, "server", "db1", "kv.example.com", "fd00::a");
+  assert.equal(hosts(), ["db1", "kv.example.com", "FD00:0:0:0:0:0:0:A", "10.0.0.1", "0:0:0:0:0:0:0:1"]);
+  await made(home, "server", "db1", "--replace-names");
+  assert.equal(hosts(), ["db1"]);
+});
+
+test("an unreadable certificate is renewed only with --replace-names", async () => {
+  const home = scratchDirectory();
+  const key = (): string => readFileSync(join(home, "db1", "server.key"), "utf8");
+  await made(home, "ca");
   await made(home, "server", "db1");
+  const before = key();
+  writeFileSync(join(home, "db1", "server.crt"), "damaged");
+  assert.match(await refused(1, home, "server", "db1"), "--replace-names");
+  assert.is(key(), before);
+  await made(home, "server", "db1", "--replace-names");
+  assert.is.not(key(), before);
+});
+
+test("a certificate that was copied to a new CA's directory keeps its groups there", async () => {
+  const old = scratchDirectory();
+  const home = scratchDirectory();
+  await made(old, "ca");
+  await made(home, "ca");
+  await made(old, "client", "bob", "--group=guests");
+  cpSync(join(old, "bob"), join(home, "bob"), { recursive: true });
+  await made(home, "client", "bob");
+  const certificate = certificateIn(home, "bob", "client.crt");
+  assert.ok(certificate.checkIssued(certificateIn(home, "ca.crt")));
+  assert.equal(holderOf(certificate)?.groups, ["guests"]);
 });
 
 test("while a CA is being replaced, new directories trust both CAs", async () => {
@@ -245,7 +298,7 @@ testThatNeeds(
   },
 );
 
-test("--uri is stored unchanged, must be able to name a user, and is not dropped silently", async () => {
+test("--uri is stored unchanged, and must be able to name a user", async () => {
   const home = join(scratchDirectory(), "certs");
   await made(home, "ca");
   for (const uri of [
@@ -253,13 +306,12 @@ test("--uri is stored unchanged, must be able to name a user, and is not dropped
     "HTTPS://Example.org:443/a,b'/../%7e",
     "urn:a:b",
   ]) {
-    await made(home, "client", "ops", `--uri=${uri}`);
+    await made(home, "client", "ops", `--uri=${uri}`, "--replace-names");
     assert.equal(urisOf(certificateIn(home, "ops", "client.crt")), [uri]);
   }
   for (const uri of ["", "ops", "spiffe://example.org", "urn:a#b"])
     assert.match(await refused(2, home, "client", "ops", `--uri=${uri}`), "--uri: ");
   assert.match(await refused(2, home, "client", "urn:a:b"), "NAME --uri=urn:a:b");
-  assert.match((await cert(home, "client", "ops")).stderr, "lacks --uri=urn:a:b");
 });
 
 test("cert show escapes the control characters in a certificate's names", async () => {

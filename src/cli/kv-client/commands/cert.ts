@@ -17,8 +17,9 @@ import { endMs, hasExpired, lastDay } from "../../../kv/platform/certs/validity.
 import { isUriName, problemOfUri } from "../../../kv/platform/uri-name.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
-import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
-import { BROWSER_FILE, prepareRenewal } from "../certs/renewal.ts";
+import type { LeafSubject } from "../certs/kept-names.ts";
+import { type MadeCertificate, makeCertificate, NAME_MAX } from "../certs/make-certificate.ts";
+import { BROWSER_FILE, planRenewal, recordReplaced } from "../certs/renewal.ts";
 import type { CommandContext } from "../command-context.ts";
 import { escapeControls } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
@@ -27,7 +28,11 @@ export interface CertOptions {
   readonly days: number;
 }
 
-export interface CertClientOptions extends CertOptions {
+export interface CertIssueOptions extends CertOptions {
+  readonly replaceNames?: boolean;
+}
+
+export interface CertClientOptions extends CertIssueOptions {
   readonly group?: readonly string[];
   readonly uri?: string;
   readonly p12?: boolean;
@@ -68,11 +73,11 @@ export async function certCa(context: CommandContext, { days }: CertOptions): Pr
 export async function certServer(
   context: CommandContext,
   words: readonly string[],
-  { days }: CertOptions,
+  options: CertIssueOptions,
 ): Promise<void> {
   const hosts = words.map(hostOf);
   const name = hosts[0]!;
-  await certify(context, name, "server", { kind: "server", hosts }, { days, p12: false }, (directory) => {
+  await certify(context, name, "server", { kind: "server", hosts }, options, (directory) => {
     const where = name === "localhost" ? "" : `copy ${directory} to ${name}, and `;
     return `${where}start the server there with --certs=${directory}`;
   });
@@ -81,8 +86,9 @@ export async function certServer(
 export async function certClient(
   context: CommandContext,
   name: string,
-  { days, group: groups = [], uri, p12 = false }: CertClientOptions,
+  options: CertClientOptions,
 ): Promise<void> {
+  const { group: groups = [], uri } = options;
   if (isUriName(name))
     throw new CommandFailure(
       ExitCode.USAGE,
@@ -91,13 +97,13 @@ export async function certClient(
   const problem = uri === undefined ? undefined : problemOfUri(uri);
   if (problem !== undefined) throw new CommandFailure(ExitCode.USAGE, `--uri: "${uri}" ${problem}`);
   const user = nameOf(name);
-  const subject: Subject = { kind: "client", user, groups: groups.map(nameOf), uri };
+  const subject: LeafSubject = { kind: "client", user, groups: groups.map(nameOf), uri };
   await certify(
     context,
     user,
     "client",
     subject,
-    { days, p12 },
+    options,
     (directory) => `give ${directory} to ${uri ?? user}, to be used with kv_client --certs=${directory}`,
   );
 }
@@ -110,24 +116,29 @@ async function certify(
   context: CommandContext,
   name: string,
   role: CertificateRole,
-  subject: Subject,
-  { days, p12 }: { readonly days: number; readonly p12: boolean },
+  given: LeafSubject,
+  { days, p12 = false, replaceNames = false }: CertClientOptions,
   adviceFor: (directory: string) => string,
 ): Promise<void> {
   const home = directoryOf(context);
   const authority = authorityIn(home);
-  const made = await makeCertificate(subject, days, authority);
   const directory = join(home, name);
   if (existsSync(join(directory, AUTHORITY_KEY_FILE)))
     throw new CommandFailure(
       ExitCode.NO,
       `${directory} holds a CA, whose ca.crt would be overwritten; move that directory, or choose another name`,
     );
+  const { subject, previous, notes } = planRenewal(
+    join(directory, certificateFile(role)),
+    given,
+    replaceNames,
+  );
+  const made = await makeCertificate(subject, days, authority);
   makeFolder(directory);
   const certificate = certificatesIn(made.certificate, directory)[0]!;
   const issuers = signersOf(certificate, [], certificatesIn(authority.certificate, home)) ?? [];
   const intermediates = issuers.filter((issuer) => !isRoot(issuer));
-  const warnings = await prepareRenewal(directory, certificateFile(role), certificate);
+  const warnings = await recordReplaced(directory, previous);
   warnings.push(...shorteningWarnings(issuers, days));
   if (role === "client" && !p12 && existsSync(join(directory, BROWSER_FILE)))
     warnings.push(
@@ -142,6 +153,7 @@ async function certify(
     warnings.push(
       `${keyPath} keeps the previous key's mode, which lets all users read it; restrict it with chmod 600`,
     );
+  for (const note of notes) await context.note(escapeControls(note));
   for (const warning of warnings) await context.note(`warning: ${escapeControls(warning)}`);
   const files = [AUTHORITY_FILE, certificateFile(role), keyFile(role)];
   if (!p12) return printCreated(context, directory, files, made, adviceFor(directory));

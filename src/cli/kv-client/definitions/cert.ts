@@ -28,16 +28,18 @@ export function addCert(program: Command, run: Runner): void {
   withDays(cert.command("server <host...>"), DAYS)
     .summary("Create or renew a server certificate.")
     .description(
-      "Create a directory with a server's certificate, its key and ca.crt. List every host name and IP address that is used to reach the server. Run the command again to renew the certificate.",
+      "Create a directory with a server's certificate, its key and ca.crt. List every host name and IP address that is used to reach the server. Run the command again to renew the certificate, which keeps its hosts.",
     )
+    .option("--replace-names", "at a renewal, keep only the hosts on the command line")
     .action(run(code, "certServer"));
   withDays(cert.command("client <name>"), DAYS)
     .summary("Create or renew a client certificate.")
     .description(
-      "Create a directory with a user's certificate, its key and ca.crt. Servers take the user's name and groups from this certificate. Run the command again to renew it.",
+      "Create a directory with a user's certificate, its key and ca.crt. Servers take the user's name and groups from this certificate. Run the command again to renew it, which keeps its groups and URI.",
     )
     .option("--group <name>", "add the user to this group; may be repeated", collectValues)
     .option("--uri <uri>", "add this URI, such as a SPIFFE ID, which is the user after access uri-users on")
+    .option("--replace-names", "at a renewal, keep only the groups and the URI on the command line")
     .option("--p12", "also create client.p12 for a browser, and print its password")
     .action(run(code, "certClient"));
   cert
