@@ -7,6 +7,8 @@ export const LOOPBACK = "127.0.0.1";
 
 export interface ReservedPort {
   readonly port: number;
+  /** Whether the system has just chosen the port, so that no cluster has a member there. */
+  readonly isPrivate: boolean;
   release(): void;
 }
 
@@ -38,7 +40,7 @@ export async function reservePort(): Promise<ReservedPort> {
       caller.on("error", reject).on("close", () => reject(new Error("too many open files")));
       caller.connect(port, LOOPBACK);
     });
-    return { port, release };
+    return { port, isPrivate: true, release };
   } catch (cause) {
     release();
     throw new EmbeddedServerError(

@@ -27,6 +27,8 @@ const HIDDEN_VARIABLES: NodeJS.ProcessEnv = {
 
 export interface ProcessOptions extends StartMessage {
   readonly cwd: string;
+  /** The value of `SUNDIAL_PRIVATE_PORT`. */
+  readonly privatePort: number | undefined;
   readonly onLog: (entry: ServerLogEntry) => void;
   readonly onError: (error: EmbeddedServerError) => void;
 }
@@ -43,10 +45,10 @@ export class ServerProcess {
   private fatalMessage: string | undefined;
   private output = "";
 
-  constructor({ args, temporaryDirectory, cwd, onLog, onError }: ProcessOptions) {
+  constructor({ args, temporaryDirectory, cwd, privatePort, onLog, onError }: ProcessOptions) {
     const child = fork(programPath(), {
       cwd,
-      env: environmentFor(args),
+      env: { ...environmentFor(args), SUNDIAL_PRIVATE_PORT: privatePort?.toString() },
       execArgv: resolverFlags(),
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       // Detach the server, so that Ctrl-C reaches only the application, which may need the server while it shuts down.

@@ -61,7 +61,7 @@ async function choosePort(options: ServerOptions): Promise<ReservedPort> {
 }
 
 function fixedPort(port: number): ReservedPort {
-  return { port, release: () => {} };
+  return { port, isPrivate: false, release: () => {} };
 }
 
 /** Returns the port stored in the data directory, if any. A member must keep it, as it is part of its identity. */
@@ -107,6 +107,7 @@ export class EmbeddedServer {
     this.processOptions = {
       args: toFlags({ ...options, port }),
       temporaryDirectory,
+      privatePort: reservedPort.isPrivate ? port : undefined,
       // Record the working directory now, so that relative paths still work in a restart after `process.chdir`.
       cwd: process.cwd(),
       onLog: (entry) => {

@@ -3,10 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KvStanding, type KvStatusRes } from "../../src/kv/gen/kv.ts";
 import { KvClient, type KvClientOptions } from "../../src/kv/index.ts";
-import { KV_CLIENT, KV_SERVER, type Outcome, run } from "./child-programs.ts";
+import { KV_CLIENT, KV_SERVER, type Outcome, run, start } from "./child-programs.ts";
 import { eventually, HopelessError } from "./eventually.ts";
 import { freePorts } from "./free-ports.ts";
 import { RealServer, type RealServerOptions } from "./real-server.ts";
+import type { Launch } from "./restartable-server.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 /** Where a server runs. */
@@ -254,8 +255,18 @@ export async function agreedLeader(servers: readonly RealServer[]): Promise<Real
   return servers.find(({ id }) => leaders.every((leader) => leader === id));
 }
 
+/** Launches a server on a port that belongs to the test, so that a new single server need not wait for a former cluster. */
+export function onPrivatePort(port: number): Launch {
+  return (command) => start(command, { env: { SUNDIAL_PRIVATE_PORT: String(port) } });
+}
+
 function localSeats(ports: readonly number[], directory: string): Seat[] {
-  return ports.map((port, i) => ({ port, dataDir: join(directory, `server-${i + 1}`), flags: [] }));
+  return ports.map((port, i) => ({
+    port,
+    dataDir: join(directory, `server-${i + 1}`),
+    flags: [],
+    launch: onPrivatePort(port),
+  }));
 }
 
 /** Returns seats on the default ports, for tests that have their own network namespace. */

@@ -217,7 +217,7 @@ Exit codes:
   1 internal error
   2 invalid usage
   3 cannot listen, or the certificate is not valid yet
-  4 the servers disagree on the members, or started from different snapshots
+  4 the servers disagree on the members or their data directories, or started from different snapshots
   5 the data directory is in use
   6 the data directory or the --restore file is damaged, or the data differs from the majority's
   7 the disk failed

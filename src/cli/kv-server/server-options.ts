@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
 import { join, normalize } from "node:path";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import type { EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { PortOptions } from "../../kv/front/client-port.ts";
 import { RAFT_MEMBERS_MAX } from "../../kv/gen/raft.ts";
@@ -84,12 +84,15 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     );
   if (flags.peers?.trim() === "" && !belongsToCluster(dataDir))
     throw usage("--peers is empty; list the cluster's servers, or omit the flag for a single-server cluster");
+  const isAlone = peers.addresses.length === 0 && flags.join === undefined;
+  const isPortPrivate = process.env["SUNDIAL_PRIVATE_PORT"] === String(port);
   return {
     id,
     isIdAutomatic: given === "auto",
     peers,
     join: membersToJoin(flags, advertise),
     dataDir,
+    checksForFormerCluster: isAlone && !isPortPrivate && stateOf(dataDir) === "new",
     ...(flags.restore !== undefined && { restore: restoreSource(flags.restore, dataDir) }),
     ...(flags.keepRevisions === true && { keepRevisions: true }),
     acceptLoss: flags.acceptLoss === true,
@@ -265,9 +268,15 @@ function membersToJoin({ join, peers, restore }: ServerFlags, own: string): read
 
 /** Whether the data directory already belongs to a cluster. Its stored member list then overrides `--peers`. */
 function belongsToCluster(dataDir: string): boolean {
+  return stateOf(dataDir) === "inCluster";
+}
+
+/** Looks at the data directory without locking it. If it is unreadable, the server reports that when it opens it. */
+function stateOf(dataDir: string): "new" | "inCluster" | "unreadable" {
   try {
-    return JSON.parse(readFileSync(join(dataDir, "identity.json"), "utf8")).cluster !== null;
-  } catch {
-    return false;
+    const { cluster } = JSON.parse(readFileSync(join(dataDir, "identity.json"), "utf8"));
+    return cluster === null ? "new" : "inCluster";
+  } catch (error) {
+    return errnoOf(error) === "ENOENT" ? "new" : "unreadable";
   }
 }

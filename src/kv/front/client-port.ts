@@ -250,11 +250,19 @@ export class ClientPort implements Naming {
     return this.certificates?.alarms ?? 0;
   }
 
-  /** Starts listening. Rejects with `CertificateError` or `RpcTransportError` (`LISTEN_FAILED`). */
+  /**
+   * Accepts connections without announcing it. Rejects with `CertificateError` or `RpcTransportError` (`LISTEN_FAILED`).
+   */
+  async bind(): Promise<HostPort> {
+    const { host, port } = this.options;
+    await this.certificates?.requireAccepted();
+    return this.rpc.listen({ host, port });
+  }
+
+  /** Binds the port if necessary, announces that it listens, and starts the periodic checks. Rejects as `bind` does. */
   async listen(): Promise<void> {
     const { host, port, advertise, onEvent } = this.options;
-    await this.certificates?.requireAccepted();
-    const { host: ip } = await this.rpc.listen({ host, port });
+    const { host: ip } = this.address ?? (await this.bind());
     const isLocal = host === "127.0.0.1" && advertise === formatAddress("localhost", port);
     const address = isLocal ? advertise : formatAddress(host, port);
     onEvent({ kind: "listening", address, advertised: advertise });

@@ -1,5 +1,6 @@
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
 import { type ClientTransport, parseAddress, RpcAddressError, tcpTransport } from "../../oncrpc/index.ts";
+import { PEER_BACKOFF } from "../platform/liveness/policy.ts";
 import { RpcLinks } from "../platform/liveness/rpc-links.ts";
 import type { Network } from "../platform/ports.ts";
 import type { ServerCertificates } from "./server-certificates.ts";
@@ -9,8 +10,7 @@ export function tcpNetwork(
   certificates: ServerCertificates | undefined,
   onConnectionError: OnConnectionError,
 ): Network {
-  // The backoff is short, because a server that comes back should hear from its leader at once.
-  const links = new RpcLinks({ backoff: { minMs: 20, maxMs: 200 }, onConnectionError });
+  const links = new RpcLinks({ backoff: PEER_BACKOFF, onConnectionError });
   return { link: (address, events) => links.link(address, transportTo(address, certificates), events) };
 }
 

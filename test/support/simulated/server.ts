@@ -317,7 +317,8 @@ export class SimulatedServer {
     const self = { server: this.id, incarnation, address: this.address };
     if (this.join.length === 0) return Promise.resolve(foundingCluster(FIRST_CLUSTER, [self, ...peers]));
     const approach = { kind: "join", members: this.join, clusterId: 0 } as const;
-    return new ClusterSearch({ self, approach, network: host.peers, clock, onWaiting() {} }).run();
+    const dataDir = `/server-${this.id}`;
+    return new ClusterSearch({ self, dataDir, approach, network: host.peers, clock, onWaiting() {} }).run();
   }
 
   /** As `KvServer` does: a server that has lost the end of its log is to be readmitted first. */

@@ -12,7 +12,7 @@ import { KvClient } from "../../../src/kv/index.ts";
 import type { Outcome } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { type RealCluster, withCluster, withServers } from "../../support/real-cluster.ts";
+import { onPrivatePort, type RealCluster, withCluster, withServers } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 
 const EXIT = { USAGE: 2, CANNOT_LISTEN: 3, DISAGREEMENT: 4, IN_USE: 5, DISK_FAILED: 7 } as const;
@@ -147,7 +147,9 @@ test("exit 5: a server whose lock was removed ends before it acknowledges a writ
 test("of many servers started on one data directory at once, one runs", () =>
   withServers(alone, async (cluster) => {
     const [first] = cluster.servers;
-    const many = Array.from({ length: 5 }, () => cluster.variant(first!, {}));
+    // Without the wait of a first start, the servers compete for the directory before they compete for the port.
+    const launch = onPrivatePort(first!.port);
+    const many = Array.from({ length: 5 }, () => cluster.variant(first!, { launch }));
     for (const server of many) server.start();
     const ends: Outcome[] = [];
     for (const server of many) void server.ended().then((end) => ends.push(end));
@@ -341,7 +343,7 @@ test("exit 4: a server whose data directory is lost does not come back under its
     assert.match(
       lastLine(end),
       new RegExp(
-        `^the cluster knows server ${lost.id} with another data directory. If that directory is lost, this server needs a new id: run "kv_client --server=localhost:\\d+ member remove ${lost.id}" and then "member add ${lost.address}", which prints the command to start it$`,
+        `^the cluster knows server ${lost.id} with another data directory than ${lost.dataDir}. If that directory still exists, give it with --data-dir. If it is lost, this server needs a new id: run "kv_client --server=localhost:\\d+ member remove ${lost.id}" and then "member add ${lost.address}", which prints the command to start it$`,
       ),
     );
     await cluster.settled();

@@ -13,10 +13,11 @@ import { removedError } from "./identity.ts";
  * @throws KvServerError `REMOVED`
  */
 export function admitToCluster(
-  { self, peerAddresses }: Newcomer,
+  newcomer: Newcomer,
   answers: ReadonlyMap<string, RaftHelloRes>,
   clusterId: number = 0,
 ): Agreement {
+  const { self, peerAddresses } = newcomer;
   const members = [...answers].filter(([, { cluster }]) => cluster.id !== 0);
   const [latest] = members.sort(([, a], [, b]) => b.cluster.index - a.cluster.index);
   if (latest === undefined) return { kind: "waiting", forAddresses: peerAddresses };
@@ -24,7 +25,9 @@ export function admitToCluster(
   if (cluster.id === clusterId && hasLeft(cluster, self.server)) throw removedError();
   const other = members.find(([, answer]) => answer.cluster.id !== (clusterId || cluster.id));
   const problem =
-    other === undefined ? findExclusion(self, address, cluster) : otherCluster(clusterId, address, other[0]);
+    other === undefined
+      ? findExclusion(newcomer, address, cluster)
+      : otherCluster(clusterId, address, other[0]);
   return problem === undefined ? { kind: "agreed", cluster } : { kind: "disagreement", message: problem };
 }
 

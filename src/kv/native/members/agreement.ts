@@ -6,6 +6,8 @@ import { findExclusion } from "./exclusion.ts";
 /** The identity and start-up options of a server that has not joined a cluster yet. */
 export interface Newcomer {
   readonly self: RaftServer;
+  /** The absolute path of the data directory, for messages. */
+  readonly dataDir: string;
   /** The other servers' addresses, as given by `--peers`. */
   readonly peerAddresses: readonly string[];
   /** The other servers' ids by address, if `--peers` includes ids. */
@@ -47,7 +49,7 @@ export function agreeOnMembers(newcomer: Newcomer, answers: ReadonlyMap<string, 
   for (const [address, answer] of answers) {
     if (answer.cluster.id === 0) continue;
     const problem =
-      findExclusion(newcomer.self, address, answer.cluster) ?? findOtherCluster(address, answer, answers);
+      findExclusion(newcomer, address, answer.cluster) ?? findOtherCluster(address, answer, answers);
     if (problem !== undefined) return { kind: "disagreement", message: problem };
     return { kind: "agreed", cluster: answer.cluster };
   }

@@ -31,6 +31,8 @@ export type Approach =
 
 export interface ClusterSearchOptions {
   readonly self: RaftServer;
+  /** See `Newcomer.dataDir`. */
+  readonly dataDir: string;
   /** See `DirectoryIdentity.beganWith`. */
   readonly beganWith?: string | undefined;
   readonly approach: Approach;
@@ -60,7 +62,7 @@ export class ClusterSearch {
    * @throws KvServerError `DISAGREEMENT`
    */
   async run(): Promise<RaftCommittedConfiguration | null> {
-    const { self, beganWith, approach, network, clock, onWaiting, onExcluded } = this.options;
+    const { self, dataDir, beganWith, approach, network, clock, onWaiting, onExcluded } = this.options;
     const { addresses: peerAddresses, ids: peerIds } =
       approach.kind === "join" ? { addresses: approach.members, ids: new Map() } : approach.peers;
     const links = new Map<string, Link>();
@@ -69,7 +71,7 @@ export class ClusterSearch {
     }
     const startedMs = clock.nowMs();
     this.formation = new Formation(
-      { self, peerAddresses, peerIds, beganWith },
+      { self, dataDir, peerAddresses, peerIds, beganWith },
       {
         clock,
         ask: (address, args) =>

@@ -6,7 +6,7 @@ import { hasLeft, memberOf } from "./cluster.ts";
  * it is a member.
  */
 export function findExclusion(
-  self: RaftServer,
+  { self, dataDir }: { readonly self: RaftServer; readonly dataDir: string },
   address: string,
   cluster: RaftCommittedConfiguration,
 ): string | undefined {
@@ -23,7 +23,7 @@ export function findExclusion(
     return `${problem}; "${client} member add ${self.address}" adds this server and prints the command to start it`;
   }
   if (member.incarnation !== 0 && member.incarnation !== self.incarnation)
-    return `the cluster knows server ${server} with another data directory. If that directory is lost, this server needs a new id: run "${client} member remove ${server}" and then "member add ${self.address}", which prints the command to start it`;
+    return `the cluster knows server ${server} with another data directory than ${dataDir}. If that directory still exists, give it with --data-dir. If it is lost, this server needs a new id: run "${client} member remove ${server}" and then "member add ${self.address}", which prints the command to start it`;
   if (member.address !== self.address)
     return `the cluster knows server ${server} as ${member.address}, not ${self.address}; start it with that --host and --port, or with --advertise=${member.address}. If it has moved, first run "${client} member update ${server} ${self.address}"`;
   return undefined;

@@ -26,7 +26,7 @@ export function findOwnMember(
   answers: ReadonlyMap<string, RaftHelloRes>,
   { mayFound, formerCluster, usesTls }: Seeking,
 ): Agreement {
-  const { self, peerAddresses } = newcomer;
+  const { self, dataDir, peerAddresses } = newcomer;
   const formed = [...answers].filter(([, { cluster }]) => cluster.id !== 0);
   const [latest] = formed.sort(([, a], [, b]) => b.cluster.index - a.cluster.index);
   if (latest === undefined && mayFound) return agreeOnMembers(newcomer, answers);
@@ -53,7 +53,7 @@ export function findOwnMember(
   const message =
     member === undefined
       ? `"${client} add ${self.address}" adds this server`
-      : `the cluster knows ${self.address} as server ${member.server}, with another data directory; if that one is lost, run "${client} remove ${member.server}" and then "${client} add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
+      : `the cluster knows ${self.address} as server ${member.server}, with another data directory than ${dataDir}; if that one still exists, give it with --data-dir; if it is lost, run "${client} remove ${member.server}" and then "${client} add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
   const certs = usesTls
     ? "; give kv_client an administrator's certificate with SUNDIAL_CERTS or --certs"
     : "";

@@ -6,6 +6,7 @@
  * Tested in `test/kv/native/process/server-stop.test.ts` and `test/system/e2e/start-refusals.test.ts`.
  */
 
+import { resolve } from "node:path";
 import { closing } from "../../../base/closing.ts";
 import { RpcServer } from "../../../oncrpc/index.ts";
 import type { RpcService } from "../../../oncrpc/procedure.ts";
@@ -21,6 +22,7 @@ import {
   type RaftHelloArgs,
   type RaftHelloRes,
 } from "../../gen/raft.ts";
+import { sleep } from "../../platform/sleep.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
 import { forServers } from "../handlers/peer-guard.ts";
@@ -33,7 +35,7 @@ import { Membership } from "../members/membership.ts";
 import { memberAt } from "../members/own-member.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
-import { DEFAULT_SEGMENT_BYTES, LOG_GROWTH } from "../policy.ts";
+import { DEFAULT_SEGMENT_BYTES, FORMER_CLUSTER_WAIT_MS, LOG_GROWTH } from "../policy.ts";
 import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
@@ -44,6 +46,7 @@ import {
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
 import { DiskWatchdog } from "./disk-watchdog.ts";
+import { formerClusterError, isCallToMember } from "./former-cluster.ts";
 import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { leap } from "./leaping.ts";
 import { Member } from "./member.ts";
@@ -65,6 +68,8 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
   readonly diskReserveBytes?: number;
   /** The earlier release with which the cluster's data must stay compatible. */
   readonly hold?: LevelHold;
+  /** Whether to check first that no cluster has a member at this address (see `former-cluster.ts`). Default: false. */
+  readonly checksForFormerCluster?: boolean;
   readonly onEvent: OnEvent;
 }
 
@@ -83,6 +88,7 @@ export class KvServer {
   private member: Member | null = null;
   /** The service that handles calls from other servers. It is replaced when this server joins its cluster. */
   private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
+  private hasReportedOtherCluster = false;
   /** The addresses of other servers that were started with this one's id. */
   private readonly sameIdAddresses = new Set<string>();
   private stopping: Promise<void> | null = null;
@@ -95,8 +101,9 @@ export class KvServer {
    */
   static async start(options: KvServerOptions): Promise<KvServer> {
     const server = new KvServer(options);
-    await server.open(options, () => requirePort(options));
     try {
+      if (options.checksForFormerCluster) await server.requireNoFormerCluster();
+      await server.open(options, () => server.requirePort());
       await server.begin();
     } catch (error) {
       await server.close();
@@ -132,6 +139,36 @@ export class KvServer {
     return this.stopping;
   }
 
+  /**
+   * Listens for the calls of a cluster that has a member at this address. Clients get KV_UNAVAILABLE meanwhile. The data
+   * directory is not open yet, so a refusal leaves nothing behind.
+   * @throws KvServerError `DISAGREEMENT`
+   */
+  private async requireNoFormerCluster(): Promise<void> {
+    const { options, port } = this;
+    const { id: server, advertise: address } = options;
+    const self = { server, incarnation: realRandom.identifier(), address };
+    let memberCall: RaftHelloArgs | undefined;
+    this.raft = raftService(
+      unformedRaftHandlers((args) => {
+        if (isCallToMember(args)) memberCall ??= args;
+        return introduce(self, []);
+      }),
+    );
+    port.serve({ kv: unformedKvHandlers(server, address, false, port.monitor), rights: null });
+    await port.bind();
+    await sleep(realClock, FORMER_CLUSTER_WAIT_MS);
+    if (memberCall !== undefined) throw formerClusterError(memberCall, options);
+  }
+
+  /** @throws RpcTransportError `LISTEN_FAILED` when the server will not be able to listen */
+  private async requirePort(): Promise<void> {
+    if (this.port.address !== undefined) return;
+    const { host, port } = this.options;
+    await using probe = closing(new RpcServer({ services: [] }));
+    await probe.listen({ host, port });
+  }
+
   private async open(options: DataDirectoryOptions, requireStart: () => Promise<void>): Promise<void> {
     const { onLogSync } = this.port.observation.meters;
     this.opened = await openDataDirectory({ ...options, onLogSync, watchdog: this.watchdog }, requireStart);
@@ -140,6 +177,7 @@ export class KvServer {
     const { server, cluster } = this.identity;
     if (options.isIdAutomatic && (options.isAdded || (cluster !== null && !hasLeft(cluster, server))))
       options.onEvent({ kind: "identified", server });
+    this.raft = raftService(unformedRaftHandlers((args) => this.hello(args)));
     this.serve(unformedKvHandlers(server, options.advertise, cluster !== null, this.port.monitor));
   }
 
@@ -202,6 +240,11 @@ export class KvServer {
     requireNotAlone(options, identity);
     const approach = approachOf(this.options, this.identity);
     await port.listen();
+    options.onEvent({
+      kind: "dataDirectory",
+      path: resolve(options.dataDir),
+      isNew: identity.cluster === null,
+    });
     if (identity.cluster !== null && !options.isIdAutomatic) this.comparePeers(identity.cluster);
     const starting =
       identity.former === undefined || approach?.kind === "seek"
@@ -273,6 +316,7 @@ export class KvServer {
     const isForming = approach.kind !== "join";
     const search = new ClusterSearch({
       self: { server, incarnation, address },
+      dataDir: resolve(this.options.dataDir),
       beganWith: before.beganWith,
       approach,
       network: this.port.network,
@@ -343,8 +387,28 @@ export class KvServer {
       policy: MEMBER_POLICY,
     });
     this.serve(this.member.kv);
-    this.raft = raftService(this.member.raft);
+    const { raft } = this.member;
+    this.raft = raftService({
+      ...raft,
+      hello: (args, context) => {
+        this.reportOtherCluster(args, membership.cluster);
+        return raft.hello(args, context);
+      },
+    });
     this.member.start();
+  }
+
+  /**
+   * Warns once if a single server is called by another cluster that has a member at its address. It keeps running,
+   * because it has accepted writes, and the caller may be what remains of an abandoned cluster.
+   */
+  private reportOtherCluster(hello: RaftHelloArgs, own: RaftCommittedConfiguration): void {
+    const isAlone = own.members.length === 1;
+    if (this.hasReportedOtherCluster || !isAlone || hello.cluster.id === own.id || !isCallToMember(hello))
+      return;
+    this.hasReportedOtherCluster = true;
+    const { server, address } = hello.self;
+    this.options.onEvent({ kind: "calledByOtherCluster", server, address, called: hello.called });
   }
 
   private save(cluster: RaftCommittedConfiguration, versions = this.identity.versions ?? {}): Promise<void> {
@@ -373,10 +437,4 @@ export class KvServer {
     await this.closeData();
     this.watchdog.stop();
   }
-}
-
-/** @throws RpcTransportError `LISTEN_FAILED` when the server will not be able to listen */
-async function requirePort({ host, port }: KvServerOptions): Promise<void> {
-  await using probe = closing(new RpcServer({ services: [] }));
-  await probe.listen({ host, port });
 }

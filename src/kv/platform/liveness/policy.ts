@@ -16,6 +16,8 @@ export const CONNECT_STEP_TIMEOUT_MS = 2_000;
 export const SLOW_CONNECT_MS = 15_000;
 /** The cap on a round-trip sample. A longer time comes from a pause or a queue, not from distance. */
 export const MAX_ROUND_TRIP_MS = 1_000;
+/** The delay before a server reconnects to another. It is short, so that one that comes back hears from its leader at once. */
+export const PEER_BACKOFF = { minMs: 20, maxMs: 200 } as const;
 
 // Silence
 

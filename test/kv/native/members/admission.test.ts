@@ -31,7 +31,11 @@ function admit(
   answers: readonly [string, RaftHelloRes][] = [answer(1)],
   clusterId: number = 0,
 ): Agreement {
-  return admitToCluster({ self, peerAddresses: ["s1:9", "s2:9"] }, new Map(answers), clusterId);
+  return admitToCluster(
+    { self, dataDir: "/data", peerAddresses: ["s1:9", "s2:9"] },
+    new Map(answers),
+    clusterId,
+  );
 }
 
 function problem(self: RaftServer, cluster: RaftCommittedConfiguration = CLUSTER): string {
@@ -90,7 +94,7 @@ test("a server at another address than it was added with is told both ways out",
 test("a server that lost its data directory is told how to replace it (checklist 22)", () => {
   assert.is(
     problem({ server: 2, incarnation: 999, address: "s2:9" }),
-    `the cluster knows server 2 with another data directory. If that directory is lost, this server needs a new id: run "kv_client --server=s1:9 member remove 2" and then "member add s2:9", which prints the command to start it`,
+    `the cluster knows server 2 with another data directory than /data. If that directory still exists, give it with --data-dir. If it is lost, this server needs a new id: run "kv_client --server=s1:9 member remove 2" and then "member add s2:9", which prints the command to start it`,
   );
 });
 

@@ -34,7 +34,7 @@ function agree(answers: Record<string, RaftHelloRes | null>, self: RaftServer = 
   const good = { "b:2": unformed(TWO, "a:1", "c:3"), "c:3": unformed(THREE, "a:1", "b:2") };
   const given = Object.entries({ ...good, ...answers });
   const heard = given.filter((one): one is [string, RaftHelloRes] => one[1] !== null);
-  return agreeOnMembers({ self, peerAddresses: ["b:2", "c:3"] }, new Map(heard));
+  return agreeOnMembers({ self, dataDir: "/data", peerAddresses: ["b:2", "c:3"] }, new Map(heard));
 }
 
 function disagreement(answers: Record<string, RaftHelloRes | null>, self: RaftServer = ONE): string {
@@ -66,7 +66,7 @@ test("each server comes to the same cluster from its own questions", () => {
     const others = ALL.filter((other) => other !== self).reverse();
     const peerAddresses = others.map(({ address }) => address);
     const answers = new Map(others.map((other) => [other.address, tell(other)]));
-    return clusterOf(agreeOnMembers({ self, peerAddresses }, answers));
+    return clusterOf(agreeOnMembers({ self, dataDir: "/data", peerAddresses }, answers));
   });
   assert.equal(clusters[1], clusters[0]);
   assert.equal(clusters[2], clusters[0]);
@@ -81,7 +81,7 @@ test("other data directories make another cluster", () => {
 });
 
 test("a server without peers is a cluster of one", () => {
-  const agreement = agreeOnMembers({ self: ONE, peerAddresses: [] }, new Map());
+  const agreement = agreeOnMembers({ self: ONE, dataDir: "/data", peerAddresses: [] }, new Map());
   assert.equal(clusterOf(agreement).members, [ONE]);
 });
 
@@ -92,11 +92,17 @@ test("as long as one has not answered all wait for it", () => {
 
 test("who began with a snapshot waits for one that did not: that one has to be started again", () => {
   const answers = new Map([["b:2", unformed(TWO, "a:1")]]);
-  const ours = agreeOnMembers({ self: ONE, peerAddresses: ["b:2"], beganWith: "aa" }, answers);
+  const ours = agreeOnMembers(
+    { self: ONE, dataDir: "/data", peerAddresses: ["b:2"], beganWith: "aa" },
+    answers,
+  );
   assert.is(ours.kind, "waiting");
   assert.match(JSON.stringify(ours), /server 2 at b:2 was not: all servers .* --restore of the same file/);
   const told = new Map([["a:1", { ...unformed(ONE, "b:2"), beganWith: Uint8Array.of(0xaa) }]]);
-  assert.is(agreeOnMembers({ self: TWO, peerAddresses: ["a:1"] }, told).kind, "disagreement");
+  assert.is(
+    agreeOnMembers({ self: TWO, dataDir: "/data", peerAddresses: ["a:1"] }, told).kind,
+    "disagreement",
+  );
 });
 
 test("disagreement: a server that names itself", () => {
@@ -177,7 +183,7 @@ test("disagreement: a formed cluster at other addresses", () => {
 test("disagreement: the data directory was lost (checklist 22)", () => {
   assert.is(
     disagreement({ "b:2": formed(TWO, ALL) }, { ...ONE, incarnation: 999 }),
-    'the cluster knows server 1 with another data directory. If that directory is lost, this server needs a new id: run "kv_client --server=b:2 member remove 1" and then "member add a:1", which prints the command to start it',
+    'the cluster knows server 1 with another data directory than /data. If that directory still exists, give it with --data-dir. If it is lost, this server needs a new id: run "kv_client --server=b:2 member remove 1" and then "member add a:1", which prints the command to start it',
   );
 });
 
@@ -194,7 +200,7 @@ test("disagreement: two formed clusters", () => {
 });
 
 test("disagreement: a server with another id than --peers names", () => {
-  const newcomer = { self: ONE, peerAddresses: ["b:2"], peerIds: new Map([["b:2", 3]]) };
+  const newcomer = { self: ONE, dataDir: "/data", peerAddresses: ["b:2"], peerIds: new Map([["b:2", 3]]) };
   const agreement = agreeOnMembers(newcomer, new Map([["b:2", unformed(TWO, "a:1")]]));
   assert.equal(agreement, {
     kind: "disagreement",
@@ -216,7 +222,7 @@ test("servers that begin with different stores form no cluster, and are told wha
   });
   const verdict = (ours: string | undefined, theirs: string): Agreement =>
     agreeOnMembers(
-      { self: ONE, peerAddresses: ["b:2", "c:3"], beganWith: ours },
+      { self: ONE, dataDir: "/data", peerAddresses: ["b:2", "c:3"], beganWith: ours },
       new Map([["b:2", began(theirs)]]),
     );
   for (const [ours, theirs, message] of [

@@ -25,7 +25,7 @@ class Bench {
   ): Promise<RaftCommittedConfiguration | null> {
     const self: RaftServer = { server, incarnation: 100 + server, address };
     const formation = new Formation(
-      { self, peerAddresses },
+      { self, dataDir: "/data", peerAddresses },
       {
         clock: new ProcessClock(this.clock, 0),
         retryMs: RETRY_MS,
