@@ -81,7 +81,13 @@ export function unfitRights({ granted, revoked }: KvChangeAccessArgs): Problem |
         "the admin permission applies to the whole cluster and cannot be limited to a key range",
       );
   }
-  return undefined;
+  // A stored rule with a star can still be removed.
+  const starred = granted.find(({ who }) => who.includes("*"));
+  return starred && refusal(KvStatus.KV_INVALID, starInNameText(starred.who));
+}
+
+export function starInNameText(who: string): string {
+  return `* is not a wildcard in ${who}; name each user in full, or give them a group and use group:NAME`;
 }
 
 const WATCH_FLAGS =

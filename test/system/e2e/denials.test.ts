@@ -6,7 +6,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvDeniedError } from "../../../src/kv/index.ts";
+import { KvDeniedError, KvRefusedError } from "../../../src/kv/index.ts";
 import { certificates } from "../../../src/kv/platform/certs/transport.ts";
 import { AuthStat } from "../../../src/oncrpc/index.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -73,13 +73,63 @@ test("an expiring numbered key is data for a user who may not see lease ids", as
   assert.is((await runAs("ann", "del", "--prefix=queue/")).stdout, "OK 1 key is gone\n");
 });
 
-test("access revoke warns when it removes a denial", async () => {
-  await runAs("root", "access", "grant", "user:bob", "read,write", "own/");
-  await runAs("root", "access", "deny", "user:bob", "write", "config/");
-  assert.is((await runAs("root", "access", "revoke", "user:bob", "read")).stderr, "");
-  const { exitCode, stderr } = await runAs("root", "access", "revoke", "user:bob", "write");
-  assert.is(exitCode, 0);
-  assert.match(stderr, /warning.*config\//);
+test("no form of access revoke removes a denial without --denial", async () => {
+  const access = (line: string) => runAs("root", "access", ...line.split(" "));
+  await access("grant user:bob read,write own/");
+  await access("deny user:bob write config/");
+  assert.is((await access("revoke user:bob read")).stderr, "");
+  for (const [line, code] of [
+    ["revoke user:bob write config/", 1],
+    ["revoke user:bob write", 0],
+    ["revoke user:bob", 1],
+  ] as const) {
+    const { exitCode, stderr } = await access(line);
+    assert.is(exitCode, code, line);
+    assert.match(stderr, /this denial stays: user:bob may not write "config\/".*--denial/, line);
+  }
+  await access("grant user:bob write own/");
+  assert.is(
+    (await access("revoke --denial user:bob")).stdout,
+    'revoked: user:bob may not write "config/"...\n',
+  );
+  assert.is((await access("test user:bob write own/a")).stdout, "yes\n");
+  assert.is((await access("revoke --denial user:bob")).exitCode, 1);
+});
+
+test("access revoke does not accept a revoked certificate again", async () => {
+  await runAs("root", "cert", "revoke", "--serial", "ABC");
+  for (const more of [[], ["read"], ["--denial"]]) {
+    const { exitCode, stderr } = await runAs("root", "access", "revoke", "cert:ABC", ...more);
+    assert.is(exitCode, 2);
+    assert.match(stderr, "cert revoke --undo --serial ABC");
+  }
+  assert.is((await runAs("root", "cert", "revoke", "--undo", "--serial", "ABC")).exitCode, 0);
+});
+
+test("a rule with a star is rejected with the right spelling, and a real star is marked", async () => {
+  for (const [line, advice] of [
+    ["deny user:eve read app/secrets/*", "write app/secrets/, which"],
+    ["grant user:eve read a/ user:eve read *", "write '', which"],
+    ["deny user:eve read app/*/secrets/", "give each prefix in full"],
+    ["deny user:* read app/", "use group:NAME"],
+    ["grant group:e* admin", "use group:NAME"],
+  ] as const) {
+    const { exitCode, stderr } = await runAs("root", "access", ...line.split(" "));
+    assert.is(exitCode, 2, line);
+    assert.match(stderr, advice, line);
+  }
+  const kv = secure.cluster.client({ transport: certificates(join(secure.home, "root")) });
+  const everyone = { who: "user:*", denied: true, may: 1, start: Buffer.of(), end: Buffer.of() };
+  assert.match(
+    (await failureOfClass(KvRefusedError, kv.access.change({ granted: [everyone] }))).message,
+    "wildcard",
+  );
+  assert.not.match((await runAs("root", "access", "list")).stdout, /eve|\*/);
+
+  await runAs("root", "access", "deny", "--hex", "user:eve", "read", "612a");
+  assert.match((await runAs("root", "access", "list")).stdout, /"a\*"\.\.\. +\* is not a wildcard/);
+  assert.match((await runAs("root", "access", "list", "-o", "json")).stdout, '"literalStar":true');
+  assert.is((await runAs("root", "access", "revoke", "--denial", "user:eve", "read", "a*")).exitCode, 0);
 });
 
 test("access grant applies several grants together, or none of them", async () => {

@@ -171,19 +171,10 @@ testThatNeeds(LACK, "sundial: a URI is the user for grants, the audit log and th
     await as("both", "access uri-users on");
     await as("both", "put both/secret 1", 4);
 
-    for (const uri of [
-      `${WEB}/*`,
-      `${WEB}/`,
-      "spiffe://Example.org/web",
-      "spiffe:/a/b",
-      "urn:a:*",
-      `${LONG}/`,
-    ])
-      assert.match(
-        await as("ann", `access deny user:${uri} read web/`),
-        /warning: .*(wildcard|matches no)/,
-        uri,
-      );
+    for (const uri of [`${WEB}/*`, "urn:a:*", `${LONG}/*`])
+      assert.match(await as("ann", `access deny user:${uri} read web/`, 2), "is not a wildcard", uri);
+    for (const uri of [`${WEB}/`, "spiffe://Example.org/web", "spiffe:/a/b", `${LONG}/`])
+      assert.match(await as("ann", `access deny user:${uri} read web/`), /warning: .*matches no/, uri);
     for (const who of [`user:${WEB}`, `user:${LONG}`, whoOfUri(LONG), "user:system:backup"])
       assert.not.match(await as("ann", `access deny ${who} read web/`), "warning", who);
   } finally {

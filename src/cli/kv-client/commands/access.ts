@@ -1,7 +1,9 @@
 import type { Command } from "commander";
+import { shellCommand } from "../../../base/shell-command.ts";
 import { askIdentity } from "../../../kv/client/admin/identity.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import { isUriName, problemOfUri } from "../../../kv/platform/uri-name.ts";
+import { starInNameText } from "../../../kv/protocol/argument-checks.ts";
 import { isRevocation, type KeySpan } from "../../../kv/protocol/arguments.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/protocol/key-prefix.ts";
 import { isShortenedWho, whoOfUri } from "../../../kv/protocol/long-uris.ts";
@@ -20,6 +22,10 @@ const NO_KEY = new Uint8Array(0);
 export interface AccessTestOptions {
   readonly group?: readonly string[];
   readonly commonName?: string;
+}
+
+export interface AccessRevokeOptions {
+  readonly denial?: boolean;
 }
 
 /** One WHO RIGHTS [PREFIX] of a command line. */
@@ -43,6 +49,7 @@ export async function accessAdd(
 ): Promise<void> {
   const denied = command.name() === "deny";
   const rules = parseRules(prefix === undefined ? [who, rights] : [who, rights, prefix, ...more]);
+  for (const rule of rules) rejectWildcard(context, rule);
   const added = rules.map((rule) => rightsOf(context, { ...rule, denied }));
   const kv = context.connect();
   const isUriIgnored = rules.some(isForUri) && !(await askIdentity(kv)).uriUsers;
@@ -58,6 +65,20 @@ export async function accessAdd(
   await printResult(context, lines.join("\n"));
 }
 
+/** Rejects a rule with `*`, which would be stored as an ordinary character and match nothing that the user means. */
+function rejectWildcard({ options }: CommandContext, { whoText, prefix }: Rule): void {
+  if (whoText.includes("*")) throw new CommandFailure(ExitCode.USAGE, starInNameText(whoText));
+  if (options.hex || !prefix?.includes("*")) return;
+  const before = prefix.slice(0, prefix.indexOf("*"));
+  const remedy = /^[^*]*\*+$/.test(prefix)
+    ? `write ${shellCommand([before])}, which covers every key that starts with it`
+    : "give each prefix in full";
+  throw new CommandFailure(
+    ExitCode.USAGE,
+    `* is not a wildcard in the prefix ${shellCommand([prefix])}; ${remedy}, or use --hex for keys that contain a star`,
+  );
+}
+
 /** Returns the name under which permissions are stored, which is shorter for a long URI. */
 function parseWho(who: string): string {
   if (isUriUsers({ who }))
@@ -71,8 +92,7 @@ async function warnOfUnusableUri({ note }: CommandContext, who: string): Promise
   const name = who.slice("user:".length);
   if (!isUriName(name) && !/^spiffe:/i.test(name)) return;
   const problem = problemOfUri(name);
-  if (name.includes("*"))
-    await note(`warning: * is not a wildcard in ${who}; name each URI in full, or use a group`);
+  if (name.includes("*")) await note(`warning: ${starInNameText(who)}`);
   else if (problem !== undefined)
     await note(`warning: ${who} matches no certificate's URI, because it ${problem}`);
 }
@@ -96,13 +116,19 @@ function parseRules(words: readonly string[]): Rule[] {
   return rules;
 }
 
-/** Revokes the named rights and denials, or all those of a user or group. */
+/** Runs `access revoke`: removes the matching grants of a user or group, or with `--denial`, the matching denials. */
 export async function accessRevoke(
   context: CommandContext,
   whoText: string,
   rights: string | undefined,
   prefix: string | undefined,
+  { denial: removesDenials = false }: AccessRevokeOptions,
 ): Promise<void> {
+  if (isRevocation({ who: whoText }))
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `${whoText} is a certificate; revoke it with kv_client cert revoke, or accept it again with kv_client cert revoke --undo --serial ${whoText.slice("cert:".length)}`,
+    );
   const client = context.connect();
   const { rights: all } = await client.access.list();
   // While the setting is off, its name is like any other name without permissions.
@@ -110,28 +136,26 @@ export async function accessRevoke(
   const who = isUnusedSetting ? whoText : parseWho(whoText);
   const may = rights === undefined ? ALL : mayOf(rights);
   const start = prefix === undefined ? undefined : Buffer.from(parseData(prefix, context.options.hex));
-  const revoked = all
+  const matching = all
     .filter((right) => right.who === who && (right.may & may) !== 0)
     .filter((right) => start === undefined || start.equals(right.start))
     .map((right) => ({ ...right, may: right.may & may }));
-  if (revoked.length === 0)
+  const removed = matching.filter(({ denied }) => denied === removesDenials);
+  if (removed.length > 0) {
+    await client.access.change(removesDenials ? { revokedDenials: removed } : { revoked: removed });
+    await printResult(context, removed.map((right) => `revoked: ${ruleText(right)}`).join("\n"));
+  }
+  for (const denial of removesDenials ? [] : matching.filter(({ denied }) => denied))
+    await context.note(`this denial stays: ${ruleText(denial)}; access revoke --denial removes it`);
+  if (removed.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
-      `${who} has no such permission; kv_client access list shows all permissions`,
+      `${who} has no such ${removesDenials ? "denial" : "permission"}; kv_client access list shows all permissions`,
     );
-  await client.access.change({ revoked });
-  await printResult(
-    context,
-    revoked
-      .map((right) => `revoked: ${who} ${right.denied ? "may not" : "may"} ${rightText(right)}`)
-      .join("\n"),
-  );
-  for (const denial of revoked.filter(({ denied }) => denied))
-    await context.note(
-      isRevocation(denial)
-        ? `warning: this changed the revocation of ${who}; kv_client cert revoke restores it`
-        : `warning: this removed a denial (${rightText(denial)}), so ${who} may now have more access; kv_client access deny restores it`,
-    );
+}
+
+function ruleText(right: KvRight): string {
+  return `${right.who} ${right.denied ? "may not" : "may"} ${rightText(right)}`;
 }
 
 export async function accessList({ io, options, connect }: CommandContext): Promise<void> {

@@ -9,7 +9,7 @@ export function addAccess(program: Command, run: Runner): void {
     .command("access")
     .summary("Show or change permissions.")
     .description(
-      "Show or change permissions. WHO is user:NAME or group:NAME, as named in certificates; RIGHTS is a comma-separated list of read, write and admin; PREFIX is a key prefix, or '' for all keys. Until the first grant, every user with a certificate may do everything.",
+      "Show or change permissions. WHO is user:NAME or group:NAME, as named in certificates; RIGHTS is a comma-separated list of read, write and admin; PREFIX is a key prefix, or '' for all keys. Names and prefixes have no wildcards. A new cluster with TLS allows access only to the user admin and the group admin.",
     );
   const add = (name: "grant" | "deny", summary: string): void => {
     access
@@ -17,14 +17,15 @@ export function addAccess(program: Command, run: Runner): void {
       .description(`${summary} Repeat WHO RIGHTS [PREFIX] to apply several at once.`)
       .action(run(code, "accessAdd"));
   };
-  add("grant", "Grant permissions to a user or group. The first call must grant admin.");
+  add("grant", "Grant permissions to a user or group.");
   add("deny", "Deny permissions to a user or group, overriding any grant.");
   access
     .command("revoke <who> [rights] [prefix]")
-    .summary("Remove grants and denials.")
+    .summary("Remove grants, or with --denial, denials.")
     .description(
-      "Remove the matching grants and denials of a user or group. Without PREFIX, this applies to every prefix; without RIGHTS, to every permission. Removing a denial can increase access.",
+      "Remove the matching grants of a user or group. Without PREFIX, this applies to every prefix; without RIGHTS, to every permission. Denials stay.",
     )
+    .option("--denial", "remove denials instead of grants, which can give access")
     .action(run(code, "accessRevoke"));
   access
     .command("list")

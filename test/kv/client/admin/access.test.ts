@@ -60,4 +60,18 @@ test("a change whose response is lost is uncertain if the permissions can no lon
   assert.is(server.store.machine.access.version, 2);
 });
 
+test("a denial is removed only through revokedDenials", async () => {
+  const denial = { ...BOB, denied: true };
+  await kv.access.change({ granted: [{ ...BOB, who: "user:root", may: KV_MAY_ADMINISTER }, BOB, denial] });
+  const bobs = async () => (await kv.access.list()).rights.filter(({ who }) => who === BOB.who);
+  await failureOfClass(TypeError, kv.access.change({ revoked: await bobs() }));
+  await failureOfClass(TypeError, kv.access.change({ revokedDenials: await bobs() }));
+  assert.is((await bobs()).length, 2);
+  await kv.access.change({ revokedDenials: [denial] });
+  assert.equal(
+    (await bobs()).map(({ denied }) => denied),
+    [false],
+  );
+});
+
 test.run();
