@@ -1,5 +1,7 @@
-# A nightly backup of the cluster in kubernetes.yaml; see docs/operations/backup.md. Create its certificate first:
+# A nightly backup of the cluster in kubernetes.yaml; see docs/operations/backup.md. Create its certificate first,
+# and as an administrator, let it read all keys:
 #   kv_client cert client backup
+#   kv_client access grant user:backup read ''
 #   kubectl create secret generic sundial-backup-certs --from-file=certs/backup
 # A second job needs a volume of its own, and a name that starts with "sundial-backup", which the alert rules look for.
 apiVersion: v1

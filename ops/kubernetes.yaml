@@ -2,7 +2,9 @@
 # the name of your namespace in place of "default":
 #   kv_client cert ca
 #   kv_client cert server sundial-{0,1,2,3,4}.sundial sundial-{0,1,2,3,4}.sundial.default.svc localhost
+#   kv_client cert client admin
 #   kubectl create secret generic sundial-certs --from-file=certs/sundial-0.sundial
+# Only the user admin has access at first. Give each application its own certificate, and use kv_client access grant.
 # Clients inside the cluster: kv_client --server=sundial-0.sundial:9001,sundial-1.sundial:9001,sundial-2.sundial:9001 --certs=…
 apiVersion: v1
 kind: Service

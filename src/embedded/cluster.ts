@@ -30,12 +30,14 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
   // Without TLS, only the directory's name is chosen here. The servers create it after they have checked their options.
   const directory = resolve(tmpdir(), `sundial-${randomBytes(8).toString("hex")}`);
   const certs = tls && join(directory, CERTS);
+  const admin = tls && `user:${tls.user}`;
   const ports = await prepare(size, directory, tls);
   const peers = ports.map(({ port }, index) => `${index + 1}@${LOOPBACK}:${port}`);
   const servers = ports.map((port, index) => {
     const id = index + 1;
     const dataDir = join(directory, String(id));
-    return new EmbeddedServer({ ...common, id, host: LOOPBACK, peers, dataDir, certs }, port, directory);
+    const own = { ...common, id, host: LOOPBACK, peers, dataDir, certs, admin };
+    return new EmbeddedServer(own, port, directory);
   });
   const cluster = new EmbeddedCluster(servers, directory, certs);
   try {

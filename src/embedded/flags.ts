@@ -77,6 +77,7 @@ export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
   dataDir: STRING,
   acceptLoss: BOOLEAN,
   certs: STRING,
+  admin: LIST,
   insecure: BOOLEAN,
   audit: {
     description: "the path of a file, because an embedded server has no standard output",

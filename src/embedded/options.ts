@@ -57,8 +57,8 @@ export interface ClusterOptions extends CommonOptions {
   /** The number of servers. Default: 3. */
   readonly size?: number | undefined;
   /**
-   * Enables TLS with a temporary CA. The cluster's clients connect as this user. A backup of a cluster with permissions
-   * is readable only with this option.
+   * Enables TLS with a temporary CA. The cluster's clients connect as this user, who administers a new cluster.
+   * A backup keeps its permissions. If it has any, it is readable only with this option.
    */
   readonly tls?: ClusterUser | undefined;
 }
@@ -89,6 +89,11 @@ export interface ServerOptions extends CommonOptions {
   readonly acceptLoss?: boolean | undefined;
   /** The directory of the server's TLS certificates. Default: no encryption. */
   readonly certs?: string | undefined;
+  /**
+   * With `certs`, the administrators of a new cluster, as `user:NAME` or `group:NAME`, or `anyone`. Default: the user
+   * `admin` and the group `admin`.
+   */
+  readonly admin?: string | readonly string[] | undefined;
   /** Allows unencrypted connections on a non-loopback address, or together with `certs`. */
   readonly insecure?: boolean | undefined;
   /** The path of the audit log. */

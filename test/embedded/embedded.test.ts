@@ -180,6 +180,11 @@ test("with tls, a cluster restores a backup that has permissions, and shares no 
   const backup = join(scratchDirectory(), "backup.sundial");
   const live = await closedAfterTest(startCluster({ size: 1, tls: { user: "ann", groups: ["ops"] } }));
   await live.client(PATIENT).put("a", "b");
+  const { rights } = await live.client(PATIENT).access.list();
+  assert.equal(
+    rights.map(({ who }) => who),
+    ["user:ann"],
+  );
   for (const command of [
     "access grant group:ops admin",
     "access grant user:backup read a",

@@ -145,6 +145,7 @@ export class RealEtcd {
     flags: readonly string[] = [],
     env: Record<string, string> = {},
     executable: string = KV_SERVER,
+    hasDefaultAdmins: boolean = false,
   ): Promise<Gateway> {
     const port = (await freePorts(1))[0]!;
     const server = new RealGateway(this.urls.join(), {
@@ -153,6 +154,7 @@ export class RealEtcd {
       executable,
       launch: (command) => start(command, { env }),
     });
+    server.hasDefaultAdmins = hasDefaultAdmins;
     server.start();
     const { address, program } = server;
     const rpc = server.connect(90_000);

@@ -25,6 +25,18 @@ export interface RealServerOptions extends KvServerOptions {
 }
 
 const STATUS_TIMEOUT_MS = 2_000;
+const ACCEPT_UNSAFE_ETCD = "--etcd-accept-unsafe-version";
+/** The flag with which a new cluster with TLS starts without permissions. */
+const OPEN_CLUSTER = "--admin=anyone";
+
+const helpTexts = new Map<string, string>();
+
+/** Whether a release has a flag. Releases before 2.0 reject the flags that make 2.0 behave as they do. */
+function knowsFlag(executable: string, flag: string): boolean {
+  if (executable === KV_SERVER) return true;
+  const read = (): string => execFileSync(process.execPath, [executable, "--help"], { encoding: "utf8" });
+  return helpTexts.getOrInsertComputed(executable, read).includes(flag);
+}
 
 /** A `kv_server` with either engine. */
 abstract class KvServer extends RestartableServer {
@@ -36,6 +48,11 @@ abstract class KvServer extends RestartableServer {
   executable: string;
   /** The directory of client certificates for `connect`, if the server requires TLS. */
   certs: string | undefined;
+  /**
+   * Whether a new cluster with TLS gets the administrators that users get. Otherwise it starts without permissions, as the
+   * clusters of earlier releases did, so that a test can choose its users and make the first grant.
+   */
+  hasDefaultAdmins = false;
   private readonly nodeCommand: readonly string[];
   private readonly ownFlags: readonly string[];
 
@@ -54,7 +71,12 @@ abstract class KvServer extends RestartableServer {
   }
 
   protected get unwrappedCommand(): string[] {
-    return [...this.nodeCommand, this.executable, ...this.ownFlags, ...this.flags];
+    return [...this.nodeCommand, this.executable, ...this.ownFlags, ...this.adminFlags, ...this.flags];
+  }
+
+  private get adminFlags(): string[] {
+    const hasTls = this.flags.some((flag) => flag.startsWith("--certs"));
+    return hasTls && !this.hasDefaultAdmins && knowsFlag(this.executable, "--admin") ? [OPEN_CLUSTER] : [];
   }
 
   async status(): Promise<KvStatusRes> {
@@ -88,17 +110,6 @@ export class RealServer extends KvServer {
   }
 }
 
-const ACCEPT_UNSAFE_ETCD = "--etcd-accept-unsafe-version";
-const knowsAcceptFlag = new Map([[KV_SERVER, true]]);
-
-/** Releases before 2.0 accept every etcd, and reject the flag. */
-function flagsToAcceptAnyEtcd(executable: string): string[] {
-  const isKnown = knowsAcceptFlag.getOrInsertComputed(executable, () =>
-    execFileSync(process.execPath, [executable, "--help"], { encoding: "utf8" }).includes(ACCEPT_UNSAFE_ETCD),
-  );
-  return isKnown ? [ACCEPT_UNSAFE_ETCD] : [];
-}
-
 /** A gateway in front of etcd. It accepts an unsafe version, such as Debian's. */
 export class RealGateway extends KvServer {
   /** @param etcd  etcd's endpoints, separated by commas */
@@ -107,6 +118,9 @@ export class RealGateway extends KvServer {
   }
 
   protected override get unwrappedCommand(): string[] {
-    return [...super.unwrappedCommand, ...flagsToAcceptAnyEtcd(this.executable)];
+    return [
+      ...super.unwrappedCommand,
+      ...(knowsFlag(this.executable, ACCEPT_UNSAFE_ETCD) ? [ACCEPT_UNSAFE_ETCD] : []),
+    ];
   }
 }

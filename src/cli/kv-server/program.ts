@@ -75,6 +75,10 @@ export function buildServerProgram(
     )
     .addOption(certsOption())
     .option(
+      "--admin <list>",
+      "with --certs: the administrators of a new cluster, as user:NAME,group:NAME,… or anyone; a cluster that exists keeps its permissions (default: user:admin,group:admin)",
+    )
+    .option(
       "--insecure",
       "allow unencrypted connections on a non-loopback address, or together with --certs while migrating to TLS",
     )

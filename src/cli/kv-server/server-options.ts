@@ -15,6 +15,7 @@ import type { StoredSnapshotFile } from "../../kv/snapshot-file/reader.ts";
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 import { DEFAULT_ELECTION_TIMEOUT_MS, RANGE_BYTES } from "../policy.ts";
 import { usageText } from "../usage-text.ts";
+import { firstAdminsOf } from "./admin-option.ts";
 import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
 import { parseJoinList, parsePeerList } from "./peer-list.ts";
 import type { LogFormat } from "./server-log.ts";
@@ -38,6 +39,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly diskReserveMib?: number;
   readonly compatibleWith?: string;
   readonly certs?: string;
+  readonly admin?: string;
   readonly audit?: string;
   readonly insecure?: true;
   readonly restore?: string;
@@ -152,6 +154,7 @@ function portOptions(flags: ServerFlags, advertise: string): Omit<PortOptions, "
     ...(flags.certs !== undefined && {
       certs: { directory: flags.certs, takesPlain: flags.insecure === true },
     }),
+    admins: firstAdminsOf(flags),
     limits: { valueBytes: flags.maxValueBytes, rangeBytes: RANGE_BYTES },
   };
 }

@@ -138,8 +138,8 @@ export class KvCancelledError extends KvError {
 export class KvDeniedError extends KvError {
   override readonly name: string = "KvDeniedError";
   override readonly code = "DENIED";
-  /** @internal The key ranges that the denied call reads and writes, if they are known. */
-  needed: Pick<Touched, "reads" | "writes"> | undefined;
+  /** @internal The permissions that the denied call needs, if they are known. */
+  needed: Touched | undefined;
 
   /** @param missing  a description of the required permission */
   constructor(missing: string, cause: unknown) {

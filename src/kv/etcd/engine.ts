@@ -8,6 +8,7 @@
 
 import { KeyedMutex } from "../../base/task-chain.ts";
 import type { OnEvent } from "../events/events.ts";
+import type { FirstAdmins } from "../front/client-port.ts";
 import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
 import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
@@ -18,6 +19,7 @@ import type { Clock, Random } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { handlersFrom, type KvContext, type KvHandlers } from "../protocol/handlers.ts";
 import type { Access } from "../protocol/model/access.ts";
+import { UNKNOWN_ACCESS } from "../protocol/model/first-rules.ts";
 import { type ArgsOf, PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
 import type { Gauges } from "../protocol/resources.ts";
@@ -28,6 +30,7 @@ import { EtcdClient, type EtcdOptions } from "./client.ts";
 import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
 import { Refused } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { GatewayFirstRules } from "./first-rules.ts";
 import { GatheredReads } from "./gathered-reads.ts";
 import { EtcdHealth } from "./health.ts";
 import { KeyLeases } from "./key-leases.ts";
@@ -56,6 +59,7 @@ export interface EtcdEngineOptions {
   readonly lockValidityMs?: number | undefined;
   /** Whether to serve from a version of etcd that is known to break the guarantees. See `VersionCheck`. */
   readonly acceptsUnsafeVersion?: boolean | undefined;
+  readonly admins?: FirstAdmins | undefined;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
   readonly watcherSlots: WatcherSlots;
@@ -74,6 +78,7 @@ export class EtcdEngine implements KnownRights {
   readonly health: EtcdHealth;
   readonly secrets: GatewaySecrets;
   private readonly parts: ClusterParts & WriterParts;
+  private readonly firstRules: GatewayFirstRules;
   private readonly limits: KvLimits;
   private readonly memory: CallMemory;
 
@@ -105,7 +110,8 @@ export class EtcdEngine implements KnownRights {
     this.parts = parts;
     this.limits = limits;
     this.memory = new CallMemory(etcd, options.memory);
-    this.health = new EtcdHealth(parts, options.onEvent);
+    this.firstRules = new GatewayFirstRules(parts, options.admins, options.onEvent);
+    this.health = new EtcdHealth(parts, options.onEvent, () => this.firstRules.ensure());
     this.secrets = new GatewaySecrets(parts);
     const answers: EtcdAnswers<RefusableName> = {
       ...readAnswers(parts, limits),
@@ -135,7 +141,7 @@ export class EtcdEngine implements KnownRights {
   }
 
   get access(): Access {
-    return this.parts.rights.access;
+    return this.firstRules.areDue ? UNKNOWN_ACCESS : this.parts.rights.access;
   }
 
   get header(): KvHeader {
@@ -159,7 +165,9 @@ export class EtcdEngine implements KnownRights {
   }
 
   async catchUp(): Promise<boolean> {
-    return (await this.health.read()) === undefined;
+    if ((await this.health.read()) !== undefined) return false;
+    // The next health check meets the same error, and stops the gateway.
+    return this.firstRules.ensure().catch(() => false);
   }
 
   /** Begins the shutdown: stops the health checks, and ends the waiting calls so that they get a response. */

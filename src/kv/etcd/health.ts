@@ -26,6 +26,7 @@ const COUNTING_SHARE = 0.01;
 export class EtcdHealth {
   private readonly parts: ClusterParts & BarrierParts;
   private readonly onEvent: OnEvent;
+  private readonly onReachable: () => Promise<unknown>;
   private reportedState: string | undefined;
   private readonly warnings = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
@@ -34,7 +35,9 @@ export class EtcdHealth {
   private sweptGrace = 0;
   private isStopped = false;
 
-  constructor(parts: ClusterParts & BarrierParts, onEvent: OnEvent) {
+  /** @param onReachable  runs in each check that has reached etcd. Its error stops the gateway. */
+  constructor(parts: ClusterParts & BarrierParts, onEvent: OnEvent, onReachable: () => Promise<unknown>) {
+    this.onReachable = onReachable;
     this.parts = parts;
     this.onEvent = onEvent;
     parts.etcd.pin.timeline.onRestored = (lostRevision, evidence) => this.restored(lostRevision, evidence);
@@ -177,6 +180,7 @@ export class EtcdHealth {
     if (failure?.code === "UNSAFE_VERSION") throw new KvServerError("USAGE", failure.message);
     const cluster = await this.parts.members.look();
     if (failure === undefined) {
+      await this.onReachable();
       await this.checkForRestore();
       await this.refreshValidity();
     }

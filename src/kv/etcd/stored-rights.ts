@@ -1,7 +1,8 @@
 import { encodeXdr, uint32Codec, XdrError, XdrReader } from "../../xdr/index.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
-import { KV_MAY_ADMINISTER, type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
+import { type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
 import { Access } from "../protocol/model/access.ts";
+import { FOR_NOBODY } from "../protocol/model/first-rules.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 
@@ -86,9 +87,6 @@ export class StoredRights {
   }
 }
 
-/** The fallback for stored permissions that cannot be decoded, which must not open the store to everybody. */
-const FOR_NOBODY: KvRight = { who: "", denied: true, may: KV_MAY_ADMINISTER, start: NO_KEY, end: NO_KEY };
-
 /** Follows the stored permissions while users are named by URIs. The number is part of the format (`idl/gateway.x`). */
 const URI_USERS_MARK = encodeXdr(uint32Codec, 14);
 
@@ -97,6 +95,7 @@ export function storedForm(access: Access): Uint8Array {
   return access.hasUriUsers ? Buffer.concat([access.save(), URI_USERS_MARK]) : access.save();
 }
 
+/** Decodes the stored permissions. A value that cannot be decoded must not open the store, so it allows nothing. */
 function rightsIn(pair: KvPair | undefined): readonly KvRight[] {
   if (pair === undefined) return [];
   try {

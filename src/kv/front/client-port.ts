@@ -83,6 +83,9 @@ export function newObservation(onSlow: (call: SlowCall) => void = () => {}): Obs
   };
 }
 
+/** The users and groups that administer a new cluster, as `user:NAME` and `group:NAME`, or `DEFAULT_ADMINS`. */
+export type FirstAdmins = readonly string[] | "default";
+
 export interface PortOptions {
   /** The address to listen on. */
   readonly host: string;
@@ -97,6 +100,8 @@ export interface PortOptions {
   readonly limits: KvLimits;
   /** The TLS certificates. By default, connections are neither authenticated nor encrypted. */
   readonly certs?: CertificateOptions;
+  /** The administrators of a new cluster. Without them, it starts without permissions, and allows everything. */
+  readonly admins?: FirstAdmins | undefined;
   /** Hooks that inspect every client call. */
   readonly guards?: readonly Guard[];
   /** Where to record measurements and log lines. By default, the port creates its own `Observation`. */

@@ -21,6 +21,7 @@ import { BY_URI } from "../platform/certs/identity.ts";
 import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
 import type { AnyHandler } from "../protocol/handlers.ts";
 import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
+import { UNKNOWN_ACCESS } from "../protocol/model/first-rules.ts";
 import type { KvProcedure, Touched } from "../protocol/procedure-row.ts";
 import { nameOf, PROCEDURES } from "../protocol/procedures.ts";
 import { refusal, statusOfAnswer } from "../protocol/refusal.ts";
@@ -181,6 +182,7 @@ function mustCatchUp(
   { access }: KnownRights,
 ): boolean {
   if (accessControl === "changes") return (conditionOf(args as KvChangeAccessArgs) ?? 0) > access.version;
+  if (accessControl !== undefined && access === UNKNOWN_ACCESS) return true;
   // An administrative call that is forwarded needs the latest permissions here, because the leader does not check it
   // again.
   const isDoneElsewhere = route === "leader" && touches(args).cluster === true;

@@ -4658,11 +4658,11 @@ export const kvSnapshotHistoryResCodec: Codec<KvSnapshotHistoryRes> = {
 /**
  * Access control requires servers that use TLS client certificates (RFC 9289). The common name of a
  * certificate is the
- * user, and its organisations are the groups. A permission is called a right in the names below. Until the
- * first
- * permission is granted, anyone with a valid certificate may do anything. After that, a call needs a matching
- * grant,
- * and a denial overrides any grant.
+ * user, and its organisations are the groups. A permission is called a right in the names below. A call needs
+ * a matching grant, and a denial overrides any grant. A new cluster grants admin to user:admin and
+ * group:admin. In a
+ * cluster without any permission, such as one that began without TLS, anyone with a valid certificate may do
+ * anything.
  *
  * A call without permission is rejected at the RPC level with AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
  * permission also affects calls in progress.
@@ -4799,7 +4799,8 @@ export const kvAccessArgsCodec: Codec<KvAccessArgs> = {
  * denied,
  * the flags in may are added to it or removed from it. A change that would leave no administrator is
  * rejected, so
- * access control cannot be switched off again.
+ * access control cannot be switched off again. A name in granted must not contain "*", which is not a
+ * wildcard.
  *
  * If the first entry of revoked has the who "version:N", it is a condition: the call fails with KV_CONFLICT
  * unless

@@ -44,7 +44,11 @@ test("an unexpected error in a periodic health check is reported as a failure", 
   const parts = scriptedEtcd();
   const members = { look: async () => ({ members: [], versions: [], strays: [] }) };
   const events: ServerEvent[] = [];
-  const health = new EtcdHealth({ ...parts, members, restores: {} } as never, (event) => events.push(event));
+  const health = new EtcdHealth(
+    { ...parts, members, restores: {} } as never,
+    (event) => events.push(event),
+    async () => {},
+  );
   const outage = timedOut("etcd");
   parts.reads.read = () => Promise.reject(outage);
   await health.start();

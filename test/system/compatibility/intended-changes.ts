@@ -36,6 +36,27 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: '"featureLevel":16,"oldestRelease":"1.2.0"',
   },
   {
+    changelog: "Only the user `admin` and the group `admin` have access",
+    kind: "task",
+    at: "as ann kv_client access deny user:bob read app/secret && as ann kv_client access list",
+    released: [
+      "WHO                RIGHTS  KEYS",
+      "user:ann  may      admin",
+      'user:bob  may      read    "app/"...',
+      'user:bob  may      write   "app/bob/"...',
+      'user:bob  may not  read    "app/secret"...',
+    ].join("\n"),
+    today: [
+      "WHO                   RIGHTS  KEYS",
+      "user:admin   may      admin",
+      "group:admin  may      admin",
+      "user:ann     may      admin",
+      'user:bob     may      read    "app/"...',
+      'user:bob     may      write   "app/bob/"...',
+      'user:bob     may not  read    "app/secret"...',
+    ].join("\n"),
+  },
+  {
     changelog: "A missing key is a conflict, and nothing is written",
     kind: "command",
     at: "put cfg/kept new --keep-ttl --no-wait",

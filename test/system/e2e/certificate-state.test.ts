@@ -44,6 +44,7 @@ testThatNeeds(lackOf(CERTIFICATE_TOOLS_MISSING), "each problem is visible until 
   try {
     assert.is((await kvClient(admin, "put", "a", "b")).exitCode, 0);
 
+    assert.is((await kvClient(admin, "access", "grant", "user:backup", "read", "")).exitCode, 0);
     const expiring = await kvClient(issueClient("backup", 2), "get", "a");
     assert.equal([expiring.exitCode, expiring.stdout], [0, "b\n"]);
     assert.match(expiring.stderr, /^kv_client: warning: the certificate \S+client\.crt expires at .*\n$/);

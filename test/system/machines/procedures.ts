@@ -97,7 +97,7 @@ async function installPrevious(): Promise<void> {
   for (const name of NAMES) await copyCertificates(name);
   await onAll(configure);
   await isHealthy();
-  await asAdmin("kv_client --timeout=60s access grant group:ops admin");
+  await asAdmin("kv_client --timeout=60s access grant user:admin admin");
 }
 
 function upgrade(): Promise<void> {

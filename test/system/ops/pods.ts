@@ -20,11 +20,11 @@ export const MANIFEST: string = readFileSync(join(ROOT, "ops/kubernetes.yaml"), 
 export const PATH: string = `${join(ROOT, "bin")}:${process.env["PATH"]}`;
 export const hostOf = (pod: number): string => `127.0.1.${pod + 1}`;
 
-/** Runs the commands at the top of the manifest, and makes a certificate for an operator. Returns their directory. */
+/** Runs the commands at the top of the manifest, and returns the directory of the certificates. */
 export async function makeCertificates(): Promise<string> {
   const cwd = scratchDirectory();
   const lines = MANIFEST.match(/(?<=^# +)kv_client cert .*$/gm)!;
-  const { code, stderr } = await run(["bash", "-ec", `${lines.join("\n")}\nkv_client cert client ann`], {
+  const { code, stderr } = await run(["bash", "-ec", lines.join("\n")], {
     cwd,
     env: { PATH },
   });
@@ -105,12 +105,12 @@ export class Pods {
   /** The caller closes it. */
   client(...pods: readonly number[]): KvClient {
     const servers = pods.map((pod) => `sundial-${pod}.sundial:9001`);
-    return new KvClient({ servers, transport: certificates(join(this.certs, "ann")), timeoutMs: 60_000 });
+    return new KvClient({ servers, transport: certificates(join(this.certs, "admin")), timeoutMs: 60_000 });
   }
 
   tryKvClient(...args: readonly string[]): Promise<Outcome> {
     const servers = [0, 1, 2].map((pod) => `sundial-${pod}.sundial:9001`).join();
-    const flags = [`--server=${servers}`, `--certs=${join(this.certs, "ann")}`, "--timeout=60s"];
+    const flags = [`--server=${servers}`, `--certs=${join(this.certs, "admin")}`, "--timeout=60s"];
     return run([process.execPath, KV_CLIENT, ...flags, ...args]);
   }
 

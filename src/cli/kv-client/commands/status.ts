@@ -15,6 +15,7 @@ import { clusterJson, clusterTable } from "../output/cluster-table.ts";
 import { failureReport } from "../output/failure-report.ts";
 import { historyLine, historyWarning } from "../output/history-reach.ts";
 import { lockPauseWarning } from "../output/lock-pause.ts";
+import { openClusterWarning } from "../output/open-cluster.ts";
 import { render } from "../output/output-format.ts";
 import { reportJson, statusTable } from "../output/status-table.ts";
 
@@ -57,7 +58,7 @@ export async function status(
   const writeSummary = (text: string): Promise<void> =>
     isNamed ? stderr.write(withClusterFlags(text, context.options.clusterFlags)) : stdout.write(text);
   if (isJson) await noteWarnings(context, result);
-  else await writeSummary(linesBelowTable(result));
+  else await writeSummary(await linesBelowTable(context, result));
   const failure = leaderFailure(result, isNamed);
   if (failure !== undefined) throw failure;
   if (!isJson) await writeSummary(`${result.sentence}\n`);
@@ -83,22 +84,28 @@ function summaryText({ options }: CommandContext, status: string, message: strin
 }
 
 /** The lines between the table and the summary. They describe conditions that `--check` does not count as problems. */
-function linesBelowTable({ members }: Survey): string {
-  const warnings = [lockPauseWarning(members), ...levelWarnings(members), ...resourceWarnings(members)];
+async function linesBelowTable(context: CommandContext, result: Survey): Promise<string> {
+  const { members } = result;
+  const warnings = await warningsOf(context, result);
   const lines = warnings.map((warning) => (warning === undefined ? "" : `Warning: ${warning}.\n`));
   const notes = levelNotes(members).map((note) => `${note}\n`);
   return `${notes.join("")}${historyLine(members)}${lines.join("")}`;
 }
 
 /** Prints the warnings of `linesBelowTable` as notes, for the forms of output that have no table. */
-async function noteWarnings({ note }: CommandContext, { members }: Survey): Promise<void> {
-  for (const warning of [
-    historyWarning(members),
+async function noteWarnings(context: CommandContext, result: Survey): Promise<void> {
+  for (const warning of [historyWarning(result.members), ...(await warningsOf(context, result))])
+    if (warning !== undefined) await context.note(warning);
+}
+
+async function warningsOf(context: CommandContext, result: Survey): Promise<(string | undefined)[]> {
+  const { members } = result;
+  return [
     lockPauseWarning(members),
     ...levelWarnings(members),
     ...resourceWarnings(members),
-  ])
-    if (warning !== undefined) await note(warning);
+    await openClusterWarning(context, result),
+  ];
 }
 
 async function watch(context: CommandContext, refresh: () => Promise<string>): Promise<void> {
@@ -121,7 +128,7 @@ async function fullRefresh(context: CommandContext, survey: ClusterSurvey): Prom
     const text =
       typeof result === "string"
         ? result
-        : `${await wholeText(context, result)}${linesBelowTable(result)}${result.sentence}`;
+        : `${await wholeText(context, result)}${await linesBelowTable(context, result)}${result.sentence}`;
     return context.io.stdout.isTerminal ? `${text}\n` : `${text}\n\n`;
   }
   if (typeof result !== "string") return wholeText(context, result);

@@ -8,20 +8,22 @@ import { spanText } from "../../../kv/protocol/span-text.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData } from "../data-text.ts";
+import { grantAdvice } from "./grant-advice.ts";
 
 const DENIALS_SHOWN = 3;
 
 /**
- * Adds to a permission error which denials apply, and which keys the user may use. The server's response does not say,
- * so this is derived from the user's permissions. Returns the error unchanged if there is nothing to add.
+ * Adds to a permission error which denials apply, which keys the user may use, and which grant is missing. The server's
+ * response does not say, so this is derived from the user's permissions. Returns the error unchanged if there is nothing to add.
  */
 export async function withDeniedRange(
   context: CommandContext,
   command: Command,
   error: KvDeniedError,
 ): Promise<Error> {
-  const { reads = [], writes = [] } = error.needed ?? {};
-  if (reads.length + writes.length === 0) return error;
+  const { needed = {} } = error;
+  const { reads = [], writes = [], cluster, forWriters } = needed;
+  if (reads.length + writes.length === 0 && cluster !== true && forWriters !== true) return error;
   const user = await context
     .connect()
     .access.whoami()
@@ -31,11 +33,14 @@ export async function withDeniedRange(
     ...causesOf(user.rights, reads, KV_MAY_READ, "read"),
     ...causesOf(user.rights, writes, KV_MAY_WRITE, "write"),
   ];
-  if (causes.length === 0) return error;
+  const grant = grantAdvice(user, needed);
+  if (causes.length === 0 && grant === undefined) return error;
   const canExclude = command.options.some(({ long }) => long === "--exclude");
   const isDenied = user.rights.some((right) => right.denied && overlaps(right, [...reads, ...writes]));
-  const advice = canExclude && isDenied ? "; --exclude can leave out denied keys" : "";
-  return new CommandFailure(ExitCode.REFUSED, `${error.message}; ${causes.join("; ")}${advice}`, error.code);
+  const sentences = [error.message, ...causes];
+  if (canExclude && isDenied) sentences.push("--exclude can leave out denied keys");
+  if (grant !== undefined) sentences.push(grant);
+  return new CommandFailure(ExitCode.REFUSED, sentences.join("; "), error.code);
 }
 
 function causesOf(

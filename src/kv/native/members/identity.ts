@@ -41,6 +41,8 @@ export interface DirectoryIdentity {
   readonly heirOf?: string;
   /** Set if the store was restored, and its revision has yet to jump past those of the old cluster (ADR 10). */
   readonly mustLeap?: true;
+  /** The administrators of the cluster that this server has founded, unless that started without permissions (ADR 65). */
+  readonly firstAdmins?: readonly string[];
   /** Set if the directory was emptied, despite any `--restore`, when a cluster added this server (`--id=auto`). */
   readonly wasAdded?: true;
 }

@@ -42,6 +42,10 @@ export interface MemberOptions {
   readonly diskReserveBytes: number | undefined;
   /** The earlier release whose feature level this server reports, if any. */
   readonly hold: LevelHold | undefined;
+  /** See `DirectoryIdentity`. */
+  readonly firstAdmins?: readonly string[] | undefined;
+  /** Whether clients can have certificates. Default: false. */
+  readonly hasTls?: boolean;
   readonly policy: MemberPolicy;
 }
 

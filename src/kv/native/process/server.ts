@@ -24,6 +24,7 @@ import {
 } from "../../gen/raft.ts";
 import { sleep } from "../../platform/sleep.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
+import { DEFAULT_ADMINS } from "../../protocol/model/first-rules.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
 import { forServers } from "../handlers/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../handlers/unformed.ts";
@@ -341,12 +342,26 @@ export class KvServer {
     if (own !== undefined) onEvent({ kind: "identified", server: own.server });
     // Use the newer configuration. The responding server's may be older than this server's.
     const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
-    this.identity = { ...before, server: own?.server ?? server, address };
+    const firstAdmins = this.firstAdminsOf(cluster);
+    this.identity = {
+      ...before,
+      server: own?.server ?? server,
+      address,
+      ...(firstAdmins && { firstAdmins }),
+    };
     this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
     await this.saving;
     if (this.stopping !== null) return;
     onEvent({ kind: isForming ? "formed" : before.cluster === null ? "joined" : "rejoined", cluster });
     this.join(cluster);
+  }
+
+  /** Returns the cluster's first administrators, if this server is founding it now with an empty store. */
+  private firstAdminsOf(found: RaftCommittedConfiguration): readonly string[] | undefined {
+    const { cluster, beganWith } = this.identity;
+    const { admins } = this.options;
+    if (cluster !== null || beganWith !== undefined || found.index > 0) return undefined;
+    return admins === "default" ? DEFAULT_ADMINS : admins;
   }
 
   private reportWaiting(isForming: boolean, awaited: readonly Awaited[]): void {
@@ -384,6 +399,8 @@ export class KvServer {
       keyMemoryBytes: this.keyMemoryBytes,
       diskReserveBytes: options.diskReserveBytes,
       hold: options.hold,
+      firstAdmins: this.identity.firstAdmins,
+      hasTls: options.certs !== undefined,
       policy: MEMBER_POLICY,
     });
     this.serve(this.member.kv);
