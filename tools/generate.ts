@@ -19,6 +19,8 @@ function optionsFor(idl: string, output: string): CompileOptions {
   return {
     // Our own contracts keep 64-bit numbers below 2^53, because BigInt costs more than all the rest of a decode.
     hyper: dirname(idl) === "idl" && idl !== "idl/nfs.x" ? "number" : "bigint",
+    // The product encodes views of any buffer, and decodes to views where it can.
+    anyBuffer: dirname(idl) === "idl",
     importXdr: relative(from, "src/xdr/index.ts"),
     importOncrpc: relative(from, "src/oncrpc/procedure.ts"),
   };

@@ -14,7 +14,7 @@ import { type Codec, voidCodec } from "../../src/xdr/index.ts";
 export const ECHO_DATA_MAX = 65536;
 
 /** `typedef opaque echo_data<ECHO_DATA_MAX>` */
-export type EchoData = Uint8Array;
+export type EchoData = Uint8Array<ArrayBuffer>;
 export const echoDataCodec: Codec<EchoData> = {
   encode(writer, value) {
     writer.varOpaque(value, ECHO_DATA_MAX, "echo_data");

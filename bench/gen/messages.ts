@@ -238,7 +238,7 @@ export const samplesCodec: Codec<Samples> = {
 
 /** struct block */
 export interface Block {
-  readonly data: Uint8Array;
+  readonly data: Uint8Array<ArrayBuffer>;
 }
 export const blockCodec: Codec<Block> = {
   encode(writer, value) {

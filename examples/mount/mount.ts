@@ -12,7 +12,7 @@ export const MNTNAMLEN = 255;
 export const FHSIZE3 = 64;
 
 /** `typedef opaque fhandle3<FHSIZE3>` */
-export type Fhandle3 = Uint8Array;
+export type Fhandle3 = Uint8Array<ArrayBuffer>;
 export const fhandle3Codec: Codec<Fhandle3> = {
   encode(writer, value) {
     writer.varOpaque(value, FHSIZE3, "fhandle3");

@@ -100,7 +100,7 @@ export async function startServer(files: FileSystem, settings: ServerSettings): 
       interceptService(service, guard),
     ),
     limits: LIMITS,
-    xdr: { allowNonZeroPadding: true, allowTrailingBytes: true },
+    xdr: { allowNonZeroPadding: true, allowTrailingBytes: true, views: true },
     // A client's malformed call is no failure of this server.
     onDroppedCall: () => {},
     onHandlerError: onError,

@@ -3,7 +3,7 @@ import type { OptionNames } from "../base/options.ts";
 /** The options of `compile`, `compileModule` and `compileModules`. */
 export interface CompileOptions {
   /**
-   * The language to generate. Python and Go ignore `hyper`. Default: "typescript".
+   * The language to generate. Python and Go ignore `hyper` and `anyBuffer`. Default: "typescript".
    */
   readonly target?: "typescript" | "python" | "go" | undefined;
   /**
@@ -18,6 +18,11 @@ export interface CompileOptions {
   readonly package?: string | undefined;
   /** The type for 64-bit integers. "number" rejects values beyond 2^53 − 1. Default: "bigint". */
   readonly hyper?: "bigint" | "number" | undefined;
+  /**
+   * Give opaque data the type `Uint8Array`, which accepts an array on any kind of buffer, instead of
+   * `Uint8Array<ArrayBuffer>`, which web APIs require. Default: false.
+   */
+  readonly anyBuffer?: boolean | undefined;
   /**
    * Selects text or raw bytes for strings. Each key is a type (`filename`), a field (`entry.name`), or `*`
    * for all other strings. Default: text, which also preserves bytes that are not UTF-8.
@@ -78,6 +83,7 @@ export const COMPILE_NAMES: OptionNames<CompileOptions> = {
   shareTypes: "flag",
   package: "value",
   hyper: "value",
+  anyBuffer: "flag",
   strings: "value",
   client: "flag",
   server: "flag",
@@ -91,7 +97,8 @@ export const COMPILE_NAMES: OptionNames<CompileOptions> = {
   imports: "value",
 };
 
-type EmitterOption = "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc";
+type EmitterOption =
+  "hyper" | "anyBuffer" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc";
 
 /** The options that the emitters use, with the defaults filled in. */
 export type ResolvedOptions = { readonly [Name in EmitterOption]: NonNullable<CompileOptions[Name]> } & Pick<
@@ -108,6 +115,7 @@ export function withDefaults(options: CompileOptions): ResolvedOptions {
   return {
     methodPrefixes: options.methodPrefixes,
     hyper: options.hyper ?? "bigint",
+    anyBuffer: options.anyBuffer ?? false,
     client: options.client ?? true,
     server: options.server ?? target === "typescript",
     shareTypes: options.shareTypes ?? false,

@@ -20,7 +20,7 @@ let idleWriter: XdrWriter | undefined;
 const KEPT_BYTES = 128 * 1024;
 
 /** Encodes `value` into a new buffer, which the caller may keep, modify or transfer. */
-export function encodeXdr<T>(codec: Codec<T>, value: T): Uint8Array {
+export function encodeXdr<T>(codec: Codec<T>, value: T): Uint8Array<ArrayBuffer> {
   const writer = idleWriter ?? new XdrWriter();
   idleWriter = undefined;
   codec.encode(writer, value);
@@ -35,7 +35,7 @@ let idleReader: XdrReader | undefined;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Decodes one value. Opaque data in the result shares memory with `bytes`.
+ * Decodes one value. The result shares no memory with `bytes`, unless the option `views` is set.
  * @throws XdrError if `bytes` is not a valid encoding of the type
  */
 export function decodeXdr<T>(codec: Codec<T>, bytes: Uint8Array, options?: XdrReaderOptions): T {
@@ -109,7 +109,7 @@ export const doubleCodec: Codec<number> = {
   decode: (reader) => reader.double(),
 };
 
-export const quadrupleCodec: Codec<Uint8Array> = {
+export const quadrupleCodec: Codec<Uint8Array<ArrayBuffer>> = {
   encode: (writer, value) => writer.quadruple(value),
   decode: (reader) => reader.quadruple(),
 };
@@ -123,7 +123,7 @@ export function stringCodec(limit: number = UNBOUNDED): Codec<string> {
 }
 
 /** Returns a codec for `opaque<limit>`. */
-export function varOpaqueCodec(limit: number = UNBOUNDED): Codec<Uint8Array> {
+export function varOpaqueCodec(limit: number = UNBOUNDED): Codec<Uint8Array<ArrayBuffer>> {
   return {
     encode: (writer, value) => writer.varOpaque(value, limit),
     decode: (reader) => reader.varOpaque(limit),

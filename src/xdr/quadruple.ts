@@ -13,7 +13,7 @@ const FRACTION_BITS_DROPPED = 60n;
 const scratch = new DataView(new ArrayBuffer(16));
 
 /** Converts a number to a 16-byte quadruple. This is exact, even for subnormals, infinities and NaN. */
-export function quadrupleFromNumber(value: number): Uint8Array {
+export function quadrupleFromNumber(value: number): Uint8Array<ArrayBuffer> {
   scratch.setFloat64(0, value);
   const bits = scratch.getBigUint64(0);
   const sign = bits >> 63n;

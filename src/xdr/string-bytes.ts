@@ -27,7 +27,7 @@ export function stringFromBytes(bytes: Uint8Array): string {
  * Encodes a string as UTF-8, restoring the invalid bytes that {@link stringFromBytes} preserved.
  * @throws XdrError `XDR_BAD_STRING` for a lone surrogate that does not represent such a byte
  */
-export function stringToBytes(text: string, field?: string): Uint8Array {
+export function stringToBytes(text: string, field?: string): Uint8Array<ArrayBuffer> {
   // Allocate for the worst case, which is three UTF-8 bytes per UTF-16 code unit.
   const bytes = new Uint8Array(3 * text.length);
   let end = 0;

@@ -10,10 +10,12 @@ import { ScriptedServer } from "../support/scripted-server.ts";
 
 /** Too large for the pool of small buffers, which would keep a message in memory by itself. */
 const DATA = new Uint8Array(50_000);
+/** Only through a view can a test see the buffer of the message. */
+const xdr = { views: true };
 
 test("an idle client does not keep its last reply in memory", async () => {
   const server = new ScriptedServer();
-  const client = server.client();
+  const client = server.client({ xdr });
   const exchange = async (): Promise<WeakRef<object>> => {
     const reply = client.call(ECHO, DATA);
     const peer = await server.peer(0);
@@ -45,7 +47,7 @@ test("an idle server does not keep its last call in memory", async () => {
     call = new WeakRef(data.buffer);
     return DATA;
   });
-  const server = new RpcServer({ services: [service] });
+  const server = new RpcServer({ services: [service], xdr });
   const client = new RpcClient(memoryTransport((stream) => server.serve(stream)));
   await client.call(ECHO, DATA);
   assert.not(await isRetained(call!));
@@ -59,7 +61,7 @@ test("with oneCallAtATime, an idle connection does not keep its last call in mem
     call = new WeakRef(data.buffer);
     return DATA;
   });
-  const server = new RpcServer({ services: [service], oneCallAtATime: true });
+  const server = new RpcServer({ services: [service], oneCallAtATime: true, xdr });
   const client = new RpcClient(memoryTransport((stream) => server.serve(stream)));
   await client.call(ECHO, DATA);
   assert.not(await isRetained(call!));

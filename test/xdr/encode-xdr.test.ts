@@ -136,7 +136,7 @@ test("decodeXdr: what is no Uint8Array is refused as such", () => {
 
 test("encodeXdr reuses its writer, unless the writer has grown large", () => {
   const writers: XdrWriter[] = [];
-  const recording: Codec<Uint8Array> = {
+  const recording: Codec<Uint8Array<ArrayBuffer>> = {
     ...opaqueCodec,
     encode(writer, value) {
       writers.push(writer);

@@ -171,6 +171,7 @@ test("whatever is read from whatever bytes, nothing but XdrError is thrown, and 
       const reader = new XdrReader(chunk.subarray(32, 32 + bytes.length), {
         allowNonZeroPadding: isLax,
         allowTrailingBytes: isLax,
+        views: true,
       });
       for (const one of reads) {
         try {

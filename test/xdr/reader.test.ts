@@ -194,10 +194,10 @@ test("finish: bytes left over are refused, unless they are allowed", () => {
   reader("00000001", { allowTrailingBytes: true }).finish();
 });
 
-test("opaque data is a view of the input, also where the input is a view itself", () => {
+test("with the option views, opaque data is a view of the input, also where the input is a view itself", () => {
   const memory = bytes("ffffffff 00000004 01020304");
   const input = memory.subarray(4);
-  const data = new XdrReader(input).varOpaque(4);
+  const data = new XdrReader(input, { views: true }).varOpaque(4);
   assert.is(data.buffer, memory.buffer);
   assert.is(hex(data), "01020304");
   assert.is(hex(new XdrReader(input).rest()), "00000004 01020304");
@@ -239,7 +239,7 @@ test("errors say which field, what was found and what is allowed", () => {
 });
 
 test("an empty opaque does not keep its message in memory", () => {
-  assert.is(reader("00000000").varOpaque(UNBOUNDED).buffer.byteLength, 0);
+  assert.is(new XdrReader(bytes("00000000"), { views: true }).varOpaque(UNBOUNDED).buffer.byteLength, 0);
 });
 
 test.run();

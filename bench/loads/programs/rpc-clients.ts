@@ -19,7 +19,11 @@ const transport = certs
 
 function connect(): Call {
   const spec = new SpecV1Client(new RpcClient(transport, { recordLimitBytes: 128 << 20 }));
-  const sizeAfter = async (operation: string, data: Buffer, parties: number): Promise<number> => {
+  const sizeAfter = async (
+    operation: string,
+    data: Buffer<ArrayBuffer>,
+    parties: number,
+  ): Promise<number> => {
     if (operation === "get") return (await spec.zeros(data.length)).length;
     return operation === "put" ? spec.size(data) : spec.work({ how: WAYS[operation]!, parties, data });
   };

@@ -14,6 +14,7 @@ export interface RpcgenFlags {
   readonly client?: true;
   readonly server?: true;
   readonly hyper: "bigint" | "number";
+  readonly anyBuffer?: true;
   readonly string?: Strings;
   readonly methodPrefix?: readonly string[];
   readonly check?: true;
@@ -74,10 +75,11 @@ export function toStrings(value: string, before: Strings = {}): Strings {
 /** Converts the flags to compiler options. */
 export function compileOptions(flags: RpcgenFlags): CompileOptions {
   const all = flags.typesOnly !== true && flags.client === undefined && flags.server === undefined;
-  const { target, hyper, importXdr, importOncrpc } = flags;
+  const { target, hyper, anyBuffer, importXdr, importOncrpc } = flags;
   return {
     target,
     hyper,
+    anyBuffer,
     ...(importXdr === undefined ? {} : { importXdr }),
     ...(importOncrpc === undefined ? {} : { importOncrpc }),
     ...(flags.package === undefined ? {} : { package: flags.package }),

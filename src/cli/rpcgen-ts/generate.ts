@@ -66,6 +66,8 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
   const [first, ...others] = files;
   if (target !== "typescript" && flags.hyper === "number")
     command.error(`error: --hyper is for TypeScript, not for --target ${target}`);
+  if (target !== "typescript" && flags.anyBuffer)
+    command.error(`error: --any-buffer is for TypeScript, not for --target ${target}`);
   checkPackage(flags, command);
   if (output !== undefined && outDir !== undefined)
     command.error("error: --output and --out-dir cannot be used together");

@@ -143,6 +143,7 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .option("--client", "generate clients but no server code")
     .option("--server", "generate server code but no clients")
     .addOption(HYPER)
+    .option("--any-buffer", "type opaque data as Uint8Array instead of Uint8Array<ArrayBuffer>")
     .addOption(STRING)
     .addOption(METHOD_PREFIX)
     .addOption(

@@ -30,7 +30,7 @@ export async function decodeValues(
   let count = 0;
   const decodeHeld = (isAll: boolean): void => {
     const bytes = Buffer.concat(parts);
-    const reader = new XdrReader(bytes, xdr);
+    const reader = new XdrReader(bytes, { ...xdr, views: true });
     let start = 0;
     try {
       for (; start < bytes.length; start = reader.position, count++) {
@@ -73,7 +73,7 @@ export async function decodeRecords(
     recordLimitBytes: limitBytes,
     fragmentsLimit: Number.POSITIVE_INFINITY,
   });
-  const reader = new XdrReader(new Uint8Array(0), xdr);
+  const reader = new XdrReader(new Uint8Array(0), { ...xdr, views: true });
   let count = 1;
   const failure = (problem: string): Failure => new Failure(Exit.MISFIT, `record ${count}: ${problem}`);
   try {

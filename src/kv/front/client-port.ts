@@ -366,7 +366,8 @@ export class ClientPort implements Naming {
       tcpKeepAlive: "fast",
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
       // A write's arguments go into the log unchanged, and every member decodes the log strictly.
-      xdr: { allowAnyBool: false },
+      // Arguments are views, because the engines copy the bytes that they keep.
+      xdr: { allowAnyBool: false, views: true },
       // Without a quorum, a disconnected client's write would delay the shutdown until the write times out.
       awaitsAbandonedCalls: false,
       // Clients and peers retry after a lost reply, so an idle one need not delay the shutdown.

@@ -4,8 +4,10 @@
  *
  * A "sealed" item is a CRC-32 followed by an XDR value of `idl/store.x`.
  */
+
 import { crc32 } from "node:zlib";
 import { type Codec, encodeXdr, XdrError, XdrReader } from "../../xdr/index.ts";
+import { AS_VIEWS } from "../../xdr/reader.ts";
 import { viewOfPart } from "./byte-views.ts";
 
 export const CHECKSUM_BYTES = 4;
@@ -40,7 +42,7 @@ export class SealError extends Error {
   override readonly name: string = "SealError";
 }
 
-const reader = new XdrReader(new Uint8Array(0));
+const reader = new XdrReader(new Uint8Array(0), AS_VIEWS);
 
 export function isWhole(item: Uint8Array): boolean {
   return item.length >= CHECKSUM_BYTES && crc32(viewOfPart(item, CHECKSUM_BYTES)) === checksumOf(item);

@@ -58,7 +58,7 @@ export interface CallTableOwner {
 
 const ONE_WAY_CALL: Pick<Procedure<never, void>, "name" | "result"> = {
   name: "a one-way call",
-  result: { ...voidCodec, decode: (reader) => void reader.rest() },
+  result: { ...voidCodec, decode: (reader) => void reader.restAsView() },
 };
 
 /*

@@ -1,4 +1,5 @@
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
+import { AS_VIEWS } from "../../xdr/reader.ts";
 import { RpcGssService, rpcGssIntegDataCodec, rpcGssPrivDataCodec } from "../gen/gss.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 
@@ -56,11 +57,11 @@ export function openBody(
 }
 
 function decrypted(context: GssContext, sealed: Uint8Array): Uint8Array {
-  return context.unwrap(decodeXdr(rpcGssPrivDataCodec, sealed).databodyPriv);
+  return context.unwrap(decodeXdr(rpcGssPrivDataCodec, sealed, AS_VIEWS).databodyPriv);
 }
 
 function verified(context: GssContext, sealed: Uint8Array): Uint8Array {
-  const { databodyInteg, checksum } = decodeXdr(rpcGssIntegDataCodec, sealed);
+  const { databodyInteg, checksum } = decodeXdr(rpcGssIntegDataCodec, sealed, AS_VIEWS);
   context.verifyMic(databodyInteg, checksum);
   return databodyInteg;
 }

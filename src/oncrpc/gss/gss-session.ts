@@ -288,7 +288,7 @@ export class GssSession {
         encode: (writer, value) => result.encode(writer, value),
         // Decode the unwrapped bytes with the same reader, so that the application's XDR options still apply.
         decode: (reader) => {
-          reader.reset(opened(context, protection, seqNum, reader.rest()));
+          reader.reset(opened(context, protection, seqNum, reader.restAsView()));
           return result.decode(reader);
         },
       },

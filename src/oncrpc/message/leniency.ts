@@ -22,8 +22,9 @@ export function withRpcDefaults(options: XdrReaderOptions = {}): Required<XdrRea
     allowTrailingBytes,
     allowUnknownEnums,
     depthLimit,
+    views,
   } = options;
-  return { allowAnyBool, allowNonZeroPadding, allowTrailingBytes, allowUnknownEnums, depthLimit };
+  return { allowAnyBool, allowNonZeroPadding, allowTrailingBytes, allowUnknownEnums, depthLimit, views };
 }
 
 const ENUM_REMEDY =

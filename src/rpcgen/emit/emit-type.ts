@@ -18,11 +18,11 @@ export function typeText(type: Type, context: EmitContext): string {
     case "bool":
       return "boolean";
     case "string":
-      return type.isBytes === true ? "Uint8Array" : "string";
+      return type.isBytes === true ? bytesType(context) : "string";
     case "quadruple":
     case "fixed opaque":
     case "variable opaque":
-      return "Uint8Array";
+      return bytesType(context);
     case "fixed array":
     case "variable array":
       return `readonly ${typeText(type.element, context)}[]`;
@@ -35,6 +35,10 @@ export function typeText(type: Type, context: EmitContext): string {
     default:
       return context.names.type(type);
   }
+}
+
+function bytesType({ options }: EmitContext): string {
+  return options.anyBuffer ? "Uint8Array" : "Uint8Array<ArrayBuffer>";
 }
 
 /** Formats a declaration in `.x` syntax, such as `type foo<BOUND>`. */

@@ -31,7 +31,7 @@ const RESERVED_WORDS =
   "public return static super switch this throw true try typeof var void while with yield undefined NaN Infinity";
 
 /** The globals that generated code uses, and that names from the `.x` file must therefore not shadow. */
-const GLOBALS = "Exclude Map NonNullable Promise ReturnType Uint8Array";
+const GLOBALS = "ArrayBuffer Exclude Map NonNullable Promise ReturnType Uint8Array";
 
 /** The parameter and variable names in generated functions, which names from the `.x` file must avoid. */
 const LOCALS = "args context handlers head item items left link next options reader tail value writer";

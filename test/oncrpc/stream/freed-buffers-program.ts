@@ -99,7 +99,7 @@ async function readSlowly(server: RpcServer, transport: ClientTransport, bytes: 
 
 /** Makes calls at once from one reused buffer, keeps their results, and closes while a further call is being written. */
 async function callAndKeep(server: RpcServer, transport: ClientTransport): Promise<void> {
-  const client = new RpcClient(transport, LIMITS);
+  const client = new RpcClient(transport, { ...LIMITS, xdr: { views: true } });
   const reusedArgument = Buffer.alloc(Math.max(...SIZES));
   const send = (bytes: number) => {
     const expected = newData(bytes);
@@ -121,6 +121,7 @@ const services = [{ ...echoService(), procedures: new Map([[ECHO.proc, { procedu
 const server = new RpcServer({
   services,
   limits: LIMITS,
+  xdr: { views: true },
   tls: { ...loopback(), require: false },
   onDroppedCall() {},
 });

@@ -252,10 +252,10 @@ test("a decoder that failed deep inside does not count that depth the next time"
   assert.equal(decodeXdr(stringlistCodec, encodeXdr(stringlistCodec, strings)), strings);
 });
 
-test("bytes that were decoded are views of the input, not copies", () => {
+test("bytes that were decoded do not change with the input", () => {
   const input = bytes("00000000 00000000 00000000 00000004 61626364");
   const { data } = decodeXdr(fileCodec, input);
-  assert.is(data.buffer, input.buffer);
+  input.fill(0);
   assert.is(Buffer.from(data).toString(), "abcd");
 });
 

@@ -166,7 +166,7 @@ export const shapeCodec: Codec<Shape> = {
  *
  * `typedef opaque blob<BEHIND>`
  */
-export type Blob = Uint8Array;
+export type Blob = Uint8Array<ArrayBuffer>;
 export const blobCodec: Codec<Blob> = {
   encode(writer, value) {
     writer.varOpaque(value, BEHIND, "blob");

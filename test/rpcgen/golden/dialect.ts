@@ -26,7 +26,7 @@ import {
  *
  * `typedef opaque netobj<1024>`
  */
-export type Netobj = Uint8Array;
+export type Netobj = Uint8Array<ArrayBuffer>;
 export const netobjCodec: Codec<Netobj> = {
   encode(writer, value) {
     writer.varOpaque(value, 1024, "netobj");
@@ -44,7 +44,7 @@ export const MAXNETNAMELEN = 255;
  *
  * `typedef opaque des_block[8]`
  */
-export type DesBlock = Uint8Array;
+export type DesBlock = Uint8Array<ArrayBuffer>;
 export const desBlockCodec: Codec<DesBlock> = {
   encode(writer, value) {
     writer.fixedOpaque(value, 8, "des_block");
@@ -279,7 +279,7 @@ export interface Later {
   readonly i: Implied;
   readonly numbers: readonly number[];
   readonly half: string;
-  readonly fixed: Uint8Array;
+  readonly fixed: Uint8Array<ArrayBuffer>;
   readonly links: Chain;
   readonly summed: readonly number[];
   readonly object: Netobj;

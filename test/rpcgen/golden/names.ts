@@ -168,7 +168,7 @@ export const xdrErrorCodec: Codec<XdrError_> = {
 };
 
 /** `typedef opaque Uint8Array<>` */
-export type Uint8Array_ = Uint8Array;
+export type Uint8Array_ = Uint8Array<ArrayBuffer>;
 export const uint8ArrayCodec: Codec<Uint8Array_> = {
   encode(writer, value) {
     writer.varOpaque(value, UNBOUNDED, "Uint8Array");

@@ -47,7 +47,7 @@ export const wordCodec: Codec<Word> = {
 
 /** union answer */
 export type Answer =
-  | { readonly kind: typeof Kind.SMALL; readonly data: Uint8Array }
+  | { readonly kind: typeof Kind.SMALL; readonly data: Uint8Array<ArrayBuffer> }
   | { readonly kind: typeof Kind.LARGE; readonly more: Details };
 export const answerCodec: Codec<Answer> = {
   encode(writer, value) {

@@ -97,7 +97,7 @@ export interface File {
   /** owner of file */
   readonly owner: string;
   /** file data */
-  readonly data: Uint8Array;
+  readonly data: Uint8Array<ArrayBuffer>;
 }
 export const fileCodec: Codec<File> = {
   encode(writer, value) {

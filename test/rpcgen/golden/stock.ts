@@ -24,7 +24,7 @@ import {
  *
  * `typedef opaque netobj<1024>`
  */
-export type Netobj = Uint8Array;
+export type Netobj = Uint8Array<ArrayBuffer>;
 export const netobjCodec: Codec<Netobj> = {
   encode(writer, value) {
     writer.varOpaque(value, 1024, "netobj");
@@ -39,7 +39,7 @@ export const netobjCodec: Codec<Netobj> = {
  *
  * `typedef opaque des_block[8]`
  */
-export type DesBlock = Uint8Array;
+export type DesBlock = Uint8Array<ArrayBuffer>;
 export const desBlockCodec: Codec<DesBlock> = {
   encode(writer, value) {
     writer.fixedOpaque(value, 8, "des_block");
@@ -317,7 +317,7 @@ export const listCodec: Codec<List> = {
 /** struct node */
 export interface Node {
   readonly name: string;
-  readonly bytes: Uint8Array;
+  readonly bytes: Uint8Array<ArrayBuffer>;
   readonly letters: readonly number[];
   readonly next: List;
 }

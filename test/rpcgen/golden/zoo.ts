@@ -179,7 +179,7 @@ export const aliasAliasCodec: Codec<AliasAlias> = {
 };
 
 /** `typedef opaque fixed_bytes[5]` */
-export type FixedBytes = Uint8Array;
+export type FixedBytes = Uint8Array<ArrayBuffer>;
 export const fixedBytesCodec: Codec<FixedBytes> = {
   encode(writer, value) {
     writer.fixedOpaque(value, 5, "fixed_bytes");
@@ -190,7 +190,7 @@ export const fixedBytesCodec: Codec<FixedBytes> = {
 };
 
 /** `typedef opaque bytes<THREE>` */
-export type Bytes = Uint8Array;
+export type Bytes = Uint8Array<ArrayBuffer>;
 export const bytesCodec: Codec<Bytes> = {
   encode(writer, value) {
     writer.varOpaque(value, THREE, "bytes");
@@ -201,7 +201,7 @@ export const bytesCodec: Codec<Bytes> = {
 };
 
 /** `typedef opaque any_bytes<>` */
-export type AnyBytes = Uint8Array;
+export type AnyBytes = Uint8Array<ArrayBuffer>;
 export const anyBytesCodec: Codec<AnyBytes> = {
   encode(writer, value) {
     writer.varOpaque(value, UNBOUNDED, "any_bytes");
@@ -421,7 +421,7 @@ export interface Plain {
   readonly e: bigint;
   readonly f: number;
   readonly g: number;
-  readonly h: Uint8Array;
+  readonly h: Uint8Array<ArrayBuffer>;
   readonly i: boolean;
   readonly j: Color;
   readonly k: Point;
@@ -520,7 +520,7 @@ export interface Fixed {
   readonly d: readonly bigint[];
   readonly e: readonly number[];
   readonly f: readonly number[];
-  readonly g: readonly Uint8Array[];
+  readonly g: readonly Uint8Array<ArrayBuffer>[];
   readonly h: readonly boolean[];
   readonly i: readonly Color[];
   readonly j: readonly Point[];
@@ -528,11 +528,11 @@ export interface Fixed {
   readonly l: readonly Text[];
   readonly m: readonly Grid[];
   readonly n: readonly MaybePoint[];
-  readonly o: Uint8Array;
-  readonly p: Uint8Array;
-  readonly q: Uint8Array;
+  readonly o: Uint8Array<ArrayBuffer>;
+  readonly p: Uint8Array<ArrayBuffer>;
+  readonly q: Uint8Array<ArrayBuffer>;
   readonly r: readonly number[];
-  readonly s: Uint8Array;
+  readonly s: Uint8Array<ArrayBuffer>;
 }
 export const fixedCodec: Codec<Fixed> = {
   encode(writer, value) {
@@ -578,7 +578,7 @@ export const fixedCodec: Codec<Fixed> = {
     const d = reader.uhyperArray(2, "fixed.d");
     const e = reader.floatArray(2, "fixed.e");
     const f = reader.doubleArray(2, "fixed.f");
-    const g: Uint8Array[] = [];
+    const g: Uint8Array<ArrayBuffer>[] = [];
     for (let left = 2; left > 0; left--) g.push(reader.quadruple("fixed.g"));
     const h: boolean[] = [];
     for (let left = 2; left > 0; left--) h.push(reader.bool("fixed.h"));
@@ -626,7 +626,7 @@ export interface Bounded {
   readonly d: readonly bigint[];
   readonly e: readonly number[];
   readonly f: readonly number[];
-  readonly g: readonly Uint8Array[];
+  readonly g: readonly Uint8Array<ArrayBuffer>[];
   readonly h: readonly boolean[];
   readonly i: readonly Color[];
   readonly j: readonly Point[];
@@ -634,7 +634,7 @@ export interface Bounded {
   readonly l: readonly Bytes[];
   readonly m: readonly Cube[];
   readonly n: readonly MaybePoint[];
-  readonly o: Uint8Array;
+  readonly o: Uint8Array<ArrayBuffer>;
   readonly p: string;
   readonly q: readonly number[];
 }
@@ -680,7 +680,7 @@ export const boundedCodec: Codec<Bounded> = {
     const d = reader.uhyperArray(reader.arrayLength(2, 8, "bounded.d"), "bounded.d");
     const e = reader.floatArray(reader.arrayLength(2, 4, "bounded.e"), "bounded.e");
     const f = reader.doubleArray(reader.arrayLength(2, 8, "bounded.f"), "bounded.f");
-    const g: Uint8Array[] = [];
+    const g: Uint8Array<ArrayBuffer>[] = [];
     for (let left = reader.arrayLength(2, 16, "bounded.g"); left > 0; left--)
       g.push(reader.quadruple("bounded.g"));
     const h: boolean[] = [];
@@ -733,7 +733,7 @@ export interface Unbounded {
   readonly d: readonly bigint[];
   readonly e: readonly number[];
   readonly f: readonly number[];
-  readonly g: readonly Uint8Array[];
+  readonly g: readonly Uint8Array<ArrayBuffer>[];
   readonly h: readonly boolean[];
   readonly i: readonly Color[];
   readonly j: readonly Point[];
@@ -741,7 +741,7 @@ export interface Unbounded {
   readonly l: readonly FixedBytes[];
   readonly m: readonly Ints[];
   readonly n: readonly MaybePoint[];
-  readonly o: Uint8Array;
+  readonly o: Uint8Array<ArrayBuffer>;
   readonly p: string;
 }
 export const unboundedCodec: Codec<Unbounded> = {
@@ -784,7 +784,7 @@ export const unboundedCodec: Codec<Unbounded> = {
     const d = reader.uhyperArray(reader.arrayLength(UNBOUNDED, 8, "unbounded.d"), "unbounded.d");
     const e = reader.floatArray(reader.arrayLength(UNBOUNDED, 4, "unbounded.e"), "unbounded.e");
     const f = reader.doubleArray(reader.arrayLength(UNBOUNDED, 8, "unbounded.f"), "unbounded.f");
-    const g: Uint8Array[] = [];
+    const g: Uint8Array<ArrayBuffer>[] = [];
     for (let left = reader.arrayLength(UNBOUNDED, 16, "unbounded.g"); left > 0; left--)
       g.push(reader.quadruple("unbounded.g"));
     const h: boolean[] = [];
@@ -837,7 +837,7 @@ export interface Optional {
   readonly d: bigint | null;
   readonly e: number | null;
   readonly f: number | null;
-  readonly g: Uint8Array | null;
+  readonly g: Uint8Array<ArrayBuffer> | null;
   readonly h: boolean | null;
   readonly i: Color | null;
   readonly j: Point | null;
@@ -1093,14 +1093,14 @@ export type ByInt =
   | { readonly tag: 4; readonly c: readonly number[] }
   | { readonly tag: 5; readonly d: readonly number[] }
   | { readonly tag: 6; readonly e: boolean | null }
-  | { readonly tag: 7; readonly f: Uint8Array }
-  | { readonly tag: 8; readonly g: Uint8Array }
+  | { readonly tag: 7; readonly f: Uint8Array<ArrayBuffer> }
+  | { readonly tag: 8; readonly g: Uint8Array<ArrayBuffer> }
   | { readonly tag: 9; readonly h: string }
   | { readonly tag: 10; readonly i: Point }
   | { readonly tag: 11; readonly j: Shape }
   | { readonly tag: 12; readonly k: Ints }
   | { readonly tag: 13; readonly l: ByIntL }
-  | { readonly tag: 14; readonly m: Uint8Array }
+  | { readonly tag: 14; readonly m: Uint8Array<ArrayBuffer> }
   | { readonly tag: 15; readonly n: bigint }
   | { readonly tag: number; readonly o: Color };
 export const byIntCodec: Codec<ByInt> = {
@@ -1435,7 +1435,7 @@ export const byEnumVoidCodec: Codec<ByEnumVoid> = {
 /** struct node */
 export interface Node {
   readonly value: number;
-  readonly name: Uint8Array;
+  readonly name: Uint8Array<ArrayBuffer>;
   readonly next: Node | null;
 }
 export const nodeCodec: Codec<Node> = {
@@ -1881,7 +1881,7 @@ export const ZOO_DOUBLE: Procedure<number, number> = {
   result: doubleCodec,
 };
 
-export const ZOO_QUADRUPLE: Procedure<Uint8Array, Uint8Array> = {
+export const ZOO_QUADRUPLE: Procedure<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>> = {
   name: "ZOO_QUADRUPLE",
   prog: ZOO_PROG,
   vers: ZOO_V1,
@@ -2016,7 +2016,7 @@ export class ZooV1Client {
     return this.#caller.call(ZOO_DOUBLE, args, options);
   }
 
-  quadruple(args: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
+  quadruple(args: Uint8Array<ArrayBuffer>, options?: CallOptions): Promise<Uint8Array<ArrayBuffer>> {
     return this.#caller.call(ZOO_QUADRUPLE, args, options);
   }
 
@@ -2065,7 +2065,10 @@ export interface ZooV1Handlers {
   uhyper(args: bigint, context: CallContext): bigint | Promise<bigint>;
   float(args: number, context: CallContext): number | Promise<number>;
   double(args: number, context: CallContext): number | Promise<number>;
-  quadruple(args: Uint8Array, context: CallContext): Uint8Array | Promise<Uint8Array>;
+  quadruple(
+    args: Uint8Array<ArrayBuffer>,
+    context: CallContext,
+  ): Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBuffer>>;
   bool(args: boolean, context: CallContext): boolean | Promise<boolean>;
   enum(args: Color, context: CallContext): Color | Promise<Color>;
   struct(args: Point, context: CallContext): Point | Promise<Point>;

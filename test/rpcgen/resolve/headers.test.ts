@@ -13,7 +13,10 @@ function fieldTypes(head: string, fields: string): string[] {
 test("<rpc/rpc.h>: the types of its numbers, and what its routines put on the wire", () => {
   assert.equal(fieldTypes("", "rpcprog_t a; rpcvers_t b; rpcproc_t c; uid_t d;"), Array(4).fill("number"));
   const code = codeOf("struct s { netbuf a; authsys_parms b; opaque_auth c; };");
-  assert.match(code, "export interface Netbuf {\n  readonly maxlen: number;\n  readonly buf: Uint8Array;\n}");
+  assert.match(
+    code,
+    "export interface Netbuf {\n  readonly maxlen: number;\n  readonly buf: Uint8Array<ArrayBuffer>;\n}",
+  );
   assert.match(code, "readonly machinename: string;");
   const union =
     "union u switch (unsigned f) { case AUTH_NONE: void; case AUTH_SYS: int a; case RPCSEC_GSS: int b; };";

@@ -20,7 +20,7 @@ const color = fc.constantFrom(...Object.values(GauntletColor));
 const name = fc
   .string({ unit: fc.constantFrom("a", "Z", "é", "→", " ", "0", "😀"), maxLength: 16 })
   .filter((text) => Buffer.byteLength(text) <= 16);
-const data = (lengths: { minLength: number; maxLength: number }): fc.Arbitrary<Uint8Array> =>
+const data = (lengths: { minLength: number; maxLength: number }): fc.Arbitrary<Uint8Array<ArrayBuffer>> =>
   fc.uint8Array(lengths).map((bytes) => new Uint8Array(bytes));
 
 const hyper = fc.bigInt(-HYPER_MAX - 1n, HYPER_MAX);

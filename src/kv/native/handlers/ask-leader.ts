@@ -1,5 +1,6 @@
 import type { Procedure } from "../../../oncrpc/procedure.ts";
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../xdr/reader.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { refusal } from "../../protocol/refusal.ts";
@@ -47,5 +48,5 @@ export async function forwardToLeader<Args, Res>(
   const bytes = await peers
     .forward(raft.leader, proc, encodeXdr(argsCodec, args), timeoutMs)
     .catch(() => null);
-  return bytes === null ? null : decodeXdr(result, bytes);
+  return bytes === null ? null : decodeXdr(result, bytes, AS_VIEWS);
 }

@@ -1,4 +1,5 @@
 import { decodeXdr } from "../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../xdr/reader.ts";
 import { type KvTxnResult, kvTxnArgsCodec } from "../../gen/kv.ts";
 import type { LockedState } from "../state/lock-entries.ts";
 import type { UnreadResult } from "../state/transactions.ts";
@@ -20,7 +21,7 @@ export async function answerFromHistory(
   reader: Reader,
 ): Promise<KvTxnResult> {
   const { store } = state;
-  const results = new TxnResults(state, decodeXdr(kvTxnArgsCodec, argBytes), unread);
+  const results = new TxnResults(state, decodeXdr(kvTxnArgsCodec, argBytes, AS_VIEWS), unread);
   if (results.revision >= store.oldestRevision) store.pastReaders.add(results);
   try {
     await searches.complete(results, reader);

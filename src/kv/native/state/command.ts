@@ -1,5 +1,6 @@
 import { ENTRY_FIXED_BYTES, type EntryRun, type LogIndex } from "../../../raft/index.ts";
 import { XdrError, XdrReader } from "../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../xdr/reader.ts";
 import { KV_USER_MAX } from "../../gen/kv.ts";
 import { type ArgsOf, type KvCall, WRITES_BY_NUMBER, type WriteName } from "../../protocol/procedures.ts";
 import { wordAt } from "../../record-format/record-codec.ts";
@@ -102,7 +103,7 @@ function writeHyper(command: Buffer, at: number, value: number): void {
 
 /** Decodes the commands of one log, one at a time. Byte arrays in a result share memory with the log entries. */
 export class CommandDecoder {
-  private readonly reader = new XdrReader(new Uint8Array(0));
+  private readonly reader = new XdrReader(new Uint8Array(0), AS_VIEWS);
 
   /** @throws XdrError if the entry is not a valid command, which never happens for a committed entry */
   decode(entries: EntryRun, index: LogIndex): Command {

@@ -1,4 +1,5 @@
 import { decodeXdr } from "../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../xdr/reader.ts";
 import { StoreLeaseKind, storeLeasesCodec } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
@@ -196,7 +197,8 @@ export class LeaseTable implements Section {
   }
 
   restore(_id: string, { number, content }: Item): void {
-    for (const { id, kind, ttlMs, deadlineMs, keys } of decodeXdr(storeLeasesCodec, content).leases) {
+    for (const { id, kind, ttlMs, deadlineMs, keys } of decodeXdr(storeLeasesCodec, content, AS_VIEWS)
+      .leases) {
       const lease = this.enter(toLatin1(id), kind, ttlMs, deadlineMs);
       for (const record of keys) this.own(lease, record);
       this.pages.restore(number, lease);

@@ -1,5 +1,6 @@
 import { allAtOnce, type Steps } from "../../../base/steps.ts";
 import { decodeXdr } from "../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../xdr/reader.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { HashKey } from "../store/index/key-hash.ts";
@@ -41,7 +42,9 @@ export function* openingStateMachine(
   const store = yield* MvccStore.opening(records, { indexLimitBytes, hashKey, purgedMin, cacheBytes, image });
   const sections = new Sections(limits.sessions);
   sections.restore(
-    store.recoveredStateItems.splice(0).map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state)]),
+    store.recoveredStateItems
+      .splice(0)
+      .map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state, AS_VIEWS)]),
   );
   return new StateMachine(store, sections, store.recovered);
 }

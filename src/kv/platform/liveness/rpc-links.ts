@@ -12,7 +12,8 @@ export class RpcLinks {
   private readonly paths = new Map<string, PeerPath>();
 
   constructor(options: RpcClientOptions) {
-    this.options = { connectTimeoutMs: CONNECT_STEP_TIMEOUT_MS, ...options };
+    // Results are views. A server uses them briefly, and the client copies the keys and values that it returns.
+    this.options = { connectTimeoutMs: CONNECT_STEP_TIMEOUT_MS, xdr: { views: true }, ...options };
   }
 
   link(

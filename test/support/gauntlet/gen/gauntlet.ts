@@ -81,8 +81,8 @@ export const gauntletScalarsCodec: Codec<GauntletScalars> = {
 
 /** struct gauntlet_bytes */
 export interface GauntletBytes {
-  readonly fixed: Uint8Array;
-  readonly data: Uint8Array;
+  readonly fixed: Uint8Array<ArrayBuffer>;
+  readonly data: Uint8Array<ArrayBuffer>;
   readonly name: string;
 }
 export const gauntletBytesCodec: Codec<GauntletBytes> = {

@@ -43,7 +43,7 @@ function createOwnData(mib: number): void {
   ownData.push(index, Buffer.alloc((mib / 2) * 2 ** 20, 1));
 }
 
-function fail(way: number): Uint8Array | Promise<Uint8Array> {
+function fail(way: number): Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBuffer>> {
   switch (way) {
     case 0:
       throw new CallRefusal("as told", { authStat: AuthStat.AUTH_TOOWEAK });

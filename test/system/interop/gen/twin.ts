@@ -161,7 +161,7 @@ export const convertedCodec: Codec<Converted> = {
 };
 
 /** `typedef opaque blob<>` */
-export type Blob = Uint8Array;
+export type Blob = Uint8Array<ArrayBuffer>;
 export const blobCodec: Codec<Blob> = {
   encode(writer, value) {
     writer.varOpaque(value, UNBOUNDED, "blob");

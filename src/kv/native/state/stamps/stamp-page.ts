@@ -1,4 +1,5 @@
 import { decodeXdr, encodeXdr } from "../../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../../xdr/reader.ts";
 import { STORE_STAMP_GROUPS_MAX, storeStampPageCodec } from "../../../gen/store.ts";
 
 export const UNKNOWN_AUTHOR = 0;
@@ -67,7 +68,7 @@ export function pageOf(groups: readonly StampGroup[]): PageBuilder | undefined {
 }
 
 export function decodeGroups(encoded: Uint8Array): StampGroup[] {
-  const { users, groups: bytes } = decodeXdr(storeStampPageCodec, encoded);
+  const { users, groups: bytes } = decodeXdr(storeStampPageCodec, encoded, AS_VIEWS);
   let at = 0;
   const readNumber = (): number => {
     let number = 0;

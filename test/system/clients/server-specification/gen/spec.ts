@@ -20,7 +20,7 @@ import {
 } from "../../../../../src/xdr/index.ts";
 
 /** `typedef opaque blob<>` */
-export type Blob = Uint8Array;
+export type Blob = Uint8Array<ArrayBuffer>;
 export const blobCodec: Codec<Blob> = {
   encode(writer, value) {
     writer.varOpaque(value, UNBOUNDED, "blob");
@@ -42,7 +42,7 @@ export const fileNameCodec: Codec<FileName> = {
 };
 
 /** `typedef opaque tiny<4>` */
-export type Tiny = Uint8Array;
+export type Tiny = Uint8Array<ArrayBuffer>;
 export const tinyCodec: Codec<Tiny> = {
   encode(writer, value) {
     writer.varOpaque(value, 4, "tiny");
