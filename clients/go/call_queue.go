@@ -16,8 +16,13 @@ func (c *Client) beginCall(ctx context.Context, firstCall string) (_ context.Con
 	if err != nil {
 		return nil, nil, err
 	}
+	return c.takeCallSlot(admitted, firstCall, finish)
+}
+
+// takeCallSlot waits for a slot. It calls finish if that fails, and otherwise leaves that to end.
+func (c *Client) takeCallSlot(admitted *operation, firstCall string, finish func()) (_ context.Context, end func(), _ error) {
 	if !c.slots.tryTake() {
-		if err = c.queue(admitted, firstCall); err != nil {
+		if err := c.queue(admitted, firstCall); err != nil {
 			finish()
 			return nil, nil, err
 		}
@@ -49,19 +54,26 @@ func (c *Client) queue(admitted *operation, firstCall string) error {
 	return nil
 }
 
-// awaitSlot waits for at most nine tenths of the call's time. A write that was sent later would probably become
-// uncertain, and then pass its slot to another write with just as little time.
 func (c *Client) awaitSlot(ctx context.Context) error {
+	waiter := c.slots.request(c.deadlineOf(ctx, 0))
+	err := c.awaitGrant(ctx, waiter.granted)
+	if err != nil {
+		c.slots.withdraw(waiter)
+	}
+	return err
+}
+
+// awaitGrant waits for at most nine tenths of the call's time. A write that was sent later would probably become
+// uncertain, and then pass its slot to another write with just as little time.
+func (c *Client) awaitGrant(ctx context.Context, granted <-chan struct{}) error {
 	deadline := c.deadlineOf(ctx, 0)
-	waiter := c.slots.request(deadline)
 	select {
-	case <-waiter.granted:
+	case <-granted:
 		return nil
 	case <-time.After(time.Until(deadline) / 10 * 9):
 	case <-ctx.Done():
 	case <-c.open.Done():
 	}
-	c.slots.withdraw(waiter)
 	switch own, _ := ctx.Deadline(); {
 	case ctx.Err() == context.Canceled:
 		return contextError(ctx)

@@ -1,7 +1,9 @@
 package kv
 
 import (
+	"encoding/json"
 	"math"
+	"slices"
 	"testing"
 	"time"
 )
@@ -45,5 +47,39 @@ func TestJSONRejectsStoredNumbersOnlyIfTheyWouldBeRounded(t *testing.T) {
 	value, err := JSON[struct{ ID int64 }]().Decode([]byte(`{"id":1798526997123456789}`))
 	if err != nil || value.ID != 1798526997123456789 {
 		t.Errorf("an int64 was read as %v, %v", value, err)
+	}
+}
+
+// settingsWithDefaults has the usual UnmarshalJSON method that fills in defaults.
+type settingsWithDefaults struct{ Retries int }
+
+func (s *settingsWithDefaults) UnmarshalJSON(data []byte) error {
+	type plain settingsWithDefaults
+	s.Retries = 3
+	return json.Unmarshal(data, (*plain)(s))
+}
+
+func TestJSONNamesOnlyTheFieldsThatATypeIgnores(t *testing.T) {
+	type record struct {
+		Settings settingsWithDefaults
+		ByName   map[string]struct{ Age int }
+		Any      any       `json:",omitempty"`
+		Next     *record   `json:",omitempty"`
+		Since    time.Time `json:",omitzero"`
+		Pair     [2]int
+		Secret   string `json:"-"`
+	}
+	for stored, want := range map[string][]string{
+		`{"settings":{"retries":1},"any":null,"Next":null,"Since":"0001-01-01T00:00:00Z"}`: nil,
+		`{"Any":{"free":[{"form":1}]}}`:                    nil,
+		`{"settings":{"retries":1,"delay":2}}`:             {"settings.delay"},
+		`{"Next":{"ByName":{"ann":{"Age":1,"Email":""}}}}`: {"Next.ByName.ann.Email"},
+		`{"Pair":[1,2,3],"Secret":"s"}`:                    {"Pair[]", "Secret"},
+		`{"Pair":"undecodable","extra":1}`:                 nil,
+	} {
+		codec := JSON[record]().Validated(func(record) error { return nil })
+		if got := codec.DroppedFields([]byte(stored)); !slices.Equal(got, want) {
+			t.Errorf("%s drops %q, not %q", stored, got, want)
+		}
 	}
 }

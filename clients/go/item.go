@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Item is a pair of a Namespace, a Cache or a Tx. Its Key is relative to the namespace.
@@ -62,6 +63,18 @@ func (n *Namespace[T]) Encode(value T) ([]byte, error) {
 // Decode returns the value of a pair from Namespace.Txn or Namespace.EntriesWithValues.
 func (n *Namespace[T]) Decode(pair Pair) (T, error) {
 	return Item[T]{Key: string(pair.Key), data: pair.Value, namespace: n}.Value()
+}
+
+// requireAllFields returns an error if the codec ignores fields of a stored value, which writing it back would drop.
+func (n *Namespace[T]) requireAllFields(key string, stored []byte) error {
+	if n.codec.DroppedFields == nil {
+		return nil
+	}
+	if fields := n.codec.DroppedFields(stored); len(fields) > 0 {
+		return fmt.Errorf("%w: the value of %q cannot be decoded: the update would drop the fields %s; add them to the type, or use the codec's DropUnknown",
+			ErrUndecodable, n.prefix.key(key), strings.Join(fields, ", "))
+	}
+	return nil
 }
 
 func (n *Namespace[T]) item(pair Pair) Item[T] {

@@ -333,9 +333,15 @@ func (tx *Tx[T]) Range(span Span) (items []Item[T], err error) {
 	return items, err
 }
 
-// Put sets a key when the update commits. The key keeps its expiry, unless the update has deleted it.
+// Put sets a key when the update commits. The key keeps its expiry, unless the update has deleted it. Put returns
+// ErrUndecodable if the update has read the key, and the codec has ignored fields of its value.
 func (tx *Tx[T]) Put(key string, value T) error {
 	return tx.attempt.step(func() error {
+		if stored := tx.attempt.replacedPair(tx.namespace.prefix.key(key)); stored != nil {
+			if err := tx.namespace.requireAllFields(key, stored.Value); err != nil {
+				return err
+			}
+		}
 		data, err := tx.namespace.Encode(value)
 		if err != nil {
 			return err

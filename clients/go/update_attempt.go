@@ -22,6 +22,8 @@ type rangeRead struct {
 	Span
 	// modRevisions has the keys of the range, without lock entries.
 	modRevisions map[string]uint64
+	// pairs has the same keys.
+	pairs map[string]*Pair
 }
 
 // snapshot is the state of some keys at one revision. A missing key is nil. A snapshot is never modified.
@@ -131,7 +133,7 @@ func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.ranges = append(a.ranges, rangeRead{span, modRevisions})
+	a.ranges = append(a.ranges, rangeRead{span, modRevisions, maps.Clone(pairs)})
 	for key, written := range a.writes {
 		if span.contains(key) {
 			pairs[key] = written
@@ -157,6 +159,19 @@ func (a *updateAttempt) read(request func(ReadOption) (revision uint64, _ error)
 	}
 	_, err := request(AtRevision(a.base.revision))
 	return err
+}
+
+// replacedPair returns the stored pair that a put of key would replace. It returns nil if the attempt has not read that
+// pair, or has already written the key.
+func (a *updateAttempt) replacedPair(key string) *Pair {
+	if _, isWritten := a.writes[key]; isWritten {
+		return nil
+	}
+	pair := a.reads[key]
+	for _, read := range a.ranges {
+		pair = cmp.Or(pair, read.pairs[key])
+	}
+	return pair
 }
 
 func (a *updateAttempt) put(key string, value []byte) error {

@@ -44,7 +44,14 @@ export { type KvCallEnd, type KvCallHook, type KvCallStart, observeCalls } from 
 export type { OnOutage } from "./client/calls/outages.ts";
 export type { TransportFactory } from "./client/client-world.ts";
 export * from "./client/errors.ts";
-export { json, type KvCodec, type KvInput, type KvSchema, text } from "./client/keys/codecs.ts";
+export {
+  json,
+  type KvCodec,
+  type KvInput,
+  type KvJsonOptions,
+  type KvSchema,
+  text,
+} from "./client/keys/codecs.ts";
 export type { KvKeyCondition, KvRangeCondition } from "./client/keys/conditions.ts";
 export type {
   KvEntriesOptions,

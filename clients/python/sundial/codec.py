@@ -3,12 +3,13 @@
 import json as _json
 import math
 import reprlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, overload
 
 from . import xdr as _xdr
+from ._dropped_fields import dropped_fields
 from ._keys import to_bytes
 
 # Any float can be written with this many significant digits.
@@ -21,6 +22,8 @@ class Codec[V]:
 
     encode: Callable[[V], bytes]
     decode: Callable[[bytes], V]
+    #: Names the fields of a stored value that `decode` ignores. An update that has read it cannot write it back.
+    dropped_fields: Callable[[bytes], Sequence[str]] | None = None
 
 
 BYTES: Codec[bytes] = Codec(to_bytes, bytes)
@@ -31,13 +34,15 @@ TEXT: Codec[str] = Codec(str.encode, bytes.decode)
 @overload
 def json() -> Codec[Any]: ...
 @overload
-def json[V](validate: Callable[[Any], V]) -> Codec[V]: ...
-def json(validate: Callable[[Any], Any] | None = None) -> Codec[Any]:
+def json[V](validate: Callable[[Any], V], *, drop_unknown: bool = False) -> Codec[V]: ...
+def json(validate: Callable[[Any], Any] | None = None, *, drop_unknown: bool = False) -> Codec[Any]:
     """Stores values as JSON. `validate` receives each parsed value, and returns it or raises an exception.
 
-    Writing a value that would be read back as a different value raises ValueError.
+    Writing a value that would be read back as a different value raises ValueError. An update raises DecodeError if it
+    would drop stored fields that `validate` ignores, unless `drop_unknown` is set.
     """
-    return Codec(partial(_encode_json, validate), partial(_decode_json, validate))
+    dropped = None if validate is None or drop_unknown else partial(dropped_fields, validate)
+    return Codec(partial(_encode_json, validate), partial(_decode_json, validate), dropped)
 
 
 def xdr[V](write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V]) -> Codec[V]:

@@ -29,6 +29,7 @@ import { SERVER_SCENARIOS } from "./scenarios/servers.ts";
 import { BALANCER_SCENARIOS, SILENCE_SCENARIOS } from "./scenarios/silence.ts";
 import type { Scenarios, Stage } from "./scenarios/stage.ts";
 import { UPDATE_SCENARIOS } from "./scenarios/updates.ts";
+import { VALUE_SCENARIOS } from "./scenarios/values.ts";
 import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
 
 export const SCENARIOS: Scenarios = {
@@ -50,6 +51,7 @@ export const SCENARIOS: Scenarios = {
   ...LEADER_SCENARIOS,
   ...UPDATE_SCENARIOS,
   ...NAMESPACE_SCENARIOS,
+  ...VALUE_SCENARIOS,
   ...LOG_SCENARIOS,
   ...JOB_SCENARIOS,
   ...SECURE_JOB_SCENARIOS,

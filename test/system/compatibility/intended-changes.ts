@@ -109,6 +109,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: "probed within a minute: true",
   },
   {
+    changelog: "They are `Uint8Array<ArrayBuffer>` and `Buffer<ArrayBuffer>`",
+    kind: "typescript",
+    at: "*",
+    released: "",
+    today: "<ArrayBuffer>",
+  },
+  {
     changelog: "The fields of `CallOptions` and `SendOptions` accept `undefined`",
     kind: "typescript",
     at: "oncrpc/procedure.d.ts",

@@ -27,6 +27,14 @@ function releasedWith(changes: readonly TextChange[]): Declarations {
   );
 }
 
+/** Undoes the changes that apply to all files. */
+function todayWithout(changes: readonly TextChange[]): Declarations {
+  const everywhere = changes.filter(({ at }) => at === "*");
+  return edited(TODAY, (text) =>
+    everywhere.reduce((undone, { released, today }) => undone.replaceAll(today, released), text),
+  );
+}
+
 function todayWith(replacements: readonly (readonly [...Replacement, ...unknown[]])[]): Declarations {
   return edited(TODAY, (text) =>
     replacements.reduce((changed, [declared, instead]) => changed.replace(declared, instead), text),
@@ -41,14 +49,14 @@ async function brokenUses(released: Declarations, today: Declarations): Promise<
 }
 
 test(`programs that use the exports of ${BASELINE.version} still compile`, async () => {
-  const broken = await brokenUses(releasedWith(CHANGES), TODAY);
+  const broken = await brokenUses(releasedWith(CHANGES), todayWithout(CHANGES));
   assert.ok(broken.length === 0, broken.join("\n").replace(/import\("[^"]*"\)\./g, ""));
 });
 
 for (const change of CHANGES)
   test(`the intended change of "${change.released}" in ${change.at} is not stale`, async () => {
     const others = CHANGES.filter((other) => other !== change);
-    assert.not.equal(await brokenUses(releasedWith(others), TODAY), []);
+    assert.not.equal(await brokenUses(releasedWith(others), todayWithout(others)), []);
   });
 
 test("the comparison finds every value that the baseline exports", async () => {

@@ -52,6 +52,8 @@ class UpdateAttempt:
         #: The revision of all reads, or None before the first response.
         self.revision = None if known is None else known.revision
         self.reads: dict[bytes, State] = {}
+        #: The stored values that the callback has read.
+        self.stored_values: dict[bytes, bytes | None] = {}
         #: The new values. A deletion is None.
         self.writes: dict[bytes, bytes | None] = {}
         #: Whether the revision could not be read. The callback must then run again, even if it has caught the error.
@@ -93,6 +95,7 @@ class UpdateAttempt:
         state = self.reads.get(key) or self._known.get(key) or await self._fetch(key)
         self._require_running()
         self.reads[key] = state
+        self.stored_values[key] = state[0]
         return state[0]
 
     async def scan(self, span: Span) -> list[tuple[bytes, bytes]]:
@@ -101,6 +104,7 @@ class UpdateAttempt:
         self._require_running()
         self._ranges.append((span, _mod_revisions(entries)))
         values: dict[bytes, bytes | None] = {entry.key: entry.value for entry in entries}
+        self.stored_values.update(values)
         values.update((key, value) for key, value in self.writes.items() if contains(span, key))
         return sorted((key, value) for key, value in values.items() if value is not None)
 
@@ -223,8 +227,14 @@ class UpdateHandle[V]:
     @overload
     def put(self, key: Bytes, value: V) -> None: ...
     def put(self, key: Bytes, value: Any) -> None:
-        """Sets a key to a value when the update commits. The key keeps its expiry, unless the update has deleted it."""
-        self._attempt.write(self._scope.key(key), self._scope.encode(value))
+        """Sets a key to a value when the update commits. The key keeps its expiry, unless the update has deleted it.
+
+        Raises DecodeError if the update has read the key, and the codec has ignored fields of its value.
+        """
+        key = self._scope.key(key)
+        if key not in self._attempt.writes and (stored := self._attempt.stored_values.get(key)) is not None:
+            self._scope.require_all_fields(key, stored)
+        self._attempt.write(key, self._scope.encode(value))
 
     def delete(self, key: Bytes) -> None:
         """Deletes a key when the update commits."""

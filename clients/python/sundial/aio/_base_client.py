@@ -25,6 +25,7 @@ from .._core.source import Flattened
 from .._core.stamps import KeyAt, Stamp, keys_at
 from .._core.transactions import Branch
 from .._core.watch import Batch, Change, Watch
+from .._core.write_order import wait_for_turn
 from .._errors import ClosedError
 from .._keys import EVERYTHING, Bytes, Span, includes_locks, key_bytes, key_list, to_bytes
 from .._lease_ids import LeaseLike, lease_id
@@ -121,18 +122,22 @@ class BaseClient:
         if keep_lease and if_revision == 0:
             raise ValueError("keep_lease needs an existing key, so it cannot be combined with if_revision=0")
         key = key_bytes(key)
+        value = to_bytes(value)
         with self._operation(timeout, Write) as operation:
+            await wait_for_turn(operation, key)
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
             if lease is not None or if_exists or keep_lease:
                 write = op.put(key, value, lease=lease, keep_lease=keep_lease)
                 return await writes.put_in_transaction(operation, write, if_revision, if_exists or keep_lease)
-            return await writes.put(operation, key, to_bytes(value), if_revision)
+            return await writes.put(operation, key, value, if_revision)
 
     async def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
         """Deletes a key and returns whether it existed."""
+        key = key_bytes(key)
         with self._operation(timeout, Write) as operation:
-            return await writes.delete(operation, key_bytes(key), if_revision)
+            await wait_for_turn(operation, key)
+            return await writes.delete(operation, key, if_revision)
 
     async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
         """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none."""

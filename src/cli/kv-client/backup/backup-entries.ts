@@ -72,7 +72,7 @@ function entryOf(change: Change, selection: BackupSelection): Entry {
 }
 
 /** Copies bytes outside the Buffer pool, where they would keep the memory of replaced values alive. */
-function ownCopyOf(bytes: Uint8Array): Buffer {
+function ownCopyOf(bytes: Uint8Array): Buffer<ArrayBuffer> {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
   return copy;

@@ -12,7 +12,10 @@ export interface PlannedWrite {
 }
 
 /** The revision that a key must still have. For a key that must not exist, it is 0. */
-export type RevisionCheck = Pick<KvEntry, "key" | "modRevision">;
+export interface RevisionCheck {
+  readonly key: Buffer;
+  readonly modRevision: number;
+}
 
 /** Writes that always share a transaction, such as the two halves of a move. */
 export interface Step {

@@ -1,6 +1,6 @@
 /** Calls are queued and resent, so the client copies each buffer before it returns control to the caller. */
+import { Buffer } from "node:buffer";
 import { isUint8Array } from "../../../xdr/typed-array.ts";
-import { ownBytes } from "../keys/results.ts";
 
 const SHARED_COPY_MIN_BYTES = 4_096;
 
@@ -9,11 +9,18 @@ const copies = new WeakMap<Uint8Array, WeakRef<Buffer>>();
 
 /** Returns a copy, which may be shared and must not be changed. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
-  if (bytes.length < SHARED_COPY_MIN_BYTES) return ownBytes(bytes);
+  if (bytes.length < SHARED_COPY_MIN_BYTES) return pooledCopy(bytes);
   const earlier = copies.get(bytes)?.deref();
   if (earlier?.equals(bytes)) return earlier;
-  const copy = ownBytes(bytes);
+  const copy = pooledCopy(bytes);
   copies.set(bytes, new WeakRef(copy));
+  return copy;
+}
+
+/** Copies bytes into Node's pool, which is the fastest memory for the short life of an argument. */
+function pooledCopy(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
   return copy;
 }
 

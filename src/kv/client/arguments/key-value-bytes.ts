@@ -44,10 +44,17 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 /**
  * Encodes text as UTF-8, and copies bytes so that the caller can reuse its buffer.
  * @param name  the argument's name, for error messages
- * @throws TypeError if `data` is neither a string nor a Uint8Array
+ * @throws TypeError if `data` is neither a string nor a Uint8Array, or is text that UTF-8 cannot represent
  */
 export function toBytes(name: string, data: KvBytes): Uint8Array {
-  if (typeof data === "string") return Buffer.from(data);
+  if (typeof data === "string") return utf8Of(name, data);
   if (isUint8Array(data)) return copyBytes(data);
   throw new TypeError(`${name} must be a string or a Uint8Array; got ${kindOf(data)}`);
+}
+
+function utf8Of(name: string, text: string): Uint8Array {
+  if (text.isWellFormed()) return Buffer.from(text);
+  throw new TypeError(
+    `${name} has half of a surrogate pair, which UTF-8 cannot represent; call toWellFormed() first, or pass bytes`,
+  );
 }

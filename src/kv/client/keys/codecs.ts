@@ -1,12 +1,24 @@
-import { kindOf } from "../../../base/options.ts";
+import { checkOptions, kindOf, type OptionNames } from "../../../base/options.ts";
 import { type Codec, decodeXdr, encodeXdr } from "../../../xdr/codec.ts";
 import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import { droppedFields } from "./dropped-fields.ts";
 import { requireExactNumbers } from "./json-numbers.ts";
 
 /** Converts the values of a namespace to and from bytes. Both functions throw if their argument is invalid. */
 export interface KvCodec<Value> {
   toBytes(value: Value): KvBytes;
-  fromBytes(bytes: Buffer): Value;
+  fromBytes(bytes: Buffer<ArrayBuffer>): Value;
+  /**
+   * Names the fields of a stored value that `fromBytes` ignores. If there are any, an update that has read the value
+   * cannot write it back. Default: none.
+   */
+  droppedFields?(bytes: Buffer<ArrayBuffer>): readonly string[];
+}
+
+/** The options of {@link json}. */
+export interface KvJsonOptions {
+  /** Let an update remove the stored fields that the schema does not know. Default: false. */
+  readonly dropUnknown?: boolean | undefined;
 }
 
 /** The type that a write accepts: `KvBytes` without a codec, and otherwise the codec's type. */
@@ -23,6 +35,8 @@ type Validation<Value> =
   | { readonly value: Value; readonly issues?: undefined }
   | { readonly issues: readonly { readonly message: string }[] };
 
+const JSON_NAMES: OptionNames<KvJsonOptions> = { dropUnknown: "flag" };
+
 const JSON_TYPES = new Set(["Null", "Boolean", "String", "Array", "Object"]);
 
 /** Returns a codec for UTF-8 text. */
@@ -34,13 +48,14 @@ export function text(): KvCodec<string> {
 /**
  * Returns a codec for JSON. It rejects values that JSON would lose, such as `NaN` or a `Map`, and stored numbers
  * that JavaScript would round. With a `schema`, it validates each value that is read or written, and rejects a write
- * that the schema would change.
+ * that the schema would change. An update fails if it would drop stored fields that the schema does not know.
  */
-export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> {
+export function json<Value = unknown>(schema?: KvSchema<Value>, options: KvJsonOptions = {}): KvCodec<Value> {
+  checkOptions(options, JSON_NAMES);
   if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function")
     throw new TypeError(`json() takes a Standard Schema, such as a Zod schema; got ${kindOf(schema)}`);
   const utf8 = text();
-  return {
+  const codec: KvCodec<Value> = {
     toBytes(value) {
       const encoded = JSON.stringify(value, rejectLoss);
       if (encoded === undefined) throw new TypeError(`JSON cannot represent ${kindOf(value)}`);
@@ -56,6 +71,9 @@ export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> 
       return schema === undefined ? value : validate(schema, value);
     },
   };
+  if (schema === undefined || options.dropUnknown === true) return codec;
+  const rewrite = (encoded: string): string => JSON.stringify(validate(schema, JSON.parse(encoded)));
+  return { ...codec, droppedFields: (bytes) => droppedFields(utf8.fromBytes(bytes), rewrite) };
 }
 
 /** A replacer for `JSON.stringify`. It receives `value` after `toJSON` has converted it. */

@@ -13,7 +13,7 @@ type Add<Transaction> = (check: Omit<KvCheck, "key" | "end">) => Transaction;
 const NO_VALUE = new Uint8Array(0);
 
 /** The conditions that a transaction can place on one key. */
-export class KvKeyCondition<Transaction, Value = Buffer> {
+export class KvKeyCondition<Transaction, Value = Buffer<ArrayBuffer>> {
   private readonly scope: Scope<Value>;
   private readonly add: Add<Transaction>;
 

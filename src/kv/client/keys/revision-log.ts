@@ -60,7 +60,7 @@ export const LOG_OPTIONS: KnownOptions = knownOptions<KvLogOptions>({
 });
 
 /** A change in the log. For a deletion, the value is empty, and `createRevision` and `keyVersion` are 0. */
-export interface KvLogChange<Value = Buffer> extends KvPair<Value> {
+export interface KvLogChange<Value = Buffer<ArrayBuffer>> extends KvPair<Value> {
   readonly kind: "put" | "delete";
   /**
    * The pair before the change, if the option `values` is set. It is undefined for a new key, whose `keyVersion` is 1. It
@@ -70,13 +70,13 @@ export interface KvLogChange<Value = Buffer> extends KvPair<Value> {
 }
 
 /** A revision, with its changes of the selected keys. */
-export interface KvLogEntry<Value = Buffer> extends KvChangeStamp {
+export interface KvLogEntry<Value = Buffer<ArrayBuffer>> extends KvChangeStamp {
   readonly revision: number;
   readonly changes: readonly KvLogChange<Value>[];
 }
 
 /** One page of revisions, newest first. The server's work per page is limited, so a page can be empty. */
-export interface KvLogPage<Value = Buffer> {
+export interface KvLogPage<Value = Buffer<ArrayBuffer>> {
   readonly entries: readonly KvLogEntry<Value>[];
   /** The `revision` at which the log continues, or undefined if there are no older changes. */
   readonly next: number | undefined;

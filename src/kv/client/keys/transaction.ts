@@ -77,7 +77,7 @@ export interface KvTransactionOutcome<Branch extends number, Results extends rea
 }
 
 /** The pairs that a transaction has read. */
-export interface KvTransactionRange<Value = Buffer> {
+export interface KvTransactionRange<Value = Buffer<ArrayBuffer>> {
   readonly pairs: readonly KvPair<Value>[];
   /** True if the range has more pairs than were returned. */
   readonly more: boolean;
@@ -121,7 +121,7 @@ export class KvTransaction<
   Outcome = never,
   Earlier extends readonly unknown[] = [],
   Results extends readonly unknown[] = [],
-  Value = Buffer,
+  Value = Buffer<ArrayBuffer>,
 > {
   private readonly scope: Scope<Value>;
   private readonly send: SendTransaction;
@@ -202,7 +202,7 @@ export class KvTransaction<
     key: KvBytes,
     value: KvInput<Value>,
     options: Pick<KvPutOptions, "lease"> = {},
-  ): KvTransaction<Outcome, Earlier, [...Results, Buffer], Value> {
+  ): KvTransaction<Outcome, Earlier, [...Results, Buffer<ArrayBuffer>], Value> {
     const op = putOf(
       KvOpKind.KV_OP_PUT_NUMBERED,
       this.scope.prefixed("key", key),

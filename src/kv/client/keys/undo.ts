@@ -13,7 +13,7 @@ export interface KeyVersions {
 }
 
 export interface KeyChange {
-  readonly key: Buffer;
+  readonly key: Buffer<ArrayBuffer>;
   /** Undefined for a deletion that was found by comparing two revisions. */
   readonly modRevision: number | undefined;
 }

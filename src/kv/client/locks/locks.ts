@@ -61,11 +61,11 @@ export const LOCK_OPTIONS: KnownOptions = knownOptions<KvLockOptions>({
  */
 export class KvLock {
   /** The name of the lock. */
-  readonly name: Buffer;
+  readonly name: Buffer<ArrayBuffer>;
   /** The fencing token. It is greater than the token of every earlier holder. */
   readonly ticket: number;
   /** The key of this holder's entry in the lock's queue. It exists as long as the lock is held. */
-  readonly place: Buffer;
+  readonly place: Buffer<ArrayBuffer>;
   private readonly entry: OwnEntry;
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
@@ -92,8 +92,8 @@ export class KvLock {
     this.core = core;
     this.ttlMs = ttlMs;
     this.lingersMs = Math.max(0, ttlMs - held.validMs);
-    this.name = scope.relative(Buffer.from(name));
-    this.place = scope.relative(Buffer.from(place));
+    this.name = scope.relative(name);
+    this.place = scope.relative(place);
     // Keep a private copy of the lock's key, because the application may modify the public buffer `this.place`.
     const ownPlace = Buffer.from(place);
     this.ticket = ticket;

@@ -41,7 +41,7 @@ export interface KvCacheOptions
 }
 
 /** The changes that have brought a cache to `revision`. */
-export interface KvCacheChanges<Value = Buffer> {
+export interface KvCacheChanges<Value = Buffer<ArrayBuffer>> {
   readonly revision: number;
   readonly changes: readonly KvTypedChange<Value>[];
 }
@@ -57,7 +57,7 @@ const POLL_PAUSE_MS = 100;
  * or has failed permanently, its methods throw the reason. While the servers deny or refuse its requests, `get` and
  * `entries` throw that error.
  */
-export class KvCache<Value = Buffer> {
+export class KvCache<Value = Buffer<ArrayBuffer>> {
   private readonly store: Store;
   private readonly scope: Scope<Value>;
   private readonly bounds: KeySpan;

@@ -1,8 +1,7 @@
-import { Buffer } from "node:buffer";
 import { type KvEvent, KvEventKind, type KvPair as WirePair } from "../../gen/kv.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { KvLimitError } from "../errors.ts";
-import type { KvPair } from "../keys/results.ts";
+import { type KvPair, ownLatin1 } from "../keys/results.ts";
 
 /** A pair whose key and value are Latin-1 strings. Unlike buffers, they are immutable and keep no shared memory alive. */
 export interface CachedPair extends Omit<KvPair<string>, "key"> {
@@ -77,5 +76,5 @@ function toCached(pair: WirePair): CachedPair {
 }
 
 export function fromCached(pair: CachedPair): KvPair {
-  return { ...pair, key: Buffer.from(pair.key, "latin1"), value: Buffer.from(pair.value, "latin1") };
+  return { ...pair, key: ownLatin1(pair.key), value: ownLatin1(pair.value) };
 }

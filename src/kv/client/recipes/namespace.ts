@@ -73,12 +73,12 @@ export interface KvNamespaceOptions<Value> {
 const NAMESPACE_OPTIONS: KnownOptions = knownOptions<KvNamespaceOptions<unknown>>({ codec: "value" });
 
 /** A batch of changes in a namespace. See {@link KvBatch}. */
-export interface KvTypedBatch<Value = Buffer> extends Omit<KvBatch, "changes"> {
+export interface KvTypedBatch<Value = Buffer<ArrayBuffer>> extends Omit<KvBatch, "changes"> {
   readonly changes: readonly (KvTypedChange<Value> & { readonly position: string })[];
 }
 
 /** One page of a key's changes in a namespace. See {@link KvHistoryPage}. */
-export interface KvTypedHistoryPage<Value = Buffer> extends Omit<KvHistoryPage, "changes"> {
+export interface KvTypedHistoryPage<Value = Buffer<ArrayBuffer>> extends Omit<KvHistoryPage, "changes"> {
   readonly changes: readonly KvTypedChange<Value>[];
 }
 
@@ -105,7 +105,7 @@ let updates: typeof import("./update.ts") | undefined;
  * The keys under a prefix, with typed values. Its methods work like those of {@link KvClient}, but all keys and lock
  * names are relative to the prefix. Reading a `value` that the codec rejects throws a `KvDecodeError`.
  */
-export class KvNamespace<Value = Buffer> {
+export class KvNamespace<Value = Buffer<ArrayBuffer>> {
   private readonly store: Store;
   private readonly scope: Scope<Value>;
 

@@ -45,7 +45,7 @@ export interface KvRegisterOptions extends KvCallOptions {
 const STANDBY_MIN_MS = 200;
 
 /** A key that exists while the program runs. After a loss, it is put again as soon as no other owner has it. */
-export class KvRegistration<Value = Buffer> {
+export class KvRegistration<Value = Buffer<ArrayBuffer>> {
   private readonly store: Store;
   private readonly scope: Scope<Value>;
   private readonly key: Uint8Array;

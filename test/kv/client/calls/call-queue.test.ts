@@ -39,7 +39,7 @@ for (const [limit, count, value] of [
   test(`a write beyond the limit of ${limit} is not sent, and is never uncertain`, async () => {
     const { cluster, kv } = clusterWithClient(1);
     cluster.servers[0]!.faultOf.set("KV_PUT", SILENCE);
-    void Promise.allSettled(Array.from({ length: count }, () => kv.put("k", value)));
+    void Promise.allSettled(Array.from({ length: count }, (_, at) => kv.put(`k${at}`, value)));
     const controller = new AbortController();
     const aborted = failureOfClass(KvCancelledError, kv.put("a", "v", { signal: controller.signal }));
     const closed = failureOfClass(KvCancelledError, kv.put("b", "v"));

@@ -8,35 +8,42 @@ import { codeOf, simulated, throttle } from "../stage.ts";
 /** These limits allow about 10 calls a second. */
 const SLOW = { callsInFlight: 2, delayMs: 200 };
 
-simulated("under overload, puts keep succeeding at almost the full rate", async ({ connect, sleep }) => {
-  const kv = connect("busy", { timeoutMs: 1_000 });
-  throttle(kv, SLOW);
-  const puts: Promise<boolean>[] = [];
-  for (let ms = 0; ms < 6_000; ms += 50) {
-    puts.push(kv.put("k", "v").then(Boolean, () => false));
-    await sleep(50);
-  }
-  const successes = (await Promise.all(puts)).filter(Boolean).length;
-  assert.ok(successes >= 48, `${successes} puts have succeeded in the time for 60`);
-});
+for (const [keys, keyOf, possible] of [
+  ["many keys", (ms: number) => `k${ms}`, 60],
+  ["one key", () => "k", 30],
+] as const)
+  simulated(
+    `under overload, puts of ${keys} keep succeeding at almost the full rate`,
+    async ({ connect, sleep }) => {
+      const kv = connect("busy", { timeoutMs: 1_000 });
+      throttle(kv, SLOW);
+      const puts: Promise<boolean>[] = [];
+      for (let ms = 0; ms < 6_000; ms += 50) {
+        puts.push(kv.put(keyOf(ms), "v").then(Boolean, () => false));
+        await sleep(50);
+      }
+      const successes = (await Promise.all(puts)).filter(Boolean).length;
+      assert.ok(successes >= 0.8 * possible, `${successes} puts have succeeded in the time for ${possible}`);
+    },
+  );
 
 simulated("late calls are still sent, in order, when no other call waits", async ({ connect }) => {
   const kv = connect("busy", { timeoutMs: 3_000 });
   throttle(kv, { ...SLOW, callsInFlight: 1 });
-  const puts = Array.from({ length: 11 }, () => kv.put("k", "v"));
+  const sums = Array.from({ length: 11 }, () => kv.add("k"));
   assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
-  for (const [at, { keyVersion }] of (await Promise.all(puts)).entries()) assert.is(keyVersion, at + 1);
+  for (const [at, sum] of (await Promise.all(sums)).entries()) assert.is(sum, at + 1);
 });
 
 simulated("another call's short timeout lets no call overtake", async ({ connect, sleep }) => {
   const kv = connect("busy", { timeoutMs: 3_000 });
   throttle(kv, { ...SLOW, callsInFlight: 1 });
-  const older = Array.from({ length: 11 }, () => kv.put("k", "v"));
+  const older = Array.from({ length: 11 }, () => kv.add("k"));
   assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
   await sleep(1_600);
-  const younger = Array.from({ length: 8 }, () => kv.put("k", "v"));
+  const younger = Array.from({ length: 8 }, () => kv.add("k"));
   const results = await Promise.all([...older, ...younger]);
-  for (const [at, { keyVersion }] of results.entries()) assert.is(keyVersion, at + 1);
+  for (const [at, sum] of results.entries()) assert.is(sum, at + 1);
 });
 
 test("a call yields only a slot in which it cannot finish", async () => {

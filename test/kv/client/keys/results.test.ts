@@ -42,6 +42,25 @@ test("keys and values are bytes, and text is its UTF-8", async () => {
   kv.close();
 });
 
+test("each returned key and value has a buffer of its own", async () => {
+  const { kv } = clusterWithClient();
+  await kv.put("own/a", "x".repeat(100));
+  const own = kv.namespace("own/");
+  const cache = await own.cache();
+  const pairs = [
+    await kv.get("own/a"),
+    await own.get("a"),
+    (await kv.range({ prefix: "own/" })).pairs[0],
+    (await kv.txn().get("own/a").commit()).results[0],
+    await kv.update((tx) => tx.get("own/a")),
+    cache.get("a"),
+  ];
+  const listed = (await kv.list({ prefix: "own/" }).next()).value!.entries[0]!.key;
+  for (const bytes of [listed, ...pairs.flatMap((pair) => [pair!.key, pair!.value])])
+    assert.is(bytes.buffer.byteLength, bytes.length);
+  kv.close();
+});
+
 test("what is neither text nor bytes is refused by the name of the argument", async () => {
   const { kv } = clusterWithClient();
   const any = (value: unknown): string => value as string;

@@ -722,6 +722,40 @@ func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	return strings.Join(texts, " "), err
 }
 
+type guest struct {
+	Visits int    `json:"visits"`
+	Name   string `json:"name,omitempty"`
+	Tags   []struct {
+		ID int `json:"id"`
+	} `json:"tags,omitempty"`
+}
+
+// visit counts a visit in a guest's record, and removes its name. It returns the fields if the update would drop any.
+func visit(ctx context.Context, key, read, option string) (string, error) {
+	codec := kv.JSON[guest]()
+	if option == "drop-unknown" {
+		codec = codec.DropUnknown()
+	}
+	err := kv.WithCodec(scope(), codec).Update(ctx, func(tx *kv.Tx[guest]) (err error) {
+		var record guest
+		if read == "range" {
+			items, _ := tx.Range(kv.Prefix(key))
+			record, err = items[0].Value()
+		} else {
+			record, err = tx.Get(key)
+		}
+		if err != nil {
+			return err
+		}
+		return tx.Put(key, guest{Visits: record.Visits + 1, Tags: record.Tags})
+	})
+	if _, rest, ok := strings.Cut(fmt.Sprint(err), "drop the fields "); ok && errors.Is(err, kv.ErrUndecodable) {
+		fields, _, _ := strings.Cut(rest, ";")
+		return "drops " + fields, nil
+	}
+	return "-", err
+}
+
 func getMany(ctx context.Context, keys []string) (string, error) {
 	items, err := scope().GetMany(ctx, keys)
 	texts := textsOf(items, func(item *kv.Item[[]byte]) string {
@@ -760,6 +794,18 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return getMany(ctx, arguments)
 	case "numbers":
 		return cachedNumbers(ctx, key)
+	case "put-invalid-text":
+		if _, err = kv.WithCodec(scope(), kv.Text()).Put(ctx, key, "\xff"); errors.Is(err, kv.ErrInvalid) {
+			return "rejected", nil
+		}
+	case "get-text":
+		item, err := kv.WithCodec(scope(), kv.Text()).Get(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		return item.Value()
+	case "visit":
+		return visit(ctx, key, w[0], w[1])
 	case "wait-for-cluster":
 		waitForCluster = true
 	case "shared":

@@ -10,6 +10,7 @@ from call_recorder import CallRecorder, label
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
 from log_commands import run_on_log
 from recipe_commands import RecipeCommands, add_to_each
+from value_commands import get_text, put_invalid_text, visit
 
 import sundial
 from sundial import Branch, Span, check, op
@@ -150,6 +151,12 @@ class Driver:
                 return await call(kv.put, key, value, keep_lease=True)
             case ["add-expiring", key, ttl_ms]:
                 return await call(kv.add, key, 1, ttl=int(ttl_ms) / 1000)
+            case ["put-invalid-text", key]:
+                return await put_invalid_text(kv, key)
+            case ["get-text", key]:
+                return await get_text(kv, key)
+            case ["visit", key, *options]:
+                return await visit(kv, key, options)
             case ["size", key]:
                 return len((await call(kv.get, key)).value)
             case ["delete", key, *revision]:

@@ -14,6 +14,7 @@ import {
 import { hookCommands } from "./hook-commands.ts";
 import { logCommands } from "./log-commands.ts";
 import { recipeCommands } from "./recipe-commands.ts";
+import { valueCommands } from "./value-commands.ts";
 
 const [servers = "", timeoutMs, tryTimeoutMs, certs = ""] = process.argv.slice(2);
 const clientOptions = {
@@ -49,6 +50,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     () => limits,
   ),
   ...logCommands(() => kv, scope),
+  ...valueCommands(() => kv),
   ...hookCommands((words) => answerTo(words, limits)),
   async "report-calls-and-lock-waits"() {
     kv.close();

@@ -16,7 +16,7 @@ import sundial
 from sundial import Span
 from sundial._core import delivery, direct, stand_in
 from sundial._core.connection import Connection
-from sundial._core.loan import Loan
+from sundial._core.loan import Loan, Request
 
 
 def loan_of(client: sundial.Client) -> Loan[Connection]:
@@ -107,3 +107,15 @@ class Borrowing(unittest.TestCase):
             if not handler.called:
                 break
         self.assertGreater(step, 0)
+
+    @mock.patch.object(stand_in, "PATIENCE", 0)
+    def test_a_signal_handler_can_write_the_key_of_the_put_that_it_has_interrupted(self) -> None:
+        exchange = self.loan.exchange
+
+        def exchange_after_handler(request: Request, patience: float) -> None:
+            self.kv.put("handled", "by the handler")
+            exchange(request, patience)
+
+        with mock.patch.object(self.loan, "exchange", exchange_after_handler):
+            self.kv.put("handled", "interrupted")
+        self.assertEqual([version.value for version in self.kv.history("handled")], [b"by the handler", b"interrupted"])

@@ -1,0 +1,90 @@
+package kv
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	// fieldProbe is the text that replaces a field, to find out whether a type reads that field.
+	fieldProbe       = "#7305928146#"
+	maxDroppedFields = 10
+)
+
+// droppedJSONFields returns the paths of at most ten fields that data loses when it is decoded into a T and encoded
+// again, such as "items[].note" (rule 17.3). A field that T knows but leaves out, as with omitempty, is not lost. Such
+// a field is recognized by a probe in its place, which T either rejects or passes on. Unlike the decoder's own check for
+// unknown fields, this also sees through an UnmarshalJSON method.
+func droppedJSONFields[T any](data []byte) []string {
+	rewrite := func(data []byte) ([]byte, error) {
+		value, err := decodeJSON[T](data)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(&value)
+	}
+	kept, err := rewrite(data)
+	// A caller that could not decode the value replaces it on purpose.
+	if err != nil || bytes.Equal(data, kept) {
+		return nil
+	}
+	search := fieldSearch{stored: parseJSON(data), rewrite: rewrite, isIgnoredByPath: map[string]bool{}}
+	search.visit(search.stored, parseJSON(kept), "")
+	return search.dropped
+}
+
+type fieldSearch struct {
+	stored  any
+	rewrite func([]byte) ([]byte, error)
+	// The elements of an array share a path, so that a long array needs only one probe for each field.
+	isIgnoredByPath map[string]bool
+	dropped         []string
+}
+
+// visit compares a part of the stored value with the same part of the rewritten value, which is nil if it is missing.
+func (s *fieldSearch) visit(stored, kept any, path string) {
+	switch stored := stored.(type) {
+	case map[string]any:
+		keptFields, _ := kept.(map[string]any)
+		for _, name := range slices.Sorted(maps.Keys(stored)) {
+			fieldPath := strings.TrimPrefix(path+"."+name, ".")
+			keptField, isKept := keptFields[name]
+			if isKept || !s.isDropped(fieldPath, stored[name], func(value any) { stored[name] = value }) {
+				s.visit(stored[name], keptField, fieldPath)
+			}
+		}
+	case []any:
+		keptElements, _ := kept.([]any)
+		for index, element := range stored {
+			if index < len(keptElements) {
+				s.visit(element, keptElements[index], path+"[]")
+			} else if !s.isDropped(path+"[]", element, func(value any) { stored[index] = value }) {
+				s.visit(element, nil, path+"[]")
+			}
+		}
+	}
+}
+
+// isDropped probes a field that the rewritten value lacks, and records its path if the type ignores it.
+func (s *fieldSearch) isDropped(path string, value any, set func(any)) bool {
+	if len(s.dropped) == maxDroppedFields {
+		return true
+	}
+	if isIgnored, isKnown := s.isIgnoredByPath[path]; isKnown {
+		return isIgnored
+	}
+	set(fieldProbe)
+	// The value was parsed from JSON, so it can be encoded.
+	probed, _ := json.Marshal(s.stored)
+	set(value)
+	rewritten, err := s.rewrite(probed)
+	isIgnored := err == nil && !bytes.Contains(rewritten, []byte(fieldProbe))
+	s.isIgnoredByPath[path] = isIgnored
+	if isIgnored {
+		s.dropped = append(s.dropped, path)
+	}
+	return isIgnored
+}

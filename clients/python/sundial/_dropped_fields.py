@@ -1,0 +1,59 @@
+"""Finds the fields of stored JSON that a validator ignores, and that an update would therefore drop (rule 17.3)."""
+
+import json
+from collections.abc import Callable, Iterable, Iterator
+from itertools import islice
+from typing import Any
+
+# The text that replaces a field, to find out whether the validator reads that field.
+_PROBE = "#7305928146#"
+_NAMES_MAX = 10
+
+
+def dropped_fields(validate: Callable[[Any], object], data: bytes) -> list[str]:
+    """Returns the paths of at most ten fields that the validator's result lacks, such as `items[].note`.
+
+    A field that the validator renames or leaves out on purpose is not lost. Such a field is recognized by a probe in
+    its place, which the validator either rejects or passes on.
+    """
+    stored = json.loads(data)
+    # The elements of a list share a path, so that a long list needs only one probe for each field.
+    is_ignored_by_path: dict[str, bool] = {}
+
+    def rewrite() -> str:
+        # The validator gets a copy, because it may change its argument.
+        return json.dumps(validate(json.loads(json.dumps(stored))))
+
+    def is_ignored(parent: dict[Any, object] | list[object], name: str | int) -> bool:
+        fields: Any = parent
+        value, fields[name] = fields[name], _PROBE
+        try:
+            return _PROBE not in rewrite()
+        except Exception:
+            return False
+        finally:
+            fields[name] = value
+
+    def visit(parent: object, kept: object, parent_path: str) -> Iterator[str]:
+        if not isinstance(parent, (dict, list)):
+            return
+        kept_fields = dict(_fields_of(kept))
+        for name, value in list(_fields_of(parent)):
+            path = f"{parent_path}[]" if isinstance(name, int) else f"{parent_path}{parent_path and '.'}{name}"
+            if name in kept_fields:
+                yield from visit(value, kept_fields[name], path)
+                continue
+            if path not in is_ignored_by_path:
+                is_ignored_by_path[path] = is_ignored(parent, name)
+                if is_ignored_by_path[path]:
+                    yield path
+            if not is_ignored_by_path[path]:
+                yield from visit(value, None, path)
+
+    return list(islice(visit(stored, json.loads(rewrite()), ""), _NAMES_MAX))
+
+
+def _fields_of(value: object) -> Iterable[tuple[str | int, object]]:
+    if isinstance(value, dict):
+        return value.items()
+    return enumerate(value) if isinstance(value, list) else ()

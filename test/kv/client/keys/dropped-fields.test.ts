@@ -1,0 +1,57 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { droppedFields } from "../../../../src/kv/client/keys/dropped-fields.ts";
+
+type Fields = Record<string, unknown>;
+
+function dropped(stored: unknown, schema: (value: Fields) => unknown): string[] {
+  return droppedFields(JSON.stringify(stored), (json) => JSON.stringify(schema(JSON.parse(json))));
+}
+
+function objectOf(value: unknown): Fields {
+  if (typeof value !== "object") throw new TypeError("not an object");
+  return value as Fields;
+}
+
+test("a renamed field is not lost, but the unknown fields inside it are", () => {
+  const schema = ({ home }: Fields): unknown => ({ address: { city: objectOf(home)["town"] } });
+  assert.equal(dropped({ home: { town: "Bern" } }, schema), []);
+  assert.equal(dropped({ home: { town: "Bern", zip: 3000 } }, schema), ["home.zip"]);
+});
+
+test("a default that differs each time hides no unknown field", () => {
+  let id = 0;
+  assert.equal(
+    dropped({ extra: null }, () => ({ id: id++ })),
+    ["extra"],
+  );
+});
+
+test("a field with the name of an inherited property is found", () => {
+  assert.equal(
+    dropped(JSON.parse('{"constructor":1,"__proto__":2}'), () => ({})),
+    ["constructor", "__proto__"],
+  );
+});
+
+test("the elements beyond a tuple are found", () => {
+  assert.equal(
+    dropped({ pair: [1, 2, 3] }, ({ pair }) => ({ pair: (pair as number[]).slice(0, 2) })),
+    ["pair[]"],
+  );
+});
+
+test("a long array needs one probe for each field, and at most ten fields are named", () => {
+  let runs = 0;
+  const schema = ({ items }: Fields): unknown => {
+    runs += 1;
+    return { items: (items as Fields[]).map(() => ({})) };
+  };
+  assert.equal(dropped({ items: Array.from({ length: 1_000 }, () => ({ note: 1 })) }, schema), [
+    "items[].note",
+  ]);
+  assert.is(runs, 2);
+  assert.is(dropped({ ...Array.from({ length: 50 }, () => 0) }, () => ({})).length, 10);
+});
+
+test.run();
