@@ -2,7 +2,12 @@ import { createInterface } from "node:readline";
 
 export type Command = (...words: string[]) => Promise<unknown>;
 /** Makes one call. `number` counts the calls of all clients, and `parties` is the number of clients. */
-export type Call = (operation: string, data: Buffer, number: number, parties: number) => Promise<unknown>;
+export type Call = (
+  operation: string,
+  data: Buffer<ArrayBuffer>,
+  number: number,
+  parties: number,
+) => Promise<unknown>;
 
 /** Answers the commands that ../clients.ts describes. `connect` returns a new client's way to make a call. */
 export async function answerCommands(

@@ -45,7 +45,7 @@ import {
 
 const LIST_LENGTH = 100_000;
 
-function bytes(hex: string): Uint8Array {
+function bytes(hex: string): Uint8Array<ArrayBuffer> {
   return Buffer.from(hex.replace(/\s/g, ""), "hex");
 }
 

@@ -70,7 +70,7 @@ const words: stock.Words = {
   z: 18000000000000000026n,
 };
 
-const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text));
+const bytes = (text: string): Uint8Array<ArrayBuffer> => Uint8Array.from(Buffer.from(text));
 
 const last: stock.Node = { name: "last", bytes: bytes("bytes of"), letters: [], next: null };
 const first: stock.Node = { name: "", bytes: bytes("12345678"), letters: [0x78, -1], next: last };
