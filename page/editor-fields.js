@@ -1,4 +1,5 @@
 import { bytesOfArray, bytesOfHex, bytesOfText, textOf } from "./bytes.js";
+import { DURATION_UNITS, parseDuration } from "./duration.js";
 import { button, element } from "./elements.js";
 import { formattedJson, isJsonDocument, jsonOnOneLine } from "./json-text.js";
 import { formsOf, inForm } from "./values.js";
@@ -10,9 +11,6 @@ import { count } from "./words.js";
 const VALUE_MAX_BYTES = 1 << 20;
 const TTL_MIN_MS = 2_000;
 const TTL_MAX_MS = 30 * 86_400_000;
-
-/** @type {Record<string, number>} */
-const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** Lets the user type a value or choose a file. @param {string} value @returns {ValueField} */
 export function valueField(value) {
@@ -104,8 +102,9 @@ function parseHex(text) {
 /** Returns milliseconds, or undefined for an empty field. @param {string} text  such as "90s" or "1.5h" */
 export function parseTtl(text) {
   if (text.trim() === "") return undefined;
-  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?) *([smhd])$/.exec(text.trim()) ?? [];
-  const ttlMs = Math.round(Number(amount) * (UNIT_MS[unit] ?? 0));
+  const ttlMs = parseDuration(text) ?? Number.NaN;
   if (ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS) return ttlMs;
-  throw new Error(`the time to live must be between 2s and 30d, with the unit s, m, h or d; got "${text}"`);
+  throw new Error(
+    `the time to live must be between 2s and 30d, in the units ${DURATION_UNITS}; got "${text}"`,
+  );
 }

@@ -1,7 +1,7 @@
 /** Generates the command list of docs/reference/kv_client.md from the definitions behind `kv_client --help`. */
 
 import type { Command } from "commander";
-import { longFlagsOf } from "../src/cli/kv-client/arguments/dashes.ts";
+import { longFlagsOf } from "../src/cli/ignored-arguments.ts";
 import { processIo } from "../src/cli/kv-client/command-io.ts";
 import { buildProgram } from "../src/cli/kv-client/program.ts";
 

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { KEY_SPACE, type Load, type LoadSummary, VALUE_BYTES } from "../harness/kv-cluster.ts";
 import { runForJson } from "../harness/run-program.ts";
 import type { Workspace } from "../harness/workspace.ts";
@@ -7,6 +8,16 @@ interface BenchReport extends LoadSummary {
   readonly completed: number;
   readonly errors: number;
   readonly notFound: number;
+}
+
+const putFlags = new Map<string, string[]>();
+
+/** Returns the flags with which `bench put` replaces its keys and leaves them. Releases up to 1.4 need none. */
+function putFlagsOf(kvClient: readonly string[]): string[] {
+  return putFlags.getOrInsertComputed(kvClient.join(" "), () => {
+    const help = execFileSync(process.execPath, [...kvClient, "help", "bench"], { encoding: "utf8" });
+    return help.includes("--overwrite") ? ["--overwrite"] : [];
+  });
 }
 
 /** @param kvClient  the program, and the flags that it is always given */
@@ -26,6 +37,7 @@ export async function sendLoad(
   };
   const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
   if (load.target === "leader") args.push("--target-leader");
+  if (load.operation === "put") args.push(...putFlagsOf(kvClient));
   const common = [...kvClient, "--server", addresses, "--output", "json"];
   const command = [...common, "bench", load.operation, ...args];
   const report = await runForJson<BenchReport>(workspace, process.execPath, command);

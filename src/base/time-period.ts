@@ -1,4 +1,5 @@
 /** The parser of the times that a user types, on the command line or in an HTTP request. */
+import { DURATION_UNITS, parseDuration } from "./duration.ts";
 
 /** The period that a typed time covers: a day, a minute, a second or a fraction of a second. */
 export interface TimePeriod {
@@ -24,16 +25,6 @@ export class TimeError extends Error {
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
-const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
-  [/^ms$/, 1],
-  [/^(s|secs?|seconds?)$/i, SECOND_MS],
-  // A capital M could mean months, so it is not accepted.
-  [/^m$/, MINUTE_MS],
-  [/^(mins?|minutes?)$/i, MINUTE_MS],
-  [/^(h|hrs?|hours?)$/i, 60 * MINUTE_MS],
-  [/^(d|days?)$/i, DAY_MS],
-  [/^(w|weeks?)$/i, 7 * DAY_MS],
-];
 
 const DATE = /(?<date>\d{4}-\d\d-\d\d)/.source;
 const CLOCK = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?/.source;
@@ -81,16 +72,9 @@ export function offsetText(offsetMs: number): string {
 /** Parses a duration such as `1h30m` or `2 days ago`. Returns undefined if the text has another form. */
 function parseAge(text: string): number | undefined {
   if (/^now$/i.test(text)) return 0;
-  const duration = text.replace(/ ago$/i, "");
-  let ageMs = 0;
-  let length = 0;
-  for (const [term, count, name] of duration.matchAll(/(\d+(?:\.\d+)?) ?([a-z]+) ?/giy)) {
-    const unitMs = UNITS.find(([pattern]) => pattern.test(name!))?.[1];
-    if (unitMs === undefined) throw new TimeError("The units are ms, s, m, h, d and w.");
-    ageMs += Number(count) * unitMs;
-    length += term.length;
-  }
-  return length > 0 && length === duration.length ? ageMs : undefined;
+  const ageMs = parseDuration(text.replace(/ ago$/i, ""));
+  if (Number.isNaN(ageMs)) throw new TimeError(`The units are ${DURATION_UNITS}.`);
+  return ageMs;
 }
 
 function parseOffset(zone: string): number {

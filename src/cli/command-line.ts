@@ -4,14 +4,21 @@
  * the programs share.
  */
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
+import { rejectIgnoredArguments } from "./ignored-arguments.ts";
 
 /**
  * Parses the arguments and runs the action. Resolves normally after `--help` and `--version`.
  *
  * @param program  a program on which `exitOverride` was called
+ * @param repeatable  the names of the options that may be repeated, besides those that collect an array
  * @throws CommanderError for invalid usage, which `usageText` turns into one line
  */
-export async function parseCommandLine(program: Command, args: readonly string[]): Promise<void> {
+export async function parseCommandLine(
+  program: Command,
+  args: readonly string[],
+  repeatable: readonly string[] = [],
+): Promise<void> {
+  rejectIgnoredArguments(program, args, repeatable);
   try {
     await program.parseAsync(args, { from: "user" });
   } catch (error) {

@@ -16,7 +16,7 @@ export interface ServerLogEntry {
 export interface CommonOptions {
   /** Receives each line of the log. By default, the log is discarded. */
   readonly onLog?: ((entry: ServerLogEntry) => void) | undefined;
-  /** Called when a started server ends unexpectedly. The server is not restarted automatically. */
+  /** Called when a started server ends unexpectedly. By default, a process warning is emitted. The server is not restarted. */
   readonly onError?: ((error: EmbeddedServerError) => void) | undefined;
   /** The interval between an idle leader's heartbeats. Default: 100. */
   readonly heartbeatMs?: number | undefined;

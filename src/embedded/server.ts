@@ -114,7 +114,12 @@ export class EmbeddedServer {
         this.knownId = entry.server ?? this.knownId;
         options.onLog?.(entry);
       },
-      onError: (error) => options.onError?.(error),
+      onError:
+        options.onError ??
+        ((error) =>
+          process.emitWarning(`the Sundial server has stopped: ${error.message}`, {
+            code: "SUNDIAL_SERVER_STOPPED",
+          })),
     };
   }
 

@@ -8,7 +8,7 @@ import { withInherited } from "../base/with-inherited.ts";
 import { localRootOf } from "./adapter/local-exports.ts";
 import { type FileSystem, fileError } from "./file-system.ts";
 import { escapeMountPoint, mountsStartingWith } from "./kernel-state.ts";
-import { LOOPBACK, mountCommand, serveOnUsualPort } from "./mount-command.ts";
+import { LOOPBACK, mountCommand, serveOnReservedPort, serveOnUsualPort } from "./mount-command.ts";
 import { serveForMount } from "./process/serve-for-mount.ts";
 import { type NfsServerOptions, requireBooleans } from "./server.ts";
 import { ignoring } from "./status.ts";
@@ -16,7 +16,7 @@ import { ignoring } from "./status.ts";
 export interface NfsMountOptions extends Pick<NfsServerOptions, "onError" | "squash" | "anonymous"> {
   /**
    * The TCP port. By default, a port from 20000 to 29999 is derived from the directory's path, with any free
-   * port as the fallback. A mount that is taken over keeps its port, because open files depend on it.
+   * port as the fallback. Root gets a port from 665 to 744 if it can bind one. A mount that is taken over keeps its port, because open files depend on it.
    */
   readonly port?: number | undefined;
   /**
@@ -76,9 +76,11 @@ export async function mountNfs(
   const oldPort = portMountedAt(directory);
   if (oldPort === undefined) await (await opendir(directory)).close();
   requireVisibleExport(files, directory);
-  const server = await serveOnUsualPort(directory, oldPort ?? options.port, (port) =>
-    serveForMount(files, { ...serverOptions, port }),
-  );
+  const serve = (port: number) => serveForMount(files, { ...serverOptions, port });
+  const given = oldPort ?? options.port;
+  const reserved =
+    given === undefined && process.getuid?.() === 0 ? await serveOnReservedPort(directory, serve) : undefined;
+  const server = reserved ?? (await serveOnUsualPort(directory, given, serve));
   const { port } = server;
   const mount = mountCommand({ host: LOOPBACK, port }, directory, {
     cacheLookups,

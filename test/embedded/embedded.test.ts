@@ -92,6 +92,12 @@ test("a server reports its log and its end, locks its directory, and keeps its d
   const reopened = await closedAfterTest(startServer({ dataDir }));
   assert.is(reopened.address, server.address);
   assert.is((await reopened.client(PATIENT).get("a"))?.value.toString(), "b");
+  const warnings: Error[] = [];
+  process.on("warning", (warning) => warnings.push(warning));
+  process.kill(reopened.pid!, "SIGKILL");
+  await eventually("a warning takes the place of onError", () =>
+    warnings.find(({ message }) => message.includes("has stopped") && message.includes("SIGKILL")),
+  );
 });
 
 test("an embedded server forms a cluster with a standalone server, and reports its removal", async () => {

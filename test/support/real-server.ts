@@ -38,6 +38,14 @@ function knowsFlag(executable: string, flag: string): boolean {
   return helpTexts.getOrInsertComputed(executable, read).includes(flag);
 }
 
+/** Keeps only the last `--name=value` of each name, so that a test can replace a default. `kv_server` rejects repeated flags. */
+export function overriding(flags: readonly string[]): string[] {
+  return flags.filter((flag, at) => {
+    const name = /^--[\w-]+=/.exec(flag)?.[0];
+    return name === undefined || flags.findLastIndex((other) => other.startsWith(name)) === at;
+  });
+}
+
 /** A `kv_server` with either engine. */
 abstract class KvServer extends RestartableServer {
   readonly host: string;
@@ -71,7 +79,11 @@ abstract class KvServer extends RestartableServer {
   }
 
   protected get unwrappedCommand(): string[] {
-    return [...this.nodeCommand, this.executable, ...this.ownFlags, ...this.adminFlags, ...this.flags];
+    return [
+      ...this.nodeCommand,
+      this.executable,
+      ...overriding([...this.ownFlags, ...this.adminFlags, ...this.flags]),
+    ];
   }
 
   private get adminFlags(): string[] {

@@ -7,7 +7,15 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 
 /** It ends with a copy of `package.json`, which `bin/require-build.mjs` compares. */
 const STAMP = "dist/.stamp";
-const SOURCES = ["src", "tools", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"];
+const SOURCES = [
+  "src",
+  "tools",
+  "page/duration.js",
+  "package.json",
+  "package-lock.json",
+  "tsconfig.json",
+  "tsconfig.build.json",
+];
 const OUTPUTS = ["dist", "man"];
 
 /**

@@ -209,7 +209,7 @@ async function relayTransport(place: string): Promise<TransportFactory> {
 }
 
 /** Formats a note for standard error. */
-export function noteLine(text: string, options: Partial<GlobalOptions>): string {
+function noteLine(text: string, options: Partial<GlobalOptions>): string {
   if (options.output === "json") return `${JSON.stringify({ note: text })}\n`;
   return `kv_client: ${withClusterFlags(text, options.clusterFlags ?? [])}\n`;
 }

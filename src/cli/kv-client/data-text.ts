@@ -41,9 +41,9 @@ export function parseSeparator(text: string | undefined, isHex: boolean): number
   throw new CommandFailure(ExitCode.USAGE, "--separator: must be one byte, such as :");
 }
 
-/** Whether the bytes are safe to print on a terminal: UTF-8 with no control characters except tabs and newlines. */
+/** Whether the bytes are safe to print on a terminal: UTF-8 with no control characters or bidirectional controls, except tabs and newlines. */
 export function isPrintable(bytes: Buffer): boolean {
-  return isUtf8(bytes) && !/[^\P{Cc}\t\n]/u.test(bytes.toString());
+  return isUtf8(bytes) && !/[^\P{Cc}\t\n]|\p{Bidi_Control}/u.test(bytes.toString());
 }
 
 export function keyNotFound(keys: readonly Uint8Array[], isHex: boolean, revision?: number): CommandFailure {

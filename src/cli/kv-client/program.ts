@@ -8,20 +8,18 @@ import { SOFTWARE } from "../../base/version.ts";
 import { KvDeniedError } from "../../kv/client/errors.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
-import { rejectJoinedVersionFlag, rejectLostOptions } from "./arguments/dashes.ts";
+import { rejectJoinedVersionFlag } from "./arguments/dashes.ts";
 import {
   addGlobalOptions,
   clusterFlagsOf,
   completeOptions,
   globalOptionsOf,
 } from "./arguments/global-options.ts";
-import { skippedCommandWarning, warnOfRepeatedOptions } from "./arguments/ignored-words.ts";
 import type { Command as TypedCommand } from "./arguments/typed-commander.ts";
 import { UsageError } from "./arguments/usage-error.ts";
 import {
   type ClientEnvironment,
   type GlobalOptions,
-  noteLine,
   type RunAgain,
   type Runner,
   runCommand,
@@ -86,6 +84,9 @@ const COMMAND_GROUPS = {
   "Tools:": [addShell, addContext, addCompletion, addMount, addBench],
 };
 
+/** The options whose last value counts, because aliases and wrapper scripts set defaults for them. */
+const OVERRIDABLE = ["timeout", "output", "write-out"];
+
 /** Collects the help and version text. Commander prints synchronously, so it could not report a write error. */
 interface HelpText {
   stdout: string;
@@ -101,7 +102,6 @@ export function buildProgram(
   help: HelpText = { stdout: "", stderr: "" },
 ): Command {
   const { session } = environment;
-  const warnings = new Set<string>();
   const run: Runner =
     (load, name) =>
     async (...args) => {
@@ -116,7 +116,6 @@ export function buildProgram(
           io: { ...environment.io, ...others.io },
         });
       return runCommand(environment, globalOptionsOf(command), again, async (context) => {
-        for (const warning of warnings) await context.note(warning);
         await action(context, ...args).catch(async (error: unknown) => {
           if (!(error instanceof KvDeniedError)) throw error;
           const { withDeniedRange } = await import("./output/denied-range.ts");
@@ -127,7 +126,6 @@ export function buildProgram(
   const program = new Command("kv_client")
     .description("Reads and writes a Sundial cluster, a replicated key-value store.")
     .on("option:version", (): void => rejectJoinedVersionFlag(program))
-    .hook("preSubcommand", (_program, command) => rejectLostOptions(command))
     .version(SOFTWARE, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .commandsGroup("Tools:")
@@ -154,10 +152,7 @@ export function buildProgram(
     help.stdout += `${SOFTWARE}\n`;
   });
   for (const command of withSubcommands(program)) {
-    warnOfRepeatedOptions(command, warnings);
     command.exitOverride((error) => {
-      const warning = skippedCommandWarning(command, error.code);
-      if (warning !== undefined) help.stderr += noteLine(warning, program.opts());
       throw error.exitCode === 0 ? error : new UsageError(command, error);
     });
   }
@@ -177,7 +172,7 @@ export async function runClient(
     begun = command;
   });
   try {
-    await parseCommandLine(program, argv.slice(2));
+    await parseCommandLine(program, argv.slice(2), OVERRIDABLE);
     if (help.stdout !== "") await stdout.write(help.stdout);
     if (help.stderr !== "") await stderr.write(help.stderr);
     return ExitCode.DONE;
@@ -237,7 +232,8 @@ Exit codes:
        whether a write may have been applied
     4  the request was rejected: too large, invalid, or not permitted
     5  a lock was lost while it was needed
-    6  a bulk command did only part of its job, and listed what it skipped
+    6  a bulk command did only part of its job, and listed what it skipped,
+       or a range in a transaction was truncated
    70  internal error in kv_client
    74  the output could not be written
   130  interrupted while waiting for a lock or a leader`;

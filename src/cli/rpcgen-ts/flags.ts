@@ -49,7 +49,7 @@ export function toDefines(
 ): Record<string, string> {
   const [, name, rest] = /^([A-Za-z_][A-Za-z0-9_]*)(?:=(.*))?$/s.exec(value) ?? [];
   if (name === undefined) throw new InvalidArgumentError("Expected NAME or NAME=VALUE.");
-  return { ...before, [name]: rest ?? "1" };
+  return withEntry(before, name, rest ?? "1");
 }
 
 export function toImports(
@@ -60,7 +60,7 @@ export function toImports(
   if (what === undefined || module === undefined) {
     throw new InvalidArgumentError("Expected FILE.x=MODULE or NAME=MODULE.");
   }
-  return { ...before, [what]: module };
+  return withEntry(before, what, module);
 }
 
 /** Parses `--string`: `bytes` for all strings, `filename=bytes` for one type, or `entry.name=bytes` for one field. */
@@ -69,7 +69,17 @@ export function toStrings(value: string, before: Strings = {}): Strings {
   if (type !== "text" && type !== "bytes") {
     throw new InvalidArgumentError("Expected text, bytes, NAME=text or NAME=bytes.");
   }
-  return { ...before, [name]: type };
+  return withEntry(before, name, type);
+}
+
+function withEntry<Value>(
+  before: Readonly<Record<string, Value>>,
+  name: string,
+  value: Value,
+): Record<string, Value> {
+  if (Object.hasOwn(before, name) && before[name] !== value)
+    throw new InvalidArgumentError(`It contradicts the earlier value ${before[name]}.`);
+  return { ...before, [name]: value };
 }
 
 /** Converts the flags to compiler options. */

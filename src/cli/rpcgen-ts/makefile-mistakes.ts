@@ -1,5 +1,7 @@
 /** Warnings for command lines that succeed, but do not do what a Makefile's rule expects. */
+
 import { extname } from "node:path";
+import type { Command } from "commander";
 import type { RpcgenFlags } from "./flags.ts";
 
 const LANGUAGES: Readonly<Record<string, RpcgenFlags["target"] | "c">> = {
@@ -18,8 +20,8 @@ export function languageWarning({ output, target }: RpcgenFlags): string | undef
   return `warning: the code for ${output} is generated for the target ${target}; ${advice}`;
 }
 
-/** Returns a warning if the help was printed for what looks like the standard rpcgen's command for a header file. */
-export function headerRuleWarning(args: readonly string[]): string | undefined {
-  if (args.length === 1 || args.includes("--help")) return undefined;
-  return "warning: -h prints the help, and no file was written; for the equivalent of rpcgen -h, pass --types-only";
+/** Rejects what looks like the standard rpcgen's command for a header file, for which commander would print the help. */
+export function rejectHeaderRule(program: Command, args: readonly string[]): void {
+  if (args.length > 1 && !args.includes("--help"))
+    program.error("error: -h asks for the help; for the equivalent of rpcgen -h, pass --types-only");
 }

@@ -11,8 +11,8 @@ import { usageText } from "../usage-text.ts";
 import { compare } from "./compare.ts";
 import { type RpcgenFlags, toDefines, toImports, toList, toPrefixes, toStrings } from "./flags.ts";
 import { generate, OUTPUT_PATHS } from "./generate.ts";
-import { headerRuleWarning } from "./makefile-mistakes.ts";
-import { EXIT_FAILED, EXIT_USAGE, FAILED, type RpcgenStreams, stop, warn } from "./outcome.ts";
+import { rejectHeaderRule } from "./makefile-mistakes.ts";
+import { EXIT_FAILED, EXIT_USAGE, FAILED, type RpcgenStreams, stop } from "./outcome.ts";
 import { UnreadableFile } from "./source-files.ts";
 
 /** The options that must not be empty, each with its flag for the error message. */
@@ -203,9 +203,9 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
 export async function run(args: readonly string[], streams?: RpcgenStreams): Promise<number> {
   if (streams === undefined) endOnOutputErrors();
   const program = buildProgram(streams);
-  program.on("afterAllHelp", () => warn(streams ?? processStreams, headerRuleWarning(args)));
+  program.on("beforeHelp", () => rejectHeaderRule(program, args));
   try {
-    await parseCommandLine(program, args);
+    await parseCommandLine(program, args, ["define", "import", "string"]);
     return 0;
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;

@@ -179,7 +179,7 @@ export async function runRpcjson(args: readonly string[]): Promise<number> {
     process.exit(Exit.USAGE);
   });
   try {
-    await parseCommandLine(buildProgram(), args);
+    await parseCommandLine(buildProgram(), args, ["define"]);
     return Exit.DONE;
   } catch (error) {
     if (error instanceof CommanderError && error.code === "commander.help") return Exit.USAGE;

@@ -2,12 +2,13 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
+import { until } from "../../support/until.ts";
 
 const SMALL = ["--total=300", "--clients=20", "--connections=3", "--key-space=50", "--value-size=10"];
 
 test("bench put writes so many values of such a size to so many keys, and ends with one line", async () => {
   const cluster = new FakeCluster();
-  const { exitCode, stdout } = await runKvClient(cluster, ["bench", "put", ...SMALL]);
+  const { exitCode, stdout } = await runKvClient(cluster, ["bench", "put", "--keep", ...SMALL]);
   assert.is(exitCode, 0);
   assert.match(stdout, /^put 20 clients: \d+ ops\/s, p50 \d+\.\d+ ms, p99 \d+\.\d+ ms\n$/);
   assert.is(cluster.store.revision, 300);
@@ -37,7 +38,7 @@ test("bench --target-leader sends all to the leader, wherever it stands in the l
 
 test("bench --output json tells all figures", async () => {
   const cluster = new FakeCluster();
-  await runKvClient(cluster, ["bench", "put", ...SMALL]);
+  await runKvClient(cluster, ["bench", "put", "--keep", ...SMALL]);
   const { stdout, stderr } = await runKvClient(cluster, ["--output=json", "bench", "get", ...SMALL]);
   assert.is(stderr, "");
   const { seconds, opsPerSecond, p50Ms, p90Ms, p99Ms, maxMs, ...rest } = JSON.parse(stdout);
@@ -61,14 +62,14 @@ test("bench get says how many keys did not exist", async () => {
   assert.is(exitCode, 0);
   assert.match(
     stderr,
-    /^kv_client: 300 of 300 keys did not exist; kv_client --server=\S+ bench put writes them\n$/,
+    /^kv_client: 300 of 300 keys did not exist; kv_client --server=\S+ bench put --keep writes them\n$/,
   );
 });
 
 test("bench stops when nothing succeeds any more, reports what it has, and exits 3", async () => {
   const cluster = new FakeCluster(1);
   cluster.servers[0]!.isDown = true;
-  const args = ["--timeout=60ms", "--output=json", "bench", "put", ...SMALL];
+  const args = ["--timeout=60ms", "--output=json", "bench", "put", "--overwrite", ...SMALL];
   const { exitCode, stdout, stderr } = await runKvClient(cluster, args);
   assert.is(exitCode, 3);
   const { completed, errors } = JSON.parse(stdout);
@@ -79,6 +80,30 @@ test("bench stops when nothing succeeds any more, reports what it has, and exits
     JSON.parse(stderr).message,
     `${errors} calls failed, and stopped after ${errors} of 300; the last error was: no answer within`,
   );
+});
+
+test("bench put replaces no key unless it is told to, and deletes only its own", async () => {
+  const cluster = new FakeCluster(1);
+  const run = (...args: string[]) => runKvClient(cluster, args);
+  const neighbours = "bench/00000050\tmine\nbench/notes\tmine\n";
+  for (const key of ["bench/00000050", "bench/notes"]) await run("put", key, "mine");
+  assert.is((await run("bench", "put", ...SMALL)).exitCode, 0);
+  assert.is((await run("range", "--prefix=bench/")).stdout, neighbours);
+  await run("put", "bench/00000049", "mine");
+  const { exitCode, stderr } = await run("bench", "put", ...SMALL);
+  assert.is(exitCode, 2);
+  assert.match(stderr, /"bench\/00000049".*--overwrite/);
+  assert.is((await run("range", "--prefix=bench/")).stdout, `bench/00000049\tmine\n${neighbours}`);
+  await run("bench", "put", "--overwrite", ...SMALL);
+  assert.is((await run("get", "bench/00000049")).stdout, "sundial su\n");
+});
+
+test("an interrupted bench put deletes its keys", async () => {
+  const cluster = new FakeCluster(1);
+  const interrupt = until(() => cluster.store.revision > 100, "bench has written keys");
+  const { exitCode } = await runKvClient(cluster, ["bench", "put", "--total=99999999"], { interrupt });
+  assert.is(exitCode, 130);
+  assert.is((await runKvClient(cluster, ["count"])).stdout, "0\n");
 });
 
 test.run();

@@ -1,11 +1,11 @@
 /** A cluster that was named is used, or the command fails. */
 
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { GlobalOptions } from "../../../src/cli/kv-client/command-context.ts";
-import { jobCluster } from "../../../src/cli/kv-client/job/job-cluster.ts";
+import { jobVariables as variablesForJob } from "../../../src/cli/kv-client/job/job-cluster.ts";
 import { withEnvironment } from "../../support/environment.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
@@ -34,7 +34,7 @@ function run(line: string, variables: Record<string, string> = {}, stdin = "") {
 }
 
 function jobVariables(options: Partial<GlobalOptions>): Record<string, string> {
-  const variables = Object.entries(jobCluster(options as GlobalOptions).variables);
+  const variables = Object.entries(variablesForJob(options as GlobalOptions));
   return Object.fromEntries(variables.map(([name, value]) => [name, value ?? ""]));
 }
 
@@ -83,31 +83,31 @@ async function seenByJob(line: string, variables: Record<string, string> = {}) {
   return { seen: readFileSync(`${script}.out`, "utf8"), warning: stderr.match(/warning.*/g)?.join() ?? "" };
 }
 
-test("every kind of job receives the cluster of its kv_client, with a warning if the current context differs", () =>
+test("every kind of job receives the cluster of its kv_client, even if the current context differs", () =>
   withContexts(async (prod, staging) => {
     assert.equal(await seenByJob("lock l"), { seen: `${prod}||`, warning: "" });
     for (const command of JOB_COMMANDS) {
-      const { seen, warning } = await seenByJob(`--context=staging ${command}`);
-      assert.is(seen, `${staging}||`, command);
-      assert.ok(warning.includes(prod) && warning.includes(staging), warning);
+      assert.equal(await seenByJob(`--context=staging ${command}`), { seen: `${staging}||`, warning: "" });
     }
   }));
 
-test("a job keeps the variables that the user exported, and a warning names both clusters", () =>
+test("nothing is written and no job starts if exported variables name other servers or certificates", () =>
   withContexts(async (prod, staging) => {
-    const cases = [
-      [{ SUNDIAL_SERVERS: prod, SUNDIAL_CERTS: "prod-certs" }, `${prod}|prod-certs|`],
-      [{ SUNDIAL_CONTEXT: "prod" }, "||prod"],
-    ] as const;
-    for (const [variables, expected] of cases)
+    const mark = join(scratchDirectory(), "started");
+    const revision = async () => (await run("--context=staging range -o json")).stdout;
+    const before = await revision();
+    for (const [variables, named] of [
+      [{ SUNDIAL_SERVERS: prod }, [staging, `SUNDIAL_SERVERS=${prod}`]],
+      [{ SUNDIAL_CONTEXT: "prod" }, [staging, `SUNDIAL_CONTEXT=prod (${prod})`]],
+      [{ SUNDIAL_CERTS: "own" }, ["no certificates", "SUNDIAL_CERTS=own"]],
+    ] as const)
       for (const command of JOB_COMMANDS) {
-        const { seen, warning } = await seenByJob(`--context=staging ${command}`, variables);
-        assert.is(seen, expected, command);
-        assert.ok(warning.includes(prod) && warning.includes(staging), warning);
+        const { exitCode, stderr } = await run(`--context=staging ${command} -- touch ${mark}`, variables);
+        assert.is(exitCode, 2, command);
+        for (const text of named) assert.match(stderr, text);
       }
-    const { seen, warning } = await seenByJob("--context=prod lock l", { SUNDIAL_CERTS: "own" });
-    assert.is(seen, `${prod}|own|`);
-    assert.match(warning, "SUNDIAL_CERTS=own");
+    assert.not.ok(existsSync(mark));
+    assert.is(await revision(), before);
   }));
 
 test("exported variables for the same cluster are kept without a warning", () =>
@@ -127,10 +127,6 @@ test("a nested job replaces what the outer job passed on, and never gets the cer
   withContexts(async (prod, staging) => {
     const outer = jobVariables({ server: [prod], certs: "prod-certs" });
     assert.equal(await seenByJob(`--server=${staging} lock l`, outer), { seen: `${staging}||`, warning: "" });
-    const job = await withEnvironment({ SUNDIAL_SERVERS: prod }, async () =>
-      jobVariables({ server: [staging], certs: "staging-certs" }),
-    );
-    assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [prod, ""]);
   }));
 
 test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or naming other servers", () =>
@@ -148,19 +144,16 @@ test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or 
     );
   }));
 
-test("SUNDIAL_CONTEXT takes precedence over SUNDIAL_CERTS in a job, as it does outside", () =>
+test("exported certificates must be those of the command, and a job can replace them", () =>
   withContexts(async (_, staging) => {
-    const exported = { SUNDIAL_CONTEXT: "staging", SUNDIAL_CERTS: "bob" };
-    const jobWith = (options: Partial<GlobalOptions>) =>
-      withEnvironment(exported, async () => ({
-        ...exported,
-        ...jobVariables({ server: [staging], ...options }),
-      }));
-    assert.is((await run("get name", await jobWith({}))).stdout, "staging\n");
-    const job = await jobWith({ certs: "alice" });
-    assert.is(job.SUNDIAL_CERTS, "bob");
-    assert.match((await run("get name", job)).stderr, resolve("alice"));
-    assert.match((await run("get name", { ...job, SUNDIAL_CERTS: "carol" })).stderr, resolve("carol"));
+    const exported = { SUNDIAL_CONTEXT: "staging", SUNDIAL_CERTS: "./bob/" };
+    const passed = await withEnvironment(exported, async () => {
+      assert.throws(() => jobVariables({ server: [staging], certs: "alice" }), /alice.*SUNDIAL_CERTS/);
+      return jobVariables({ server: [staging], certs: "bob" });
+    });
+    const job = { ...exported, ...passed };
+    assert.match((await run("get name", job)).stderr, resolve("bob"));
+    assert.match((await run("get name", { ...job, SUNDIAL_CERTS: "carol" })).stderr, "carol");
   }));
 
 test("a job gets the certificates if SUNDIAL_SERVERS spells the same server differently", async () => {
@@ -168,13 +161,15 @@ test("a job gets the certificates if SUNDIAL_SERVERS spells the same server diff
     ["127.0.0.1:1", resolve("alice")],
     ["[::1]:1", resolve("alice")],
     ["LocalHost:1", resolve("alice")],
-    ["127.0.0.2:1", ""],
   ] as const) {
     const job = await withEnvironment({ SUNDIAL_SERVERS: server }, async () =>
       jobVariables({ server: ["localhost:1"], certs: "alice" }),
     );
     assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [server, certs]);
   }
+  await withEnvironment({ SUNDIAL_SERVERS: "127.0.0.2:1" }, async () =>
+    assert.throws(() => jobVariables({ server: ["localhost:1"] }), /was not started/),
+  );
 });
 
 test("a relative SUNDIAL_CERTS still applies after the job has changed its directory", () =>

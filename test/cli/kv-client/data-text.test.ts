@@ -15,6 +15,7 @@ test("a terminal can show text with tabs and line ends, and no other control cha
   assert.ok(isPrintable(Buffer.from("one\n\ttwo é")));
   assert.not(isPrintable(Buffer.from("\u001b[2J")));
   assert.not(isPrintable(Buffer.from("\u009b2J")));
+  assert.not(isPrintable(Buffer.from("a\u202eb")));
   assert.not(isPrintable(Buffer.from([0xff])));
 });
 

@@ -27,6 +27,19 @@ test("a slow editor that goes into the background can still save", () =>
     assert.equal([existsSync(dirname(handedOver)), existsSync(handedOver)], [true, false]);
   }));
 
+test("incr names the range of a counter for a whole number beyond it", () =>
+  withLocalServer(async (server) => {
+    await server.kv.put("n", "9007199254740993");
+    for (const [args, exitCode] of [
+      [["n"], 4],
+      [["other", "9007199254740993"], 2],
+    ] as const) {
+      const result = await runKvClient(server, ["incr", ...args]);
+      assert.is(result.exitCode, exitCode);
+      assert.match(result.stderr, "is outside the range of a counter");
+    }
+  }));
+
 test("an edited number can be incremented, and incr explains a trailing newline", () =>
   withLocalServer(async (server) => {
     await withEnvironment({ VISUAL: "echo 41 >" }, () => runKvClient(server, ["edit", "n"]));

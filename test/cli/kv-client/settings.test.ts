@@ -80,7 +80,7 @@ test("what is wrong is named, with the right form, and nothing is changed", asyn
   const names =
     "the settings are history-size, history-age, history-changes, quota, preferred-leaders, time-and-author";
   const size = "write a size with its unit, such as 500MB or 8GiB, or none for no limit";
-  const time = "write a time with its unit, such as 90m, 24h or 7d, or none for no limit";
+  const time = "write a time with its unit, such as 90m (minutes), 24h or 7d, or none for no limit";
   const number = "write a whole number, such as 1000000, or none for no limit";
   for (const [typed, told] of [
     ["quotas=8GiB", `there is no setting "quotas"; ${names}`],

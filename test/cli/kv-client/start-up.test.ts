@@ -39,6 +39,8 @@ for (const command of ["get", "put"]) {
           "src/cli/kv-client/program.ts",
           "src/cli/command-line.ts",
           "src/cli/exit-codes.ts",
+          "src/cli/ignored-arguments.ts",
+          "page/duration.js",
           "src/cli/policy.ts",
           "src/kv/protocol/access-condition.ts",
           "src/kv/protocol/arguments.ts",

@@ -79,6 +79,10 @@ test("a mistake is named with its line and column, and nothing is sent", async (
     ["put a 1\nelse\nput b 1", "2:1: else needs an if before it"],
     ["del --prefix", "1:1: write: del --prefix PREFIX or del --range START END"],
     ['del --prefix ""', "1:14: a prefix or range boundary must not be empty"],
+    [
+      "add n 9007199254740993",
+      '1:7: "9007199254740993" is outside the range of a counter, which is ±9007199254740991',
+    ],
     ["add n 1.5", '1:7: "1.5" is not a whole number'],
     ["# nothing\n", "1:1: the transaction is empty; the commands are if, else, put, del, add, get and range"],
     [
@@ -151,10 +155,10 @@ test("a range of which there is more than a transaction reads says so", async ()
     await txn(cluster, lines.join("\n"));
   }
   const { exitCode, stdout, stderr } = await txn(cluster, "range --prefix a/");
-  assert.equal([exitCode, stdout.split("\n").length], [0, 1002]);
-  assert.is(
+  assert.equal([exitCode, stdout.split("\n").length], [6, 1002]);
+  assert.match(
     stderr,
-    'kv_client: the range from "a/" was truncated to 1000 keys; use kv_client range to print all keys\n',
+    /was committed, but the range from "a\/" was truncated to 1000 keys; use kv_client .*range/,
   );
 });
 

@@ -19,22 +19,33 @@ test("options may stand before the command, behind it, and behind its arguments"
   }
 });
 
-test("a repeated option keeps its last value with a warning, unless it collects values", async () => {
+test("an option with two values is an error, unless it collects values or may override a default", async () => {
   const cluster = new FakeCluster(2);
   for (const key of ["a", "b"]) await runKvClient(cluster, ["put", key, "v"]);
-  const range = ["range", "--server=s1:1", "--server=s2:1", "--prefix=b"];
-  const same = await runKvClient(cluster, [...range, "--prefix=b"]);
-  assert.not.match(same.stderr, "warning");
-  const { exitCode, stdout, stderr } = await runKvClient(cluster, [...range, "--prefix=a", "--prefix=b"]);
-  assert.equal([exitCode, stdout], [0, same.stdout]);
-  assert.match(stderr, "warning: --prefix");
+  const repeated = ["--server=s1:1", "--server=s2:1", "--timeout=1ms", "--timeout=1m", "-ojson", "-osimple"];
+  const same = await runKvClient(cluster, ["range", ...repeated, "--prefix=b", "--prefix=b"]);
+  assert.equal([same.exitCode, same.stdout, same.stderr], [0, "b\tv\n", ""]);
+  for (const [line, problem] of [
+    ["del --prefix=a --prefix=b", /--prefix takes one value/],
+    ["--certs=a del a --certs=b", /--certs takes one value/],
+    ["del a --server=s1:1 --server=unix:relay", /cannot be combined/],
+    ["put a w --wait=1s --no-wait", /--wait contradicts --no-wait/],
+    ["lease grant 1h --hex --hex --context=a --context=b", /--context takes one value/],
+    ["cert client ann --days=1 --days=2", /--days takes one value/],
+  ] as const) {
+    const { exitCode, stderr } = await runKvClient(cluster, line.split(" "));
+    assert.is(exitCode, 2, line);
+    assert.match(stderr, problem);
+  }
+  assert.is(cluster.store.revision, 2);
 });
 
-test("a help or version flag in the place of a value warns that the command was not run", async () => {
+test("a help or version flag in the place of a value is an error", async () => {
   for (const flag of ["-h", "--help", "-V", "--version"]) {
-    const { exitCode, stderr } = await runKvClient(new FakeCluster(1), ["put", "k", flag]);
-    assert.is(exitCode, 0);
-    assert.match(stderr, "not run");
+    const { exitCode, stdout, stderr } = await runKvClient(new FakeCluster(1), ["put", "k", flag]);
+    assert.equal([exitCode, stdout], [2, ""]);
+    assert.match(stderr, "not run; write --");
+    assert.is((await runKvClient(new FakeCluster(1), ["put", "--", "k", flag])).exitCode, 0);
   }
   for (const args of [["put", "-h"], ["member", "add", "-h"], ["help", "put"], ["-V"]])
     assert.is((await runKvClient(new FakeCluster(1), args)).stderr, "");

@@ -189,8 +189,8 @@ test("an output file of another language, and rpcgen's -h, cause a warning", asy
   assert.is((await rpcgen("", OLD, "-o", python, "--target", "python")).error, "");
 
   const header = await rpcgen("", "-h", "-o", join(directory, "a.ts"), OLD);
-  assert.equal([header.status, existsSync(join(directory, "a.ts"))], [0, false]);
-  assert.match(header.error, /warning: -h prints the help.*--types-only\n$/);
+  assert.equal([header.status, existsSync(join(directory, "a.ts"))], [2, false]);
+  assert.match(header.error, /-h asks for the help.*--types-only/);
   for (const args of [["-h"], [OLD, "--help"]]) assert.is((await rpcgen("", ...args)).error, "");
 });
 

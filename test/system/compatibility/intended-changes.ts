@@ -25,6 +25,11 @@ export interface NameChange extends Announced {
   readonly name: string;
 }
 
+/** The options that today's `kv_client` needs to leave the store as a recorded command did, as their upgrade steps say. */
+export const UPGRADE_OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  "bench put --total=10 --clients=2": ["--keep"],
+};
+
 export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SERVER, type Outcome, run } from "../../support/child-programs.ts";
+import { overriding } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 const EXIT_USAGE = 2;
@@ -30,7 +31,7 @@ async function refused(flags: readonly string[]): Promise<string> {
 }
 
 function kvServer(flags: readonly string[], cwd: string): Promise<Outcome> {
-  return run([process.execPath, KV_SERVER, ...flags], { cwd });
+  return run([process.execPath, KV_SERVER, ...overriding(flags)], { cwd });
 }
 
 const VALID = ["--id=1", "--port=9001"];

@@ -1,12 +1,14 @@
 // test-limit-ms: 600000
 // test-budget-s: 90
 /** A `kv_client` and a server of different versions understand each other, and the user sees no difference. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_CLIENT, KV_SERVER } from "../../support/child-programs.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
 import { ResultComparison, textChanges } from "../compatibility/changes.ts";
+import { UPGRADE_OPTIONS } from "../compatibility/intended-changes.ts";
 import { BASELINE } from "./release.ts";
 import { converse, type Exchange, saysTheSame } from "./transcript.ts";
 
@@ -53,7 +55,9 @@ async function requireSame(kvClient: string, executable: string): Promise<void> 
       const { released } = steps[at]!;
       return released === undefined ? [] : differencesOf(released, today);
     };
-    const commands = steps.map(({ command }) => command);
+    const commands = steps.map(({ command }) =>
+      kvClient === KV_CLIENT ? [...command, ...(UPGRADE_OPTIONS[command.join(" ")] ?? [])] : command,
+    );
     const exchanges = await converse(cluster, kvClient, commands, (report, at) =>
       requireNone(differencesAt(report, at)),
     );

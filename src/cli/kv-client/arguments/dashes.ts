@@ -1,4 +1,4 @@
-import type { Command, Option } from "commander";
+import type { Command } from "commander";
 
 /** The whole command line, given the program or one of its direct subcommands. */
 export function typedWords(command: Command): readonly string[] {
@@ -30,29 +30,6 @@ export function rejectJoinedVersionFlag(program: Command): void {
   const word = typedWords(program).find((typed) => typed === "--version" || typed.startsWith("-V"));
   if (word === "-V" || word === "--version") return;
   program.error(`error: unknown option '${word}'; write -- before a key or value that begins with a dash`);
-}
-
-/** Returns an option's long flags. Commander stores the first of two, such as `--at`, as the short flag. */
-export function longFlagsOf({ short, long }: Pick<Option, "short" | "long">): string[] {
-  return [short, long].filter((flag): flag is string => flag?.startsWith("--") === true);
-}
-
-/**
- * Makes it a usage error if an option's value is itself an option. commander accepts any word as a value, so
- * `--exclude $UNSET --dry-run` would otherwise not be a dry run.
- */
-export function rejectLostOptions(command: Command): void {
-  for (const option of command.options.filter(({ required }) => required)) {
-    command.on(`option:${option.name()}`, (value: string) => {
-      const joined = `${option.long}=${value}`;
-      const isOption =
-        value === "--help" || command.options.flatMap(longFlagsOf).includes(value.split("=")[0]!);
-      if (isOption && !typedWords(command).includes(joined))
-        command.error(
-          `error: ${option.long} needs a value, but is followed by ${value}; if that is the value, write ${joined}`,
-        );
-    });
-  }
 }
 
 /**

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "commander";
+import { parseDuration } from "../../../base/duration.ts";
 import { parseAddress } from "../../../oncrpc/address.ts";
 
 export { integerParser } from "../../command-line.ts";
@@ -32,7 +33,11 @@ export const UNIX_ADDRESS: RegExp = /^unix:(?!\d+(?:,|$))/;
 
 /** Parses `--server`: a list of addresses, or a relay's socket as `unix:FILE`. */
 export function parseServersOrRelay(text: string, before: readonly string[] | undefined): string[] {
-  return UNIX_ADDRESS.test(text) ? [text] : parseServers(text, before);
+  const servers = UNIX_ADDRESS.test(text) ? [...(before ?? []), text] : parseServers(text, before);
+  const distinct = [...new Set(servers)];
+  if (!servers.some((server) => UNIX_ADDRESS.test(server))) return servers;
+  if (distinct.length === 1) return distinct;
+  throw new InvalidArgumentError("A relay's socket cannot be combined with other servers.");
 }
 
 /** Parses exactly one `host:port` address. */
@@ -48,25 +53,26 @@ export function parseLease(text: string): string {
   throw new InvalidArgumentError("A lease ID has 16 hex digits, as printed by lease grant.");
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
-/** A parser of times such as `500ms`, `1.5s` or `2m`, to milliseconds. A number without a unit is seconds. */
+/** A parser of times such as `500ms`, `1.5s` or `1h30m`, to milliseconds. A number without a unit is seconds. */
 export function durationParser(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
-    const parts = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text);
-    const ms = parts === null ? Number.NaN : Number(parts[1]) * UNIT_MS[parts[2] ?? "s"]!;
-    if (ms >= minMs && ms <= maxMs) return Math.round(ms);
+    const ms = parseDuration(/^[\d.]+$/.test(text) ? `${text}s` : text) ?? Number.NaN;
+    if (ms >= minMs && ms <= maxMs) return ms;
     throw new InvalidArgumentError(
       `Write a time such as 500ms or 5s, from ${durationText(minMs)} to ${durationText(maxMs)}.`,
     );
   };
 }
 
+export const OUTSIDE_COUNTER_RANGE: string = `outside the range of a counter, which is ±${Number.MAX_SAFE_INTEGER}`;
+
 /** Parses an integer, which may be negative. */
 export function parseNumber(text: string): number {
   const number = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw new InvalidArgumentError("Write a whole number, such as 1 or -5.");
+  throw new InvalidArgumentError(
+    Number.isNaN(number) ? "Write a whole number, such as 1 or -5." : `It is ${OUTSIDE_COUNTER_RANGE}.`,
+  );
 }
 
 /** Formats a duration, such as `5s`, in the syntax that {@link durationParser} accepts. */

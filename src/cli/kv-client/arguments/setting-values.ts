@@ -1,3 +1,4 @@
+import { parseDuration } from "../../../base/duration.ts";
 import { type KvSettings, SETTING_NUMBERS } from "../../../kv/client/admin/settings.ts";
 import { DEFAULT_LIMITS } from "../../../kv/protocol/model/default-limits.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -28,7 +29,7 @@ export interface ParsedSettings extends Partial<Record<keyof KvSettings, number 
   defaulted?: string[];
 }
 
-const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
+const UNITS: Readonly<Record<"size" | "number", Readonly<Record<string, number>>>> = {
   size: {
     b: 1,
     kb: 1e3,
@@ -40,19 +41,18 @@ const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
     gib: 2 ** 30,
     tib: 2 ** 40,
   },
-  time: { s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 },
   number: { "": 1 },
 };
 
 /** The expected syntax of each kind of value, for error messages. */
 const FORMS: Readonly<Record<Kind, string>> = {
   size: "a size with its unit, such as 500MB or 8GiB",
-  time: "a time with its unit, such as 90m, 24h or 7d",
+  time: "a time with its unit, such as 90m (minutes), 24h or 7d",
   number: "a whole number, such as 1000000",
 };
 
 /**
- * Parses settings such as `quota=8GiB history-age=24h`, ignoring case and extra spaces.
+ * Parses settings such as `quota=8GiB history-age=24h`, ignoring extra spaces, and case except in the `m` of a time.
  * @throws CommandFailure that names the mistake and the correct syntax
  */
 export function parseSettings(words: readonly string[]): ParsedSettings {
@@ -104,11 +104,15 @@ function isDefaultWord(text: string): boolean {
 function limitOf({ name, key, kind }: SettingName, text: string): number | null {
   if (text.toLowerCase() === "none") return null;
   if (isDefaultWord(text)) return DEFAULT_LIMITS.get(SETTING_NUMBERS[key]) ?? null;
-  const [, digits, unit = ""] = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text) ?? [];
-  const limit = Number(digits) * (UNITS[kind][unit.toLowerCase()] ?? Number.NaN);
+  const limit = kind === "time" ? (parseDuration(text) ?? Number.NaN) : amountOf(text, UNITS[kind]);
   const isRight = limit <= Number.MAX_SAFE_INTEGER && (kind !== "number" || Number.isInteger(limit));
   if (isRight && Math.floor(limit) > 0) return Math.floor(limit);
   throw usage(`${name}=${text}: write ${FORMS[kind]}, or none for no limit`);
+}
+
+function amountOf(text: string, units: Readonly<Record<string, number>>): number {
+  const [, digits, unit = ""] = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text) ?? [];
+  return Number(digits) * (units[unit.toLowerCase()] ?? Number.NaN);
 }
 
 function serverIdsOf(text: string): number[] {

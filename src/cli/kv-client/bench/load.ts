@@ -29,6 +29,7 @@ export class Load {
   private readonly connections: readonly KvClient[];
   private readonly value: Buffer;
   private started = 0;
+  private isStopped = false;
   private errorCount = 0;
   private errorsInARow = 0;
   private missCount = 0;
@@ -83,8 +84,13 @@ export class Load {
     this.endedMs = performance.now();
   }
 
+  /** Lets `run` end after the calls that are in flight. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
   private async runCaller(kv: KvClient): Promise<void> {
-    while (this.started < this.plan.total && this.errorsInARow < this.plan.clients) {
+    while (!this.isStopped && this.started < this.plan.total && this.errorsInARow < this.plan.clients) {
       const call = this.started;
       this.started += 1;
       const beganMs = performance.now();

@@ -1,7 +1,8 @@
 import type { KvServerReport } from "../../../kv/client/keys/results.ts";
 import { KvRole } from "../../../kv/gen/kv.ts";
-import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { Load, type LoadOperation, type LoadPlan } from "../bench/load.ts";
+import { deleteKeys, requireUnusedKeys } from "../bench/own-keys.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
 import { render } from "../output/output-format.ts";
@@ -11,6 +12,8 @@ export interface BenchOptions extends Omit<LoadPlan, "operation"> {
   readonly connections?: number;
   /** All connections go to the leader, instead of to all servers in turn. */
   readonly targetLeader?: boolean;
+  readonly keep?: boolean;
+  readonly overwrite?: boolean;
 }
 
 const PROGRESS_INTERVAL_MS = 1_000;
@@ -21,24 +24,35 @@ export async function bench(
   options: BenchOptions,
 ): Promise<void> {
   const { io } = context;
+  const { keep = false, overwrite = false } = options;
+  if (operation !== "put" && (keep || overwrite))
+    throw new CommandFailure(ExitCode.USAGE, "--keep and --overwrite apply only to bench put");
   const servers = options.targetLeader === true ? await leaderFirst(context) : context.options.server;
   const connections = Math.min(options.connections ?? context.options.server.length, options.clients);
   const clients = Array.from({ length: connections }, (_, connection) =>
     context.connect(options.targetLeader === true ? servers : rotated(servers, connection)),
   );
   const plan: LoadPlan = { ...options, operation };
+  const needsUnusedKeys = operation === "put" && !overwrite;
+  if (needsUnusedKeys) await requireUnusedKeys(clients[0]!, plan);
   const load = new Load(plan, clients);
   const progress = setInterval(
     () => void io.stderr.write(progressLine(load, plan, io.stderr)),
     PROGRESS_INTERVAL_MS,
   );
+  const running = load.run();
+  let isInterrupted: boolean;
   try {
-    await load.run();
+    isInterrupted = (await io.orInterrupted(running.then(() => "done"))) === undefined;
+    load.stop();
+    await running;
   } finally {
     clearInterval(progress);
   }
   if (io.stderr.isTerminal) await io.stderr.write("\r\x1b[K");
   await io.stdout.write(await report(context, plan, connections, load));
+  if (needsUnusedKeys && !keep) await deleteKeys(clients[0]!, plan);
+  if (isInterrupted) throw new CommandEnd(EXIT_INTERRUPTED);
   if (load.misses > 0) await context.note(missesText(load));
   if (load.errors > 0) {
     const stopped = load.finished < plan.total ? `, and stopped after ${load.finished} of ${plan.total}` : "";
@@ -97,7 +111,7 @@ function progressLine(load: Load, plan: LoadPlan, stderr: Output): string {
 }
 
 function missesText(load: Load): string {
-  return `${load.misses} of ${load.finished} keys did not exist; kv_client bench put writes them`;
+  return `${load.misses} of ${load.finished} keys did not exist; kv_client bench put --keep writes them`;
 }
 
 /** Returns the servers' addresses with the leader's first, even if the user did not name the leader. */

@@ -4,6 +4,7 @@ import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../ex
 import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
+import { requireOneCluster } from "../job/job-cluster.ts";
 import { requireStoppableJobs } from "../job/job-runner.ts";
 import { acquireLock, type LockCommandOptions, removeLingeringEntry, runHeld } from "./lock.ts";
 
@@ -19,7 +20,10 @@ export async function elect(
   const toRun = commandAfterDashes(command, words);
   const { io, options } = context;
   const value = parseData(valueText, options.hex);
-  if (toRun.length > 0) requireStoppableJobs();
+  if (toRun.length > 0) {
+    requireStoppableJobs();
+    requireOneCluster(options);
+  }
   const leadership = await acquireLock(context, name, { ttlMs, value });
   if (leadership === undefined && toRun.length > 0) throw new CommandEnd(EXIT_INTERRUPTED);
   if (leadership === undefined) return;

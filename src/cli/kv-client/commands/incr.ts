@@ -2,6 +2,7 @@ import { KvRefusedError } from "../../../kv/client/errors.ts";
 import { addExpiring } from "../../../kv/client/locks/leased-put.ts";
 import { NOT_A_WHOLE_NUMBER } from "../../../kv/protocol/frozen-texts.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { OUTSIDE_COUNTER_RANGE } from "../arguments/option-values.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
@@ -29,7 +30,12 @@ export async function incr(
       digits === undefined
         ? ""
         : `; editors and echo add a newline, so put the value ${digits} again without it, or import with --trim-newline`;
-    throw new CommandFailure(ExitCode.REFUSED, `${error.message}${value}${advice}`, error.code);
+    const isTooLarge =
+      /^-?\d+$/.test(String(pair?.value)) && !Number.isSafeInteger(Number(String(pair?.value)));
+    const problem = isTooLarge
+      ? error.message.replace(NOT_A_WHOLE_NUMBER, OUTSIDE_COUNTER_RANGE)
+      : error.message;
+    throw new CommandFailure(ExitCode.REFUSED, `${problem}${value}${advice}`, error.code);
   });
   const [sum] = results;
   const text = await render(output, {

@@ -7,6 +7,7 @@ import { processClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { requireOneCluster } from "../job/job-cluster.ts";
 import { runJob } from "../job/job-runner.ts";
 
 /** A key that exists while a command runs. */
@@ -104,6 +105,7 @@ export async function runRegistered(
   target: RegisteredKey,
   toRun: readonly string[],
 ): Promise<void> {
+  requireOneCluster(context.options);
   const registration = new Registration(kv, target);
   const ended = new AbortController();
   const lost = new AbortController();

@@ -10,7 +10,7 @@ export function addBench(program: Command, run: Runner): void {
     .command("bench")
     .summary("Measure throughput and latency.")
     .description(
-      "Measure the throughput and latency of puts or gets. The benchmark uses keys with the prefix bench/.",
+      "Measure the throughput and latency of puts or gets. The benchmark uses numbered keys with the prefix bench/. bench put requires that they do not exist, and deletes them at its end. To measure gets, run bench put --keep first.",
     )
     .addArgument(
       new Argument("<operation>", "what to measure").choices(["put", "get"] satisfies LoadOperation[]),
@@ -26,5 +26,7 @@ export function addBench(program: Command, run: Runner): void {
     .option("--key-size <bytes>", "size of a key", integerParser(LOAD_KEY_BYTES, KV_KEY_MAX), LOAD_KEY_BYTES)
     .option("--key-space <number>", "number of distinct keys", integerParser(1, 99_999_999), 10_000)
     .option("--target-leader", "send all requests to the leader instead of spreading them over the servers")
+    .option("--keep", "with put, leave the keys in the store")
+    .option("--overwrite", "with put, replace existing keys, and leave them in the store")
     .action(run(() => import("../commands/bench.ts"), "bench"));
 }

@@ -27,7 +27,7 @@ export function addMount(program: Command, run: Runner): void {
     )
     .option(
       "--port <number>",
-      "port of the NFS server on 127.0.0.1 (default: derived from the directory's path)",
+      "port of the NFS server on 127.0.0.1 (default: derived from the directory's path, and below 1024 for root)",
       integerParser(1, 65_535),
     )
     .action(run(() => import("../commands/mount.ts"), "mount"));

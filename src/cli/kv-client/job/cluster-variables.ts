@@ -1,6 +1,5 @@
 /** Reads the cluster variables in a `kv_client` that may be part of a job. `job-cluster.ts` sets them. */
 
-import { resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import {
@@ -19,8 +18,8 @@ export interface PassedCluster {
   readonly servers: string;
   /** The certificates of a `kv_client` in the job, as an absolute path. */
   readonly certs: string | undefined;
-  /** The value that the user gave SUNDIAL_CERTS outside the job. */
-  readonly outerCerts: string | undefined;
+  /** Whether the user set SUNDIAL_CERTS outside the job. It then applies to other clusters too. */
+  readonly hasUserCerts: boolean;
   /**
    * The value that the user gave SUNDIAL_CONTEXT outside the job. That context's settings are already in the other
    * fields.
@@ -92,8 +91,6 @@ export function applyJobCluster(program: Command): void {
     program.setOptionValueWithSource("server", undefined, "default");
   const { server } = program.opts<Partial<GlobalOptions>>();
   if (program.getOptionValueSource("server") === "env" && hasJobServers()) {
-    if (userCerts() !== undefined && program.getOptionValueSource("certs") === "env")
-      program.setOptionValueWithSource("certs", selectedCerts(), "env");
     program.setOptionValue("contextOutput", passed.contextOutput);
     if (passed.contextOutput !== undefined && program.getOptionValueSource("output") !== "cli")
       program.setOptionValueWithSource("output", passed.contextOutput, "config");
@@ -107,20 +104,7 @@ export function applyJobCluster(program: Command): void {
 export function userCerts(): string | undefined {
   const certs = process.env["SUNDIAL_CERTS"] || undefined;
   const passed = passedCluster();
-  return passed !== undefined && passed.certs === certs ? passed.outerCerts : certs;
-}
-
-/**
- * Returns the absolute path of the certificates that apply if the user has set SUNDIAL_CERTS. While a job's variables
- * are unchanged, they select what they selected outside the job, even in another directory.
- */
-export function selectedCerts(): string | undefined {
-  const certs = userCerts();
-  if (certs === undefined) return undefined;
-  const passed = passedCluster();
-  return passed?.outerCerts === certs && hasJobServers() && ignoresOuterContext()
-    ? passed.certs
-    : resolve(certs);
+  return passed !== undefined && passed.certs === certs && !passed.hasUserCerts ? undefined : certs;
 }
 
 function passedCluster(): PassedCluster | undefined {

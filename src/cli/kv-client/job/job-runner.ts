@@ -25,7 +25,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
 import type { GuardedJob } from "./guardian.ts";
-import { jobCluster } from "./job-cluster.ts";
+import { jobVariables } from "./job-cluster.ts";
 
 /** The lock that a job must not outlive. */
 export interface JobLock {
@@ -86,9 +86,7 @@ export class JobRunner {
       );
     this.context = context;
     this.command = command;
-    const { variables, warning } = jobCluster(context.options);
-    this.clusterVariables = variables;
-    if (warning !== undefined) void context.note(`warning: ${warning}`);
+    this.clusterVariables = jobVariables(context.options);
     const env = { ...process.env, NODE_OPTIONS: "" };
     const child = spawn(process.execPath, [...resolverFlags(), guardianFile()], {
       env,

@@ -1,8 +1,8 @@
 import type { Command, Option } from "commander";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { backgroundClock } from "../../../kv/platform/process-clock.ts";
+import { longFlagsOf } from "../../ignored-arguments.ts";
 import { SUGGESTION_TIMEOUT_MS } from "../../policy.ts";
-import { longFlagsOf } from "../arguments/dashes.ts";
 import type { RunAgain } from "../command-context.ts";
 import type { Output, ProcessIo } from "../command-io.ts";
 

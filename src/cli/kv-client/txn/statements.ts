@@ -2,8 +2,9 @@
  * This folder parses the transaction language of `kv_client txn`. Start reading at `TransactionText`, which takes the
  * words that `words.ts` produces.
  */
+
 import type { KvSpanOptions, KvTransaction } from "../../../kv/client/keys/transaction.ts";
-import { parseLease } from "../arguments/option-values.ts";
+import { OUTSIDE_COUNTER_RANGE, parseLease } from "../arguments/option-values.ts";
 import { parseTtl } from "../definitions/shared-options.ts";
 import { TextError, type TextPosition, type Word } from "./words.ts";
 
@@ -246,7 +247,8 @@ export class TransactionText {
   private number(word: Word): number {
     const number = /^[+-]?\d+$/.test(word.text) ? Number(word.text) : Number.NaN;
     if (Number.isSafeInteger(number)) return number;
-    throw this.syntaxError(word, `${JSON.stringify(word.text)} is not a whole number`);
+    const problem = Number.isNaN(number) ? "not a whole number" : OUTSIDE_COUNTER_RANGE;
+    throw this.syntaxError(word, `${JSON.stringify(word.text)} is ${problem}`);
   }
 
   private take(

@@ -36,6 +36,7 @@ const SCRIPTS = [
   "key-history",
   "key-search",
   "editor-fields",
+  "duration",
   "prefix-deletion",
   "deletion-dialog",
   "address",

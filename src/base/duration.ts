@@ -1,0 +1,1 @@
+export { DURATION_UNITS, parseDuration } from "../../page/duration.js";
