@@ -306,7 +306,8 @@ paths:
       description: >-
         Runs as one transaction, and needs permission to read every key under the prefix, or the whole store without
         a prefix, unless `readableOnly` is set. If one of the revision's keys has changed again, the status is 409 and
-        nothing is written. Lock entries and keys with a lease are skipped.
+        nothing is written. Lock entries and keys with a lease are skipped. If every key is skipped, the status is
+        409 too.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       responses:
@@ -722,6 +723,10 @@ components:
         failed: { type: array, items: { type: integer } }
         key: { type: string, description: The key whose later change prevents an undo. }
         keyHex: { $ref: "#/components/schemas/Hex" }
+        skipped:
+          type: array
+          description: The keys of an undo that has skipped all of them.
+          items: { $ref: "#/components/schemas/UndoKey" }
         candidates:
           type: array
           description: The nearest revisions, newest first, if the time of an undo does not name exactly one.
@@ -781,7 +786,7 @@ components:
       type: object
       required: [restored, deleted, skipped, otherKeys, mayHaveHiddenKeys]
       properties:
-        revision: { type: integer, description: The revision of the undo. Absent if nothing was written. }
+        revision: { type: integer, description: The revision of the undo. Absent in a preview. }
         restored: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
         deleted: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
         skipped: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }

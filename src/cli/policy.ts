@@ -4,7 +4,6 @@
  */
 import { assertPolicy } from "../base/assert-policy.ts";
 import { DEFAULT_TRY_TIMEOUT_MS, TIMEOUT_MAX_MS } from "../kv/client/policy.ts";
-import { KV_OPS_MAX } from "../kv/gen/kv.ts";
 import { BACKLOG_MS } from "../kv/platform/liveness/policy.ts";
 
 // The defaults of kv_server
@@ -73,22 +72,6 @@ export const DEFAULT_REPLICAS_WAIT_MS = 500;
 export const REPLICAS_TIMEOUT_MS = 1_000;
 /** The cap on the time that is added to `REPLICAS_TIMEOUT_MS` to allow for network latency. */
 export const REPLICAS_DISTANCE_MAX_MS = 5_000;
-
-// Bulk writes
-
-/** The most steps in one transaction. */
-export const BATCH_STEPS: number = KV_OPS_MAX / 2;
-/** A batch is sent when it has reached this size. */
-export const BATCH_BYTES: number = 512 << 10;
-/** The number of batches in flight while they are fast. */
-export const CONCURRENT_BATCHES = 4;
-/** If a batch takes longer than this, batches are sent one at a time, so that they do not time out on a slow link. */
-export const FAST_BATCH_MS = 750;
-
-assertPolicy(
-  CONCURRENT_BATCHES * FAST_BATCH_MS < DEFAULT_COMMAND_TIMEOUT_MS,
-  "concurrent batches that share a link finish within the timeout",
-);
 
 // The server's heap
 

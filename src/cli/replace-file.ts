@@ -107,6 +107,11 @@ export async function writeOutputFile<T>(path: string, fill: Fill<T>): Promise<T
   }
 }
 
+/** Whether `writeOutputFile` would continue the output of an open descriptor, and so replace nothing. */
+export async function isOwnDescriptor(path: string): Promise<boolean> {
+  return (await descriptorAt(path))?.isOwn === true;
+}
+
 /** Returns the file descriptor that a path names, directly or through links, and whether this process owns it. */
 async function descriptorAt(path: string): Promise<{ fd: number; isOwn: boolean } | undefined> {
   // Stop if the path does not resolve. This also prevents endless recursion on a cycle of symbolic links.

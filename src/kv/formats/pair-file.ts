@@ -4,7 +4,6 @@
  * `config/` reads configuration files.
  */
 
-import { KV_VALUE_MAX } from "../gen/kv.ts";
 import { looksLikePlace } from "../protocol/lease.ts";
 import { type Expiry, unlessLock } from "../protocol/model/expiry.ts";
 import { unlessBinary } from "./binary-files.ts";
@@ -12,7 +11,6 @@ import type { ExportMarker } from "./export-lines.ts";
 import { JsonSplitter, type SplitOptions, type SplitValue } from "./json-splitter.ts";
 import { LineError } from "./line-error.ts";
 import { lockMarkOf } from "./lock-names.ts";
-import type { SkipReason } from "./skip-reason.ts";
 
 export interface InputPair {
   readonly key: Buffer;
@@ -24,28 +22,12 @@ export interface InputPair {
   /** Whether the pair has the format that `export` writes. */
   readonly hasExportFormat?: boolean;
   /** Why the pair cannot be imported. */
-  readonly unfit?: SkipReason;
+  readonly unfit?: "excluded" | "notAFile" | "valueTooLarge";
   /** Something that the user should know about a pair that is imported. */
-  readonly warning?: SkipReason | undefined;
+  readonly warning?: "consulFlags" | "unmarkedLock" | "hiddenFile" | "numberWithNewline" | undefined;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
-
-export const VALUE_TOO_LARGE: SkipReason = {
-  message: `skipped values larger than ${KV_VALUE_MAX} bytes`,
-  isFailure: true,
-};
-export const CONSUL_FLAGS: SkipReason = { message: "importing without their Consul flags", isFailure: false };
-const EXPIRY_NOT_RECORDED: SkipReason = {
-  message:
-    "importing as permanent keys, because their expiry is unknown (export records it, but range and get do not)",
-  isFailure: false,
-};
-const LOCK_NOT_RECORDED: SkipReason = {
-  message:
-    "importing keys that are either numbered keys or lock keys (delete any lock keys, because they block their locks)",
-  isFailure: false,
-};
 
 /** The JSON fields that hold a list of key-value pairs. */
 const PAIR_LISTS = ["kvs", "prev_kvs", "pairs"];
@@ -182,11 +164,10 @@ function expiryIn(fields: Fields, key: Buffer): Expiry {
   return "modRevision" in fields ? unlessLock(key, "unrecorded") : "permanent";
 }
 
-function warningFor(fields: Fields, key: Buffer, expiry: Expiry): SkipReason | undefined {
-  if (fields["flags"]) return CONSUL_FLAGS;
-  if (expiry === "expiring" && fields["isLock"] === undefined && looksLikePlace(key))
-    return LOCK_NOT_RECORDED;
-  return expiry === "unrecorded" ? EXPIRY_NOT_RECORDED : undefined;
+function warningFor(fields: Fields, key: Buffer, expiry: Expiry): InputPair["warning"] {
+  if (fields["flags"]) return "consulFlags";
+  const mayBeLock = expiry === "expiring" && fields["isLock"] === undefined && looksLikePlace(key);
+  return mayBeLock ? "unmarkedLock" : undefined;
 }
 
 /**

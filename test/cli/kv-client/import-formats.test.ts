@@ -120,7 +120,7 @@ test("a doubtful configuration file writes and deletes nothing", () =>
       [[fileWith("# nothing\n")], 1, /the input is empty/],
       [[fileWith("{}"), ...cleaning], 1, /no key to import/],
       [[fileWith("a: 1"), "--delete-others"], 2, /--whole-store/],
-      [[fileWith("a: 1"), "--add-prefix=app", "--strict"], 2, /"appport"/],
+      [[fileWith("a: 1"), "--add-prefix=app"], 2, /"appa"/],
       [[scratchDirectory()], 2, /--format needs a file/],
       [["-", ...cleaning], 2, /broken pipe/],
     ] as const) {
@@ -153,7 +153,7 @@ test("without --format, the error for another kind of file shows what import rea
     const emptyEtcd = '{"header":{"cluster_id":1,"member_id":2,"revision":1,"raft_term":2}}';
     for (const text of [emptyEtcd, '{"header":{"title":"x"},"kvs":[]}'])
       assert.is((await importing(text)).stdout, "OK 0 written, 0 unchanged, 0 deleted\n");
-    assert.match((await importing('{"key":"a","value":"b"}')).stderr, "normal if it was written by hand");
+    assert.is((await importing('{"key":"a","value":"b"}')).exitCode, 0);
   }));
 
 test("--document chooses a YAML document", () =>

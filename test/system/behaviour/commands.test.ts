@@ -6,12 +6,12 @@ import { BULK_MODEL } from "./commands/bulk-model.ts";
 import { CP_AND_MV } from "./commands/cp-mv.ts";
 import { DEL } from "./commands/del.ts";
 import { DIRECTORIES } from "./commands/directories.ts";
-import { DOUBTS } from "./commands/doubts.ts";
 import { EDIT } from "./commands/edit.ts";
 import { EXPORT } from "./commands/export.ts";
 import { IMPORT } from "./commands/import.ts";
 import { LOCK_KEYS } from "./commands/lock-keys.ts";
 import { READING } from "./commands/reading.ts";
+import { REFUSALS } from "./commands/refusals.ts";
 import { REVIEW } from "./commands/review.ts";
 import { ROLLBACK } from "./commands/rollback.ts";
 import { TTL } from "./commands/ttl.ts";
@@ -26,7 +26,7 @@ onBothEngines({
   ...EXPORT,
   ...IMPORT,
   ...DIRECTORIES,
-  ...DOUBTS,
+  ...REFUSALS,
   ...ROLLBACK,
   ...REVIEW,
   ...LOCK_KEYS,

@@ -1,5 +1,5 @@
 /** The commands of a pipeline that deploys configuration from a repository, on both engines. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -15,30 +15,17 @@ import {
 } from "./commands/support.ts";
 import { onBothEngines } from "./site.ts";
 
-const SYNC = "--delete-others --strict";
+const SYNC = "--delete-others";
 
 onBothEngines({
-  async "every command warns of an --exclude pattern that matches nothing, and continues"(site) {
+  async "diff names an --exclude pattern that matches nothing, and continues"(site) {
     const start = await fill(site.client(), "list/", { a: "1", local: "1" });
-    const last = await fill(site.client(), "list/", { a: "2" });
-    const tree = directory({ a: "3", ".git/HEAD": "" });
-    for (const command of [
-      `rollback --undo ${last}`,
-      `import ${tree} --delete-others --exclude .git`,
-      "export",
-      `diff --at ${start}`,
-      `rollback --to ${start}`,
-    ]) {
-      const { stderr } = await exitsWith(
-        0,
-        site,
-        `${command} --prefix list/ --exclude local --exclude secrets`,
-      );
-      assert.equal(stderr.match(/\S+(?= did not exclude)/g), ['"secrets"'], command);
-    }
+    await fill(site.client(), "list/", { a: "2", local: "2" });
+    const line = `diff --at ${start} --prefix list/ --exclude local --exclude secrets`;
+    assert.match((await exitsWith(0, site, line)).stderr, 'matches no key: "secrets";');
   },
 
-  async "--strict writes nothing if an --exclude pattern matches nothing"(site) {
+  async "every command writes nothing if an --exclude pattern matches nothing"(site) {
     const kv = site.client();
     const start = await fill(kv, "typo/", { a: "1" });
     const last = await fill(kv, "typo/", { a: "2", "secrets/pw": "1" });
@@ -54,39 +41,31 @@ onBothEngines({
       `export --dir ${exported}`,
     ];
     for (const command of commands) {
-      const mistyped = `${command} --prefix typo/ --strict --exclude secerts`;
+      const mistyped = `${command} --prefix typo/ --exclude secerts`;
       const { stdout, stderr } = await exitsWith(2, site, mistyped);
-      assert.match(stderr, /"secerts".*nothing written/s);
+      assert.match(stderr, /nothing written.*"secerts"/);
       assert.is(stdout, "");
     }
     assert.equal(await contents(kv, "typo/"), ["a=2", "secrets/pw=1"]);
     assert.equal(readdirSync(exported), []);
     for (const command of [commands[0], commands[1], commands[2], "export"])
-      await output(site, `${command} --prefix typo/ --strict --exclude secrets`);
+      await output(site, `${command} --prefix typo/ --exclude secrets`);
     assert.equal(await contents(kv, "typo/"), ["a=1", "secrets/pw=1"]);
   },
 
-  async "one list of patterns, of which some are optional, works for every strict command"(site) {
+  async "one list of patterns, of which some are optional, works for every command"(site) {
     const kv = site.client();
     const start = await fill(kv, "same/", { a: "1", "secrets/pw": "1" });
     const list = "--exclude-optional .gitignore --exclude secrets";
     const tree = directory({ a: "2", ".gitignore": "" });
     for (const command of [`import ${tree} --delete-others`, "export --plain", `rollback --to ${start}`]) {
-      const { stderr } = await exitsWith(0, site, `${command} --prefix same/ --strict ${list}`);
-      assert.not.match(stderr, "warning");
-      await exitsWith(2, site, `${command} --prefix same/ --strict ${list}s`);
+      const { stderr } = await exitsWith(0, site, `${command} --prefix same/ ${list}`);
+      assert.not.match(stderr, "matches no key");
+      await exitsWith(2, site, `${command} --prefix same/ ${list}s`);
     }
     assert.equal(await contents(kv, "same/"), ["a=1", "secrets/pw=1"]);
     await kv.put("same/secrets/pw", "2");
     assert.is(await output(site, `diff --prefix same/ --at ${start} --exclude-optional secrets`), "");
-  },
-
-  async "export --strict keeps the previous file if it would export nothing"(site) {
-    await fill(site.client(), "kept/", { a: "1" });
-    const file = `${directory({ previous: "text" })}/previous`;
-    for (const selection of ["--prefix kpet/", "--prefix kept/ --exclude a"])
-      assert.match((await exitsWith(2, site, `export ${file} --strict ${selection}`)).stderr, "empty export");
-    assert.is(readFileSync(file, "utf8"), "text");
   },
 
   async "a rollback that writes nothing reports no revision to undo"(site) {
@@ -99,7 +78,7 @@ onBothEngines({
     assert.is(JSON.parse(await output(site, back)).revision, (await kv.get("idle/a"))!.modRevision);
   },
 
-  async "import --strict rejects an empty directory, even if the store has no key below it"(site) {
+  async "--delete-others rejects an empty directory, even if the store has no key below it"(site) {
     const kv = site.client();
     await fill(kv, "moved/", { a: "1", "db/host": "1" });
     const tree = directory({ a: "1" });
@@ -110,20 +89,7 @@ onBothEngines({
     for (const option of ["--exclude common", "--assume-complete"]) await output(site, `${sync} ${option}`);
   },
 
-  async "import --strict does not let --trim-newline shorten a binary file"(site) {
-    const tree = directory({ text: "é\n" });
-    const command = `import ${tree} --prefix trim/ --strict --trim-newline`;
-    await output(site, command);
-    writeFileSync(`${tree}/key`, Buffer.from([0xff, 0x80, 0x0a]));
-    assert.match((await exitsWith(2, site, command)).stderr, /not UTF-8.*"trim\/key"/);
-    const { pairs } = await site.client().range({ prefix: "trim/" });
-    assert.equal(
-      pairs.map(({ value }) => value.toString()),
-      ["é"],
-    );
-  },
-
-  async "import --strict rejects a pattern that matches only through the directory's path"(site) {
+  async "import rejects a pattern that matches only through the directory's path"(site) {
     await fill(site.client(), "cfg/", { "secrets/pw": "1" });
     const sync = `import ${directory({ "cfg/a": "1" })}/cfg ${SYNC} --exclude cfg/secrets`;
     assert.match((await exitsWith(2, site, `${sync} --prefix prod/`)).stderr, 'write "prod/secrets"');
@@ -148,15 +114,12 @@ onBothEngines({
     await kv.put("race/x", "off");
     const tree = directory({ x: "on", y: "off" });
     for (const command of [`import ${tree} --delete-others`, `rollback --to ${start}`])
-      for (const [options, interfere] of [
-        ["", () => kv.put("race/y", "on")],
-        [" --strict", () => kv.put("race/y", "on")],
-        [" --strict", () => kv.delete("race/y")],
-        [" --strict", () => kv.put("race/z", "new")],
-      ] as const) {
-        await beforeFirstTransaction(interfere, () =>
-          exitsWith(1, site, `${command} --prefix race/${options}`),
-        );
+      for (const interfere of [
+        () => kv.put("race/y", "on"),
+        () => kv.delete("race/y"),
+        () => kv.put("race/z", "new"),
+      ]) {
+        await beforeFirstTransaction(interfere, () => exitsWith(1, site, `${command} --prefix race/`));
         assert.equal(await contents(kv, "race/x"), ["=off"]);
         await kv.txn().put("race/y", "off").delete("race/z").commit();
       }
@@ -166,7 +129,7 @@ onBothEngines({
     const kv = site.client();
     await kv.put("busy/secrets/token", "");
     const start = await fill(kv, "busy/", numbered(1100));
-    const back = `rollback --prefix busy/ --to ${start} --strict --exclude secrets --output json`;
+    const back = `rollback --prefix busy/ --to ${start} --exclude secrets --output json`;
     let last = 0;
     let locks = 0;
     const churn = async (index: number): Promise<void> => {
@@ -188,12 +151,10 @@ onBothEngines({
     }
   },
 
-  async "rollback --strict rejects a prefix without a separator, and its dry run prints the diff first"(
-    site,
-  ) {
+  async "the dry run of a refused rollback prints the diff first"(site) {
     const start = await fill(site.client(), "t/", { a: "1" });
     await fill(site.client(), "t-eu/", { a: "1" });
-    const back = `rollback --prefix t --to ${start} --strict`;
+    const back = `rollback --prefix t --to ${start}`;
     assert.match((await exitsWith(2, site, back)).stderr, "separator");
     assert.match((await exitsWith(2, site, `${back} --dry-run --diff`)).stdout, "t-eu/a");
   },
@@ -220,17 +181,6 @@ onBothEngines({
       "-C:\\a",
       "+C:\\b",
     ]);
-  },
-
-  async "import --strict rejects an empty prefix"(site) {
-    const kv = site.client();
-    const command = `import ${directory({ "unset/a": "1" })}`;
-    for (const option of ["--prefix=", "--add-prefix="])
-      assert.match((await exitsWith(2, site, `${command} ${option} --strict`)).stderr, "prefix is empty");
-    assert.equal(await contents(kv, "unset/"), []);
-    for (const options of ["--prefix=", "--strict", "--prefix= --strict --whole-store"])
-      await output(site, `${command} ${options}`);
-    assert.equal(await contents(kv, "unset/"), ["a=1"]);
   },
 
   async "the printed advice reverses an atomic change whose old values need several transactions"(site) {

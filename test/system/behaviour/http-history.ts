@@ -89,8 +89,8 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
 
   async "an undo skips lock entries and keys that have or had a lease"(a, _b, kv) {
     const skippedBy = async (revision: number): Promise<Json> => {
-      const { json } = await a.ask(`POST undo?revision=${revision}`);
-      assert.is(json.revision, undefined);
+      const { status, json } = await a.ask(`POST undo?revision=${revision}`);
+      assert.is(status, 409);
       return json.skipped.map(({ reason }: Json) => reason);
     };
     await kv.put("skip/timed", "permanent");

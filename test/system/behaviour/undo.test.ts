@@ -70,34 +70,44 @@ const CASES: Record<string, Case> = {
     before: put("old"),
     undone: expiring("new"),
     values: ["new"],
-    command: "1",
-    http: "200 lease",
+    command: "2",
+    http: "409 lease",
   },
   "a permanent put over an expiring key": {
     before: expiring("old"),
     undone: put("new"),
     values: ["new"],
-    command: "1",
-    http: "200 lease",
+    command: "2",
+    http: "409 lease",
   },
   "the creation of an expiring key": {
     undone: expiring("new"),
     values: ["new"],
     command: "1",
-    http: "200 lease",
+    http: "409 lease",
   },
   "the deletion of an expiring key": {
     before: expiring("old"),
     undone: remove,
     values: [],
     command: "1",
-    http: "200 lease",
+    http: "409 lease",
+  },
+  "a change beside the creation of an expiring key": {
+    before: put("old"),
+    undone: async (kv, key) => {
+      const lease = await kv.leases.grant(600_000);
+      await kv.txn().put(key, "new").put(`${key}2`, "new", { lease }).commit();
+    },
+    values: ["old", "new"],
+    command: "0 writes",
+    http: "200 lease writes",
   },
   "a lock": {
     undone: (kv, key) => kv.lock(key, { ttlMs: 600_000, value: "holder" }),
     values: ["holder"],
     command: "1",
-    http: "200 lock",
+    http: "409 lock",
   },
 };
 
@@ -131,7 +141,7 @@ async function checkCases(kv: KvClient, addresses: readonly string[], http: Http
 }
 
 if (isSelected("sundial"))
-  test("sundial: the command and HTTP undo each case as released", async () => {
+  test("sundial: the command and HTTP undo each case", async () => {
     const { cluster, ports } = await startHttpCluster(1);
     await checkCases(cluster.client(), cluster.addresses, new HttpCaller(ports[0]!)).finally(() =>
       cluster.stop(),
@@ -139,7 +149,7 @@ if (isSelected("sundial"))
   });
 
 if (isSelected("etcd"))
-  testWithEtcd("etcd: the command and HTTP undo each case as released", {}, async (etcd) => {
+  testWithEtcd("etcd: the command and HTTP undo each case", {}, async (etcd) => {
     const [port] = (await freePorts(1)) as [number];
     const { kv, address } = await etcd.gateway([
       `--http=${port}`,

@@ -62,6 +62,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     ].join("\n"),
   },
   {
+    changelog: "They check the whole plan first, write nothing and exit with 2",
+    kind: "task",
+    at: "kv_client export --prefix cfg/ | head -5 | kv_client import - --add-prefix cut/",
+    released: "INCOMPLETE 5 written, 0 unchanged, 0 deleted\n\n[exit 6]",
+    today: "\n[exit 2]",
+  },
+  {
     changelog: "A missing key is a conflict, and nothing is written",
     kind: "command",
     at: "put cfg/kept new --keep-ttl --no-wait",

@@ -11,7 +11,7 @@ import { RealServer } from "../../support/real-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import {
-  beforeEachTransaction,
+  beforeFirstTransaction,
   contents,
   EXPIRING,
   file,
@@ -94,20 +94,18 @@ test("rollback --to 0 reverses the first writes to a new store", () =>
     assert.equal(await contents(server.kv, ""), ["b=2"]);
   }));
 
-test("a rollback that a compaction interrupts names the revision that reverses it", () =>
+test("a rollback in batches finishes although its history is compacted meanwhile", () =>
   withLocalServer(async (server) => {
-    const old = await fill(server.kv, "compacted/", { a: "1" });
-    const start = await fill(server.kv, "compacted/", numbered(1_001));
-    const { stderr } = await beforeEachTransaction(
-      async () => {
-        if ((await server.kv.count({ prefix: "compacted/n" })) === 1_001) return;
-        await server.kv.compact(start);
-        // This read fails as the rollback's next page would, which saves filling several pages.
-        await server.kv.count({ prefix: "compacted/", revision: old });
-      },
+    const old = await fill(server.kv, "compacted/", numbered(2_500));
+    const before = await contents(server.kv, "compacted/");
+    await server.kv.deleteRange({ prefix: "compacted/" });
+    const { revision } = await server.kv.put("other", "");
+    const { exitCode, stderr } = await beforeFirstTransaction(
+      () => server.kv.compact(revision),
       () => runKvClient(server, ["--timeout=60s", "rollback", "--prefix=compacted/", `--to=${old}`]),
     );
-    assert.ok(Number(/cannot be finished.*--to (\d+)/.exec(stderr)?.[1]) >= start, stderr);
+    assert.is(exitCode, 0, stderr);
+    assert.equal(await contents(server.kv, "compacted/"), before);
   }));
 
 test.run();

@@ -44,8 +44,11 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
         const whole = await importing(lines);
         assert.equal([whole.exitCode, whole.stderr.includes("warning")], [0, false], whole.stderr);
         assert.match(whole.stderr, `skipped lock keys: "${expected.lock}"`);
-        assert.is((await importing(lines.slice(0, -1))).exitCode, 6);
-        assert.match((await importing(lines.toSpliced(1, 1))).stderr, "warning");
+        assert.is((await importing(lines.slice(0, -1))).exitCode, 2);
+        await cluster
+          .client()
+          .put(JSON.parse(lines[0]!).key ?? Buffer.from(JSON.parse(lines[0]!).keyHex, "hex"), "new");
+        assert.match((await importing(lines.toSpliced(1, 1))).stderr, "lines of the export were removed");
       }),
     );
 

@@ -25,7 +25,7 @@ async function requireUnknown(cluster: RealCluster): Promise<void> {
   );
   assert.match(await exitsWith(0, cluster, `export --revision ${beforeChange}`), '"isExpiryUnknown":true');
   assert.match(
-    await exitsWith(1, cluster, `rollback --prefix k/ --to ${beforeChange}`),
+    await exitsWith(2, cluster, `rollback --prefix k/ --to ${beforeChange}`),
     "--assume-permanent",
   );
   await exitsWith(6, cluster, `export --plain --revision ${beforeChange}`);
@@ -47,7 +47,7 @@ testThatNeeds(lack, "expiry that 0.3.0 did not record stays unknown, and later e
     // The key of unknown expiry comes after more deletions than fit in one transaction.
     for (let batch = 0; batch < 5; batch++)
       await fill(kv, `m/${batch}/`, Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [at, ""])));
-    await exitsWith(1, cluster, `rollback --prefix m/ --to ${beforeDeletion}`);
+    await exitsWith(2, cluster, `rollback --prefix m/ --to ${beforeDeletion}`);
     assert.is(await kv.count({ prefix: "m/" }), 5000);
   });
 });

@@ -1,3 +1,4 @@
+import { startsWith } from "../../../kv/bulk/key-prefix.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { type StoreLease, StoreLeaseKind, StoreRecordKind } from "../../../kv/gen/store.ts";
 import { leasePageIn } from "../../../kv/native/state/restored-leases.ts";
@@ -7,7 +8,6 @@ import { type Change, changeCodec } from "../../../kv/record-format/change-codec
 import { isLeap } from "../../../kv/record-format/leap.ts";
 import { decodeVerified } from "../../../kv/record-format/record-codec.ts";
 import type { SnapshotFile } from "../../../kv/snapshot-file/reader.ts";
-import { startsWith } from "../bulk/key-prefix.ts";
 import { verified } from "./backup-file.ts";
 
 export interface BackupSelection {

@@ -1,9 +1,8 @@
+import type { Write } from "../../../kv/bulk/steps.ts";
+import type { StoreReader } from "../../../kv/bulk/store-reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";
-import type { PlannedWrite } from "./plan.ts";
-import type { StoreReader } from "./store-reader.ts";
-import type { BulkResult } from "./summary.ts";
 
 export interface DryRunOptions {
   readonly dryRun?: boolean;
@@ -22,17 +21,8 @@ export function checkDryRunOptions({ dryRun, diff, exitCode }: DryRunOptions): v
     throw new CommandFailure(ExitCode.USAGE, `${diff ? "--diff" : "--exit-code"} needs --dry-run`);
 }
 
-/** @throws CommandFailure NO if `--exit-code` is given and the dry run found a key that differs */
-export function checkForDrift({ written, deleted, skipped }: BulkResult, { exitCode }: DryRunOptions): void {
-  if (exitCode && written + deleted + skipped.differences > 0)
-    throw new CommandFailure(ExitCode.NO, "the store differs from the wanted state", "DIFFERENT");
-}
-
 /** Prints a line for each planned write. */
-export async function printWrites(
-  { io, options }: CommandContext,
-  writes: readonly PlannedWrite[],
-): Promise<void> {
+export async function printWrites({ io, options }: CommandContext, writes: readonly Write[]): Promise<void> {
   const lines = writes.map((write) =>
     options.output === "json"
       ? JSON.stringify({ change: kindOf(write), ...jsonData("key", write.key, options.hex) })
@@ -45,7 +35,7 @@ export async function printWrites(
 export async function printDiffs(
   { io: { stdout }, options: { hex, output } }: CommandContext,
   reader: StoreReader,
-  writes: readonly PlannedWrite[],
+  writes: readonly Write[],
   revision: number,
 ): Promise<void> {
   const { differenceJson, unifiedDiff } = await import("../output/unified-diff.ts");
@@ -65,6 +55,6 @@ export async function printDiffs(
   }
 }
 
-function kindOf({ value }: PlannedWrite): "put" | "delete" {
+function kindOf({ value }: Write): "put" | "delete" {
   return value === undefined ? "delete" : "put";
 }

@@ -1,24 +1,19 @@
 import { shellCommand } from "../../../base/shell-command.ts";
+import type { ChangeResult } from "../../../kv/bulk/change.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { ExcludeOptions } from "../import-export/exclusions.ts";
 import { render, type Views } from "../output/output-format.ts";
-import type { SkippedKeys } from "./skipped-keys.ts";
-import type { WriteCounts } from "./step-writer.ts";
+import type { DryRunOptions } from "./dry-run.ts";
+import { requireComplete } from "./findings-text.ts";
 
-export interface BulkResult extends Readonly<WriteCounts> {
-  /** The revision against which the change was planned. */
-  readonly startRevision: number;
-  readonly unchanged: number;
-  readonly skipped: SkippedKeys;
-  readonly warnings: SkippedKeys;
-  readonly isAtomic: boolean;
-  readonly dryRun: boolean;
+export interface ExcludeOptions {
+  readonly exclude?: readonly string[];
+  /** Patterns that need not match any key. */
+  readonly excludeOptional?: readonly string[];
 }
 
-export type Status = "OK" | "INCOMPLETE";
-
-export function statusOf({ skipped }: BulkResult): Status {
-  return skipped.failures === 0 ? "OK" : "INCOMPLETE";
+export function statusOf({ findings }: ChangeResult): "OK" | "INCOMPLETE" {
+  return findings.total("failed") === 0 ? "OK" : "INCOMPLETE";
 }
 
 /**
@@ -26,17 +21,19 @@ export function statusOf({ skipped }: BulkResult): Status {
  * @param fields  additional fields for `--output json`
  */
 export function countViews(
-  result: BulkResult,
-  status: Status = statusOf(result),
+  result: ChangeResult,
+  { dryRun = false }: DryRunOptions,
   fields: object = {},
 ): Views {
-  const { written, unchanged, deleted, skipped, dryRun } = result;
+  const { written, unchanged, deleted, findings } = result;
+  const status = statusOf(result);
+  const leftOut = findings.total("skipped", "failed");
   return {
     simple: () =>
       dryRun
         ? `dry run: ${written} would be written, ${unchanged} unchanged, ${deleted} would be deleted\n`
         : `${status} ${written} written, ${unchanged} unchanged, ${deleted} deleted\n`,
-    json: () => ({ status, written, unchanged, deleted, leftOut: skipped.count, dryRun, ...fields }),
+    json: () => ({ status, written, unchanged, deleted, leftOut, dryRun, ...fields }),
     table: () => ({
       titles: [">WRITTEN", ">UNCHANGED", ">DELETED"],
       rows: [[written, unchanged, deleted].map(String)],
@@ -45,7 +42,7 @@ export function countViews(
 }
 
 /** Returns the fields of `--output json` with which a script can reverse a change. */
-export function reversalFields({ transactions, revision, startRevision, isAtomic }: BulkResult): object {
+export function reversalFields({ transactions, revision, startRevision, isAtomic }: ChangeResult): object {
   // Without a write, the latest revision belongs to another client, and a script must not undo it.
   return { revision: transactions > 0 ? revision : null, startRevision, atomic: isAtomic };
 }
@@ -63,9 +60,9 @@ export interface ChangedKeys extends ExcludeOptions {
  * @param replacedExpiring  whether the change may have replaced values that had a lease
  */
 export function reversalAdvice(
-  { isAtomic, revision, startRevision }: BulkResult,
+  { isAtomic, revision, startRevision }: ChangeResult,
   { key, prefix, wholeStore, exclude = [], excludeOptional = [], hex }: ChangedKeys,
-  replacedExpiring: boolean,
+  replacedExpiring: boolean = false,
 ): string {
   const purpose = `to reverse the writes of this run${replacedExpiring ? " (which does not restore values that had a lease)" : ""}`;
   // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
@@ -86,13 +83,16 @@ export function reversalAdvice(
   return `${advice}; ${isAtomic ? "run" : `${caution}, so check it first`}: ${shellCommand(words)}`;
 }
 
-/** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */
+/** @throws CommandFailure after printing, if part of the job was not done, or if `--exit-code` found a difference */
 export async function printSummary(
   { io, options }: CommandContext,
-  result: BulkResult,
+  { written, deleted, findings }: ChangeResult,
+  { dryRun, exitCode }: DryRunOptions,
   views: Views,
 ): Promise<void> {
-  if (!result.dryRun) io.stdout.reportWrite();
+  if (!dryRun) io.stdout.reportWrite();
   await io.stdout.write(await render(options.output, views));
-  result.skipped.requireComplete();
+  requireComplete(findings);
+  if (exitCode && written + deleted > 0)
+    throw new CommandFailure(ExitCode.NO, "the store differs from the wanted state", "DIFFERENT");
 }

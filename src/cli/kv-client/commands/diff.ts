@@ -1,11 +1,14 @@
+import { Exclusions } from "../../../kv/bulk/exclusions.ts";
+import { Findings } from "../../../kv/bulk/findings.ts";
 import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { printFindings } from "../bulk/findings-text.ts";
+import type { ExcludeOptions } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";
-import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
 import { resolveVersion } from "../time/key-version.ts";
 import { resolveRevision } from "../time/resolve.ts";
@@ -62,7 +65,9 @@ export async function diff(
     );
     if (stdout.isClosed) return;
   }
-  await exclusions.warnOfUnmatched(context);
+  const findings = new Findings();
+  exclusions.reportUnmatched(findings);
+  await printFindings(context, findings.all);
   if (!hasKeys && !prefix)
     await context.note(
       `the key ${quoteData(start, hex)} exists at neither revision; to compare the keys that start with it, add --prefix`,

@@ -1,23 +1,26 @@
-import { existsSync } from "node:fs";
-import { open, realpath, stat } from "node:fs/promises";
-import { closing } from "../../../base/closing.ts";
+import { stat } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
-import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { ExportLines, type ExportRange } from "../../../kv/formats/export-lines.ts";
-import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { writeOutputFile } from "../../replace-file.ts";
-import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
-import { readAhead } from "../bulk/streams.ts";
-import type { CommandContext } from "../command-context.ts";
-import { parseData } from "../data-text.ts";
-import { EXCLUDED, type ExcludeOptions, Exclusions, UNMATCHED } from "../import-export/exclusions.ts";
+import { Exclusions } from "../../../kv/bulk/exclusions.ts";
 import {
-  backupSource,
+  Export,
   type ExportSelection,
   type ExportSource,
+  listSource,
   storeSource,
-} from "../import-export/export-source.ts";
-import { TreeWriter } from "../import-export/tree-writer.ts";
+} from "../../../kv/bulk/import-export/export.ts";
+import { isExportFile } from "../../../kv/bulk/import-export/import-source.ts";
+import { TreeWriter } from "../../../kv/bulk/import-export/tree-writer.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { ExportLines } from "../../../kv/formats/export-lines.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { isOwnDescriptor, writeOutputFile } from "../../replace-file.ts";
+import { entriesOfBackup } from "../backup/backup-entries.ts";
+import { backupAt } from "../backup/backup-file.ts";
+import { explain, rejection } from "../bulk/explain.ts";
+import { keysText, printFindings, requireComplete } from "../bulk/findings-text.ts";
+import type { ExcludeOptions } from "../bulk/summary.ts";
+import type { CommandContext } from "../command-context.ts";
+import { parseData } from "../data-text.ts";
 import { Progress } from "../output/progress.ts";
 import { resolveOptions } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
@@ -33,121 +36,103 @@ export interface ExportOptions extends ExcludeOptions {
   readonly serializable?: boolean;
 }
 
+/** The names of files that other programs would read in a format that an export does not have. */
+const CONFIG_FILE_NAME = /\.(ya?ml|env|toml|properties|ini)$/i;
+
 export async function exportPairs(
   context: CommandContext,
-  file: string | undefined,
+  fileText: string | undefined,
   options: ExportOptions,
 ): Promise<void> {
   const { stdout } = context.io;
-  const { dir, fromBackup, prefix = "", plain = false, withoutLocks = false } = options;
-  if (dir !== undefined && file !== undefined)
+  const { dir, prefix = "", plain = false, withoutLocks = false } = options;
+  if (dir !== undefined && fileText !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
-  if (fromBackup !== undefined && file !== undefined) await rejectOverwritingBackup(file, fromBackup);
+  // Reject an empty prefix, so that an unset shell variable cannot export the secrets of the whole store.
+  if (options.prefix === "") throw rejection("the prefix is empty; to export every key, leave out --prefix");
+  const file = fileText === "-" ? undefined : fileText;
+  const replacesExport = file !== undefined && (await checkOutputFile(file));
   const selection: ExportSelection = {
     prefix: Buffer.from(parseData(prefix, context.options.hex)),
     exclusions: new Exclusions(options.exclude, options.excludeOptional),
     withoutLocks,
   };
-  const source =
-    fromBackup === undefined
-      ? storeSource(context, selection, await resolveOptions(context, options))
-      : await backupSource(context, selection, fromBackup);
-  const run = new Export(context, selection, source, plain);
-  if (options.strict) await run.requireMatches();
-  if (dir !== undefined) {
-    await run.writeTree(dir);
-  } else if (file === undefined || file === "-") {
-    stdout.requireReader();
-    await run.writeLines((text) => stdout.write(text), stdout.isTerminal);
-  } else {
-    if (file.endsWith("/"))
-      await context.note(
-        "the argument names the output file; to export the keys with a prefix, use --prefix",
-      );
-    // The export replaces its output file, so refuse anything but a regular file, such as a device or a pipe.
-    if ((await stat(file).catch(() => undefined))?.isFile() === false)
-      throw new CommandFailure(
-        ExitCode.USAGE,
-        `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
-      );
-    await rejectExpandedPattern(file, selection.exclusions.texts);
-    await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), false));
+  const keys = new Export(await sourceOf(context, selection, options), selection);
+  const output = new ExportOutput(context, keys, plain);
+  try {
+    await keys.check({ needsData: replacesExport || options.strict === true });
+    if (dir !== undefined) {
+      await output.writeTree(dir);
+    } else if (file === undefined) {
+      stdout.requireReader();
+      await output.writeLines((text) => stdout.write(text), stdout.isTerminal);
+    } else {
+      await writeOutputFile(file, (write) => output.writeLines((text) => write(Buffer.from(text)), false));
+    }
+  } catch (error) {
+    await explain(context, error);
   }
-  await run.report(file === "-" ? undefined : file);
+  await output.report(file);
 }
 
-async function rejectOverwritingBackup(file: string, backup: string): Promise<void> {
-  const [output, input] = await Promise.all(
-    [file, backup].map((path) => realpath(path).catch(() => undefined)),
-  );
-  if (output !== undefined && output === input)
-    throw new CommandFailure(
-      ExitCode.USAGE,
-      `the export would replace the backup ${backup}; choose another output file`,
-    );
+/** A backup is read and verified as a whole first, so that nothing is exported from a damaged file. */
+async function sourceOf(
+  context: CommandContext,
+  selection: ExportSelection,
+  options: ExportOptions,
+): Promise<ExportSource> {
+  if (options.fromBackup === undefined)
+    return storeSource(context.connect(), selection, await resolveOptions(context, options));
+  // Use a copy of the patterns, so that a key which was deleted before the backup does not count as a match.
+  const excluded = new Exclusions(selection.exclusions.texts);
+  const { revision, entries } = await entriesOfBackup(backupAt(context.io, options.fromBackup), {
+    prefix: selection.prefix,
+    needsValue: (key) => !excluded.has(key),
+  });
+  return listSource(entries, revision, selection.withoutLocks);
 }
 
 /**
- * Guards against overwriting an unrelated file. If the shell expands `--exclude *.bak` to two names, the second name
- * becomes the output file.
+ * Returns whether the export would replace an earlier one.
+ * @throws CommandFailure USAGE if the path holds or names anything else
  */
-async function rejectExpandedPattern(file: string, patterns: readonly string[]): Promise<void> {
-  const localName = patterns.find((pattern) => existsSync(pattern));
-  if (localName === undefined || !(await hasOtherContent(file))) return;
-  throw new CommandFailure(
-    ExitCode.USAGE,
-    `${file} is not an export, and the shell may have expanded an --exclude pattern to ${localName} and ${file}; quote the pattern, or choose another output file`,
-  );
+async function checkOutputFile(file: string): Promise<boolean> {
+  const stats = await stat(file).catch(() => undefined);
+  if (file.endsWith("/") || stats?.isFile() === false)
+    throw rejection(
+      `${file} is not a regular file; use --prefix to select keys, --dir for a directory, or redirect the output with >`,
+    );
+  if (await isOwnDescriptor(file)) return false;
+  if (stats !== undefined && stats.size > 0) {
+    if (await isExportFile(file).catch(() => false)) return true;
+    throw rejection(
+      `${file} is not a readable export, so it is not replaced; choose another file, or remove it first (if the shell expanded an --exclude pattern to this name, quote the pattern)`,
+    );
+  }
+  if (CONFIG_FILE_NAME.test(file))
+    throw rejection(
+      `an export has one JSON object per line, not the format that ${file} names; use a name that ends in .jsonl`,
+    );
+  return false;
 }
 
-/** Returns true if the file is readable, and is neither empty nor an export. */
-async function hasOtherContent(path: string): Promise<boolean> {
-  await using file = await open(path).then(closing, () => undefined);
-  if (file === undefined) return false;
-  const { buffer, bytesRead } = await file.read();
-  return bytesRead > 0 && !buffer.includes('{"key');
-}
-
-class Export {
-  private readonly exclusions: Exclusions;
+/** Writes the keys of an export, and counts them. */
+class ExportOutput {
   private readonly context: CommandContext;
-  private readonly pages: ExportSource;
+  private readonly source: Export;
   private readonly isPlain: boolean;
-  private readonly range: ExportRange;
-  private readonly skipped = new SkippedKeys();
   private keys = 0;
   private unknown = 0;
-  private revision = 0;
 
-  constructor(
-    context: CommandContext,
-    { prefix, exclusions }: ExportSelection,
-    pages: ExportSource,
-    isPlain: boolean,
-  ) {
+  constructor(context: CommandContext, source: Export, isPlain: boolean) {
     this.context = context;
-    this.pages = pages;
+    this.source = source;
     this.isPlain = isPlain;
-    this.exclusions = exclusions;
-    this.range = { prefix, exclude: exclusions.texts };
-  }
-
-  /** @throws CommandFailure USAGE if an `--exclude` pattern matches no key, or if no key would be exported */
-  async requireMatches(): Promise<void> {
-    await this.tryExclusions();
-    if (this.exclusions.hasUnmatched)
-      throw new CommandFailure(ExitCode.USAGE, `nothing written: ${UNMATCHED}`);
-    for await (const { entries } of this.pages({ values: false }))
-      if (entries.some(({ key }) => !this.exclusions.has(key))) return;
-    throw new CommandFailure(
-      ExitCode.USAGE,
-      "nothing written: --strict does not allow an empty export; check --prefix and --exclude",
-    );
   }
 
   async writeLines(write: (text: string) => Promise<void>, isToTerminal: boolean): Promise<void> {
     const { context } = this;
-    const lines = new ExportLines(this.isPlain ? undefined : this.range, context.options.hex);
+    const lines = new ExportLines(this.isPlain ? undefined : this.source.range, context.options.hex);
     await this.read(!isToTerminal, (entries) => {
       this.keys += entries.length;
       this.unknown += entries.filter(({ isExpiryUnknown }) => isExpiryUnknown).length;
@@ -164,7 +149,7 @@ class Export {
 
   async writeTree(directory: string): Promise<void> {
     try {
-      const tree = new TreeWriter(directory, this.range, this.skipped);
+      const tree = new TreeWriter(directory, this.source.range, this.source.findings);
       await this.read(true, async (entries) => {
         for (const entry of entries) tree.add(entry);
       });
@@ -184,11 +169,12 @@ class Export {
   }
 
   async report(file: string | undefined): Promise<void> {
-    const { context, skipped } = this;
-    await skipped.print(context);
+    const { context } = this;
+    const { findings, revision } = this.source;
+    await printFindings(context, findings.all);
     const destination = file === undefined ? "" : ` to the file ${file}`;
-    await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}${destination}`);
-    skipped.requireComplete();
+    await context.note(`exported ${keysText(this.keys)} of revision ${revision}${destination}`);
+    requireComplete(findings);
     if (this.unknown > 0) {
       const problem = `the expiry of ${keysText(this.unknown)} is unknown, because older servers did not record it`;
       if (this.isPlain)
@@ -196,38 +182,21 @@ class Export {
           ExitCode.INCOMPLETE,
           `${problem}; --plain had to mark such keys as expiring`,
         );
-      await context.note(`${problem}; import skips such keys without --assume-permanent`);
+      await context.note(`${problem}; import needs --assume-permanent for such keys`);
     }
-    if (this.keys === 0 && skipped.count > skipped.countOf(EXCLUDED))
+    if (this.keys === 0 && findings.total("skipped") > findings.countOf("excluded"))
       throw new CommandFailure(
         ExitCode.INCOMPLETE,
         "every key was skipped; export to a file instead of a directory",
       );
   }
 
-  private async read(
-    showsProgress: boolean,
-    take: (entries: readonly KvEntry[]) => Promise<void>,
-  ): Promise<void> {
-    const { exclusions } = this;
-    await this.tryExclusions();
+  private read(showsProgress: boolean, take: (entries: readonly KvEntry[]) => Promise<void>): Promise<void> {
     return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
-      for await (const page of readAhead(this.pages({ values: true }))) {
-        const included: KvEntry[] = [];
-        for (const entry of page.entries) {
-          if (exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
-          else included.push(entry);
-        }
-        await take(included);
-        this.revision = page.revision;
-        if (showsProgress) progress.add(included.length);
+      for await (const entries of this.source.pages()) {
+        await take(entries);
+        if (showsProgress) progress.add(entries.length);
       }
     });
-  }
-
-  /** Warns of the patterns that match no key. */
-  private async tryExclusions(): Promise<void> {
-    await this.exclusions.tryOn(this.pages({ values: false }));
-    await this.exclusions.warnOfUnmatched(this.context);
   }
 }

@@ -1,10 +1,10 @@
+import { Exclusions } from "../../../kv/bulk/exclusions.ts";
 import type { KvListOptions } from "../../../kv/client/arguments/call-options.ts";
 import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
 import { separatorOf } from "../../../kv/client/keys/lists.ts";
 import type { KvKeyEntry } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { levelOf } from "../../../kv/protocol/model/list-query.ts";
-import { Exclusions } from "../import-export/exclusions.ts";
 import type { Page } from "../output/page-json.ts";
 
 export type Lister<Item> = (request: KvListOptions) => AsyncGenerator<Page<Item>>;

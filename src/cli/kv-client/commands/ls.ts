@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { matches } from "../../../base/wildcard.ts";
 import type { KvListOptions } from "../../../kv/client/arguments/call-options.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { entryJson } from "../../../kv/client/keys/json-views.ts";
@@ -11,7 +12,6 @@ import type { Page } from "../output/page-json.ts";
 import { leftText } from "../output/pair-views.ts";
 import { type Resolved, resolveOptions } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
-import { matches } from "../wildcard.ts";
 import type { Lister } from "./ls-excluding.ts";
 
 export interface LsOptions {

@@ -5,7 +5,7 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { SHORTAGE_ALARMS } from "../../../kv/protocol/health.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
-import { download, downloadLatest } from "../backup/backup-file.ts";
+import { download, downloadLatest, readHeader } from "../backup/backup-file.ts";
 import { keepBackup } from "../backup/keep-backup.ts";
 import type { CommandContext } from "../command-context.ts";
 import { summaryText } from "../output/snapshot-summary.ts";
@@ -69,10 +69,17 @@ async function noteLeftOut(context: CommandContext, kv: KvClient, { revision }: 
   }
 }
 
-/** Throws if the path is a directory, a device or a pipe, which a backup must not replace. */
+/** Throws if the path is a directory, a device, a pipe or a file of another kind, which a backup must not replace. */
 async function requireReplaceable(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined || found.isFile()) return;
+  if (found === undefined) return;
+  if (found.isFile()) {
+    // A file that cannot be read may be a damaged backup, which `keepBackup` sets aside.
+    const isOfOtherKind = found.size > 0 && (await readHeader(path).catch(() => "unreadable")) === undefined;
+    if (!isOfOtherKind) return;
+    const problem = `${path} is not a backup, so it is not replaced; choose another file, or remove it first`;
+    throw new CommandFailure(ExitCode.USAGE, problem);
+  }
   const problem = found.isDirectory()
     ? `${path} is a directory: name the file, as in "snapshot save ${join(path, "backup.sundial")}"`
     : `${path} is not a regular file: to write to it, use "snapshot save - > ${path}"`;

@@ -18,7 +18,7 @@ export function addExport(program: Command, run: Runner): void {
     .option("--prefix <prefix>", "export only keys with this prefix")
     .addOption(excludeOption("skip matching keys"))
     .addOption(excludeOptionalOption())
-    .option("--strict", "write nothing if the export would be empty, or an --exclude pattern matches no key")
+    .option("--strict", "refuse an empty export even if it replaces no file")
     .option(
       "--dir <directory>",
       "write one file per key, named without the prefix, into this empty directory",

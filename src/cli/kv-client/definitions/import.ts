@@ -14,7 +14,7 @@ export function addImport(program: Command, run: Runner): void {
     .command("import [file]")
     .summary("Import keys from a file or a directory.")
     .description(
-      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole input is validated first. Only keys that differ are written, so running the command again finishes an interrupted import.',
+      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole change is checked before the first write. Only keys that differ are written, so running the command again finishes an interrupted import.',
     )
     .addOption(
       new Option("--format <format>", "read a configuration file of this format").choices([
@@ -46,13 +46,11 @@ export function addImport(program: Command, run: Runner): void {
       "--delete-others",
       "delete permanent keys that are missing from the input, within the prefix that it covers",
     )
-    .option("--whole-store", "allow --delete-others without a prefix")
-    .option(
-      "--assume-complete",
-      "accept empty input, empty directories, or an export without its first or last line",
-    )
+    .option("--whole-store", "allow an empty prefix, and --delete-others without a prefix")
+    .option("--assume-complete", "accept empty input, empty directories, or an export that lacks lines")
     .option("--with-expiring", "also import keys that had a lease, as permanent keys")
-    .option("--assume-permanent", "also import keys whose expiry the export marks as unknown")
+    .option("--with-hidden", "also import the hidden and backup files of a directory")
+    .option("--assume-permanent", "also import keys whose expiry the input does not show")
     .option("--empty-values", "accept an etcdctl file in which all values are empty")
     .option("--trim-newline", "remove one trailing newline from each value")
     .option(

@@ -43,6 +43,7 @@ export function excludeOptionalOption(): Option<"--exclude-optional <pattern>", 
 }
 
 function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
+  if (pattern === "") throw new InvalidArgumentError("The pattern must not be empty.");
   // Reject `[abc]` and `{a,b}`. They would be matched literally, and so not exclude the keys that the user meant.
   if (/\[.+\]|\{.*,.*\}/.test(pattern))
     throw new InvalidArgumentError(
@@ -52,7 +53,7 @@ function collectPatterns(pattern: string, earlier: readonly string[] = []): read
 }
 
 export function strictOption(): Option<"--strict"> {
-  return new Option("--strict", "write nothing if the input is doubtful or the result would be incomplete");
+  return new Option("--strict", "accepted for older scripts; a doubtful change is always refused");
 }
 
 export function diffOption(): Option<"--diff"> {

@@ -1,16 +1,8 @@
 import { jsonData } from "../../../base/json-data.ts";
+import { AtomicUndo } from "../../bulk/atomic-undo.ts";
+import { isTooLarge } from "../../bulk/step-writer.ts";
+import type { RestoreObstacle } from "../../bulk/write-rules.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
-import { changesAround } from "../../client/keys/changes-between.ts";
-import { KvTransaction } from "../../client/keys/transaction.ts";
-import {
-  type KeyVersions,
-  Undo,
-  type UndoHistory,
-  type UndoPolicy,
-  type UndoSkip,
-  undoActionFor,
-} from "../../client/keys/undo.ts";
-import { KV_ITEM_MAX, KV_OPS_MAX } from "../../gen/kv.ts";
 import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
@@ -25,9 +17,7 @@ export const UNDO_ROUTES: readonly Route[] = [
   { method: "POST", path: "undo", parameters: PARAMETERS, lane: "listings", answer: undo },
 ];
 
-/** Only permanent data is restored, overwritten or deleted. Values are not compared, so the plan need not read them. */
-const POLICY: UndoPolicy = { rewritesEqualValues: true };
-const SKIP_REASONS: Readonly<Record<UndoSkip, string>> = {
+const SKIP_REASONS: Readonly<Record<RestoreObstacle, string>> = {
   lock: "lock",
   wouldOverwriteLock: "lock",
   hadLease: "lease",
@@ -39,17 +29,8 @@ const SKIP_REASONS: Readonly<Record<UndoSkip, string>> = {
 };
 const ALL_KEYS = Buffer.alloc(0);
 
-/** A key before and after the revision. */
-interface ChangedKey extends KeyVersions {
-  readonly key: Buffer;
-}
-
-/** How to reverse a revision. It depends only on the history, so a repeated request makes the same transaction. */
 interface UndoPlan {
-  readonly reversal: Undo;
-  readonly restored: ChangedKey[];
-  readonly deleted: ChangedKey[];
-  readonly skipped: { readonly key: Buffer; readonly reason: string }[];
+  readonly reversal: AtomicUndo;
   /** The number of readable keys that the revision changed outside the prefix. */
   readonly otherKeys: number;
   /** Whether the caller may not read some keys, which the revision may have changed too. */
@@ -66,8 +47,11 @@ async function preview(request: ApiRequest): Promise<Reply> {
 async function undo(request: ApiRequest): Promise<Reply> {
   const plan = await planUndo(request);
   await requireNoConflict(request, plan);
-  const isEmpty = plan.restored.length + plan.deleted.length === 0;
-  const revision = isEmpty ? undefined : await commit(request, plan);
+  if (plan.reversal.restored.length + plan.reversal.deleted.length === 0) {
+    const detail = "nothing was undone, because every key of the revision was skipped";
+    throw new Problem("CONFLICT", detail, { fields: { skipped: planJson(plan)["skipped"] } });
+  }
+  const revision = await commit(request, plan);
   return { buildJson: () => ({ revision, ...planJson(plan) }) };
 }
 
@@ -109,22 +93,10 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   const keys = changed.filter((key) => key.subarray(0, prefix.length).equals(prefix));
   if (keys.length === 0)
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
-  if (keys.length > KV_OPS_MAX) throw tooLarge(revision);
-  const otherKeys = changed.length - keys.length;
+  const reversal = await AtomicUndo.plan(kv, revision, keys);
+  if (reversal === undefined) throw tooLarge(revision);
   const mayHaveHiddenKeys = (await denialOf(kv, ALL_KEYS)) !== undefined;
-  const plan: UndoPlan = {
-    reversal: new Undo(historyOf(kv), revision, keys, POLICY),
-    restored: [],
-    deleted: [],
-    skipped: [],
-    otherKeys,
-    mayHaveHiddenKeys,
-  };
-  for await (const page of plan.reversal.versions(revision))
-    for (const versions of page) addToPlan(plan, versions);
-  const bytes = plan.restored.reduce((sum, { key, past }) => sum + key.length + past!.size, 0);
-  if (bytes > KV_ITEM_MAX) throw tooLarge(revision);
-  return plan;
+  return { reversal, otherKeys: changed.length - keys.length, mayHaveHiddenKeys };
 }
 
 /** Returns the store's refusal if the caller may not read every key with a prefix. */
@@ -149,22 +121,6 @@ async function keysChangedAt(kv: Store, revision: number): Promise<Buffer[]> {
   return keys.sort(Buffer.compare);
 }
 
-function historyOf(kv: Store): UndoHistory {
-  return {
-    lookUp: (keys, revision) => Promise.all(keys.map((key) => kv.entry(key, { revision }))),
-    changesOf: (keys, first, last) => changesAround(kv, keys, first, last),
-  };
-}
-
-function addToPlan(plan: UndoPlan, versions: KeyVersions): void {
-  const action = undoActionFor(versions, POLICY);
-  if (action === "keep") return;
-  const { key } = (versions.past ?? versions.current)!;
-  if (action === "restore") plan.restored.push({ key, ...versions });
-  else if (action === "delete") plan.deleted.push({ key, ...versions });
-  else plan.skipped.push({ key, reason: SKIP_REASONS[action] });
-}
-
 async function findConflict(kv: Store, { reversal }: UndoPlan): Promise<Problem | undefined> {
   const change = await reversal.findConflict(await kv.currentRevision());
   if (change === undefined) return undefined;
@@ -172,25 +128,13 @@ async function findConflict(kv: Store, { reversal }: UndoPlan): Promise<Problem 
   return new Problem("CONFLICT", detail, { fields: jsonData("key", change.key) });
 }
 
-/** Applies the plan if its keys are still as the revision left them. Returns the new revision. */
-async function commit(
-  { kv, idempotency }: ApiRequest,
-  { reversal: { revision }, restored, deleted }: UndoPlan,
-): Promise<number> {
-  const keys = restored.map(({ key }) => key);
-  const pairs = await kv.getMany(keys, { revision: revision - 1 });
-  const txn = new KvTransaction((branches) => kv.transact(branches, {}, idempotency?.session));
-  for (const { key, current } of [...restored, ...deleted])
-    txn.if(key).hasRevision(current?.modRevision ?? 0);
-  for (const { key } of deleted) txn.delete(key);
-  for (const pair of pairs) txn.put(pair!.key, pair!.value);
+async function commit({ kv, idempotency }: ApiRequest, { reversal }: UndoPlan): Promise<number> {
   try {
-    return (await txn.commit()).revision;
+    return await reversal.commit(kv, idempotency?.session);
   } catch (error) {
     if (error instanceof KvConditionsError)
       throw new Problem("CONFLICT", "another client has just changed one of the keys");
-    const isTooLarge = error instanceof KvError && ["TOO_LARGE", "OUT_OF_LIMITS"].includes(error.code);
-    throw isTooLarge ? tooLarge(revision) : error;
+    throw isTooLarge(error) ? tooLarge(reversal.revision) : error;
   }
 }
 
@@ -201,11 +145,12 @@ function tooLarge(revision: number): Problem {
   );
 }
 
-function planJson({ restored, deleted, skipped, otherKeys, mayHaveHiddenKeys }: UndoPlan): object {
+function planJson({ reversal, otherKeys, mayHaveHiddenKeys }: UndoPlan): Record<string, unknown> {
+  const { restored, deleted, skipped } = reversal;
   return {
     restored: restored.map(({ key }) => jsonData("key", key)),
     deleted: deleted.map(({ key }) => jsonData("key", key)),
-    skipped: skipped.map(({ key, reason }) => ({ ...jsonData("key", key), reason })),
+    skipped: skipped.map(({ key, reason }) => ({ ...jsonData("key", key), reason: SKIP_REASONS[reason] })),
     otherKeys,
     mayHaveHiddenKeys,
   };

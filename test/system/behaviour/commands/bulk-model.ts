@@ -6,7 +6,16 @@ import { seededRandom } from "../../../support/seeded-random.ts";
 import { drawn, firstSeed } from "../../../support/seeds.ts";
 import { variants } from "../../../support/variants.ts";
 import type { Site } from "../site.ts";
-import { beforeEachTransaction, type CommandTests, EXPIRING, file, fill, output, run } from "./support.ts";
+import {
+  beforeEachTransaction,
+  type CommandTests,
+  EXPIRING,
+  exitsWith,
+  file,
+  fill,
+  output,
+  run,
+} from "./support.ts";
 
 /*
  * A property test of the bulk commands against a model of the store. Each command runs twice. During the first run,
@@ -40,11 +49,24 @@ function expectedAfter(command: Command, current: Model, past: Model): Model {
       if (command === "mv") result.delete(key);
     } else if (then === undefined) {
       if (isPermanent(now)) result.delete(key);
-    } else if (isPermanent(then) && (command === "import" || isPermanent(now))) {
+    } else if (isPermanent(then) && isPermanent(now)) {
       result.set(key, then);
     }
   }
   return result;
+}
+
+/** Returns the keys for which a command is refused, because it would remove a lease or cannot restore one. */
+function obstaclesTo(command: Command, current: Model, past: Model): string[] {
+  return [...current].flatMap(([key, now]) => {
+    const then = past.get(key);
+    if (!key.startsWith("a/") || then === undefined || now.startsWith("lock")) return [];
+    const removesLease = isPermanent(then) && !isPermanent(now);
+    const replacesLease = !isPermanent(then) && isPermanent(now);
+    const isObstacle =
+      command === "rollback" ? removesLease || replacesLease : command === "import" && removesLease;
+    return isObstacle ? [key] : [];
+  });
 }
 
 /** Random writes under one prefix of a real store. */
@@ -85,6 +107,16 @@ class Scenario {
     return [key, value];
   }
 
+  /** Checks that a command is refused without a write if the model says so, and then deletes the keys that cause it. */
+  async clearObstacles(site: Site, line: string, command: Command, past: Model): Promise<void> {
+    const before = await this.read();
+    const obstacles = obstaclesTo(command, before, past);
+    if (obstacles.length === 0) return;
+    await exitsWith(2, site, line);
+    assert.equal([...(await this.read())], [...before]);
+    for (const key of obstacles) await this.kv.delete(this.root + key);
+  }
+
   /** Reads the store, and checks that no value has gained or lost a lease. */
   async read(): Promise<Model> {
     const model: Model = new Map();
@@ -116,6 +148,7 @@ async function check(site: Site, command: Command, seed: number, names: number):
   if (command === "import")
     line = `import ${file(await output(site, `export --prefix ${root}a/ --revision ${revision}`))} --delete-others`;
 
+  await scenario.clearObstacles(site, line, command, past);
   let before = await scenario.read();
   const concurrent: Model = new Map();
   const isLarge = names === MANY_NAMES;
@@ -147,8 +180,10 @@ async function check(site: Site, command: Command, seed: number, names: number):
       assert.is(after.get(targetOf(key)), before.get(key), `${root}${key} was lost`);
   }
 
+  await scenario.clearObstacles(site, line, command, past);
+  const goalOfRerun = expectedAfter(command, await scenario.read(), past);
   await run(site, line);
-  assert.equal([...(await scenario.read())].sort(), [...expectedAfter(command, after, past)].sort(), root);
+  assert.equal([...(await scenario.read())].sort(), [...goalOfRerun].sort(), root);
 }
 
 export const BULK_MODEL: CommandTests = Object.fromEntries(

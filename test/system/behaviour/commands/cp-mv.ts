@@ -11,12 +11,6 @@ import {
 } from "./support.ts";
 
 export const CP_AND_MV: CommandTests = {
-  async "mv --prefix warns of an empty target"(site) {
-    await site.client().put("nested/lifted/a", "1");
-    assert.match((await exitsWith(0, site, "mv --prefix nested/ ")).stderr, /warning: .*empty/);
-    assert.equal(await contents(site.client(), "lifted/"), ["a=1"]);
-  },
-
   async "mv --prefix keeps leases, even if the prefixes overlap"(site) {
     const kv = site.client();
     await fill(kv, "m1/", { b: "2", "x/b": "3" });
@@ -52,7 +46,7 @@ export const CP_AND_MV: CommandTests = {
     assert.is(stdout, "OK (2 keys)\n");
     assert.match(stderr, String(place));
     await exitsWith(1, site, `mv ${place} m4/c`);
-    await exitsWith(6, site, `mv m4/b/jobs/0000000000000001 ${place}`);
+    await exitsWith(2, site, `mv m4/b/jobs/0000000000000001 ${place}`);
     assert.is((await kv.get(place))!.keyVersion, 1);
   },
 

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
-import { SkippedKeys } from "../../../../src/cli/kv-client/bulk/skipped-keys.ts";
-import { TreeWriter } from "../../../../src/cli/kv-client/import-export/tree-writer.ts";
+import { Findings } from "../../../../src/kv/bulk/findings.ts";
+import { TreeWriter } from "../../../../src/kv/bulk/import-export/tree-writer.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { type CommandTests, contents, directory, exitsWith, file, fill, output } from "./support.ts";
 
@@ -26,6 +26,7 @@ export const DIRECTORIES: CommandTests = {
       "tree/ok",
     ]);
     await exitsWith(2, site, `export --dir ${tree}`);
+    await output(site, "del d1/a");
     assert.is(
       await output(site, `import ${tree} --prefix d1/ --delete-others`),
       "OK 0 written, 2 unchanged, 0 deleted\n",
@@ -38,10 +39,9 @@ export const DIRECTORIES: CommandTests = {
     const tree = directory({ port: "80" });
     symlinkSync(file("secret"), join(tree, "link"));
     symlinkSync(directory({}), join(tree, "shared"));
-    assert.match(
-      (await exitsWith(6, site, `import ${tree} --prefix d2/ --delete-others`)).stderr,
-      '"d2/link"',
-    );
+    const sync = `import ${tree} --prefix d2/ --delete-others`;
+    assert.match((await exitsWith(2, site, sync)).stderr, '"d2/link", "d2/shared"');
+    await output(site, `${sync} --exclude link --exclude shared`);
     assert.equal(await contents(kv, "d2/"), ["port=80", "shared/dns=1"]);
   },
 
@@ -53,14 +53,11 @@ export const DIRECTORIES: CommandTests = {
     assert.equal(await contents(site.client(), "d3/"), ["port=80"]);
   },
 
-  async "import of a directory needs a separator to delete, and warns of stray files and newlines"(site) {
+  async "import of a directory reports stray files and newlines"(site) {
     const tree = directory({ port: "80\n", "port~": "", ".idea/x": "" });
-    await exitsWith(2, site, `import ${tree} --prefix d4 --delete-others`);
-    const joined = await exitsWith(0, site, `import ${tree} --prefix joined-d4 --exclude .* --exclude *~`);
-    assert.match(joined.stderr, /warning: .*"joined-d4port"/);
-    assert.equal(await contents(site.client(), "joined-d4"), ["port=80\n"]);
-    const { stderr } = await exitsWith(0, site, `import ${tree} --prefix d4/ --dry-run`);
-    assert.match(stderr, /--exclude.*"d4\/.idea\/x", "d4\/port~"\n.*--trim-newline.*"d4\/port"/);
+    const dryRun = `import ${tree} --prefix d4/ --dry-run`;
+    assert.match((await exitsWith(2, site, dryRun)).stderr, /"d4\/.idea\/x", "d4\/port~".*--exclude/);
+    assert.match((await exitsWith(0, site, `${dryRun} --with-hidden`)).stderr, /--trim-newline.*"d4\/port"/);
     await output(site, `import ${tree} --prefix d4/ --exclude .* --exclude *~ --trim-newline`);
     assert.equal(await contents(site.client(), "d4/"), ["port=80"]);
   },
@@ -83,25 +80,22 @@ export const DIRECTORIES: CommandTests = {
     assert.is(readFileSync(join(withClash, "x"), "utf8"), "1");
   },
 
-  async "an --exclude pattern may start with the path of the imported directory"(site) {
+  async "an --exclude pattern that relies on the path of the imported directory is refused"(site) {
     const kv = site.client();
     await fill(kv, "tar/secret/", { a: "kept", b: "kept" });
     const tree = join(directory({ "conf/secret/a": "local", "conf/sub/secret": "1" }), "conf");
-    for (const pattern of ["conf/secret", `${tree}/secret/*`]) {
-      await output(site, `import ${tree} --prefix tar/ --exclude ${pattern} --delete-others`);
-      assert.equal(await contents(kv, "tar/"), ["secret/a=kept", "secret/b=kept", "sub/secret=1"]);
-    }
+    const sync = `import ${tree} --prefix tar/ --delete-others --exclude`;
+    for (const pattern of ["conf/secret", `${tree}/secret/*`])
+      assert.match((await exitsWith(2, site, `${sync} ${pattern}`)).stderr, 'write "tar/secret');
+    await output(site, `${sync} tar/secret`);
+    assert.equal(await contents(kv, "tar/"), ["secret/a=kept", "secret/b=kept", "sub/secret=1"]);
   },
 
   async "import deletes no key that an interrupted or filtered export --dir left out"(site) {
     const kv = site.client();
     await fill(kv, "d5/", { "sub/a": "", "sub/b": "" });
     const interrupted = scratchDirectory();
-    const writer = new TreeWriter(
-      interrupted,
-      { prefix: Buffer.from("d5/"), exclude: [] },
-      new SkippedKeys(),
-    );
+    const writer = new TreeWriter(interrupted, { prefix: Buffer.from("d5/"), exclude: [] }, new Findings());
     writer.add((await kv.entry("d5/sub/a"))!);
     const filtered = scratchDirectory();
     await output(site, `export --prefix d5/ --dir ${filtered} --exclude d5/sub/b`);
@@ -115,8 +109,10 @@ export const DIRECTORIES: CommandTests = {
   async "an export --dir that fails before its first key is not taken for an empty prefix"(site) {
     const tree = directory({ a: "" });
     await exitsWith(4, site, `export --prefix d6/b/ --dir ${tree}/b --revision 999999999`);
-    await exitsWith(2, site, `import ${tree} --prefix d6/ --delete-others`);
+    const sync = `import ${tree} --prefix d6/ --delete-others`;
+    assert.match((await exitsWith(2, site, sync)).stderr, "cut short");
+    await site.client().put("d6/b/c", "");
     await output(site, `export --prefix d6/b/ --dir ${tree}/b`);
-    await output(site, `import ${tree} --prefix d6/ --delete-others`);
+    await output(site, sync);
   },
 };

@@ -18,7 +18,9 @@ export const EXPORT: CommandTests = {
 
   async "a text filter does not find the words of the marks"(site) {
     await fill(site.client(), "x3/", { db: "x", host: "db1", port: "80", user: "ann" });
-    const lines = (await output(site, "export --prefix x3/ --exclude *.b\u00e4k")).trimEnd().split("\n");
+    const lines = (await output(site, "export --prefix x3/ --exclude-optional *.b\u00e4k"))
+      .trimEnd()
+      .split("\n");
     const keysWith = (word: string) =>
       lines.filter((line) => line.includes(word)).map((line) => JSON.parse(line).key);
     assert.equal(keysWith("port"), ["x3/port"]);
@@ -39,30 +41,23 @@ export const EXPORT: CommandTests = {
       assert.not.match((await exitsWith(0, site, line)).stderr, "--plain");
   },
 
-  async "import reports each filter that drops or keeps a key because of the marks"(site) {
+  async "import reports each filter that keeps a key because of the marks, or that drops one mark"(site) {
     await fill(site.client(), "x5/", { a: "s", debug: "true", host: "db", port: "65", user: "ann" });
     const raw = (await output(site, "export --prefix x5/")).trimEnd().split("\n");
+    await fill(site.client(), "x5/", { a: "new", user: "new" });
     const rewritten = raw.map((line) => JSON.stringify(JSON.parse(line)));
     const without = (lines: string[], word: string) => lines.filter((line) => !line.includes(word));
     const only = (lines: string[], word: string) => lines.filter((line) => line.includes(word));
-    const notesOf = async (lines: string[], option = "--dry-run") =>
-      (await exitsWith(0, site, `import ${file(lines.join("\n"))} ${option}`)).stderr;
-    for (const lines of [
-      without(raw, "65"),
-      without(raw, "true"),
-      without(raw, "\\"),
-      without(rewritten, "port"),
-    ])
-      assert.match(await notesOf(lines), "the first and last keys are missing");
+    const notesOf = async (exitCode: number, lines: string[]) =>
+      (await exitsWith(exitCode, site, `import ${file(lines.join("\n"))} --dry-run`)).stderr;
     for (const lines of [only(raw, "65"), only(rewritten, "port")])
-      assert.match(await notesOf(lines), /had 5 keys, but the input has 3.*"x5\/a", "x5\/user"/);
+      assert.match(await notesOf(2, lines), /lines of the export were removed.*"x5\/a", "x5\/user"/);
     for (const lines of [without(rewritten, "first"), only(rewritten, "last")])
-      assert.match(await notesOf(lines), "the first line of the export is missing");
+      assert.match(await notesOf(2, lines), "its first or last line was removed");
     const uncounted = rewritten.map((line) => line.replace('"keys":5,', ""));
     const fromConsul = ['{"key":"x5/a","flags":0,"value":""}'];
-    for (const lines of [raw, rewritten.toReversed(), uncounted, fromConsul])
-      assert.not.match(await notesOf(lines), "warning");
-    assert.not.match(await notesOf(without(raw, "65"), "--assume-complete"), "warning");
+    for (const lines of [raw, rewritten.toReversed(), uncounted, without(uncounted, "db"), fromConsul])
+      assert.is(await notesOf(0, lines), "");
   },
 
   async "export of an earlier revision knows which keys had a lease, and locks are never imported"(site) {
@@ -78,7 +73,10 @@ export const EXPORT: CommandTests = {
     await output(site, `import ${exported} --add-prefix a/`);
     assert.equal(await contents(kv, "a/x2/"), ["permanent="]);
     await output(site, `import ${exported} --add-prefix b/ --with-expiring`);
-    assert.match((await exitsWith(6, site, `import ${listing} --add-prefix c/`)).stderr, "expiry is unknown");
+    const unrecorded = `import ${listing} --add-prefix c/`;
+    assert.match((await exitsWith(2, site, unrecorded)).stderr, /expiry is unknown/);
+    assert.match((await exitsWith(2, site, `${unrecorded} --assume-permanent`)).stderr, "lock keys");
+    await output(site, `${unrecorded} --assume-permanent --exclude lock`);
     for (const prefix of ["b/x2/", "c/x2/"])
       assert.equal(await contents(kv, prefix), ["counter=1", "expired=", "permanent="]);
   },

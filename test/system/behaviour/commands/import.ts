@@ -1,5 +1,5 @@
 import * as assert from "uvu/assert";
-import { StoreReader } from "../../../../src/cli/kv-client/bulk/store-reader.ts";
+import { StoreReader } from "../../../../src/kv/bulk/store-reader.ts";
 import { runKvClient } from "../../../support/run-kv-client.ts";
 import {
   beforeFirstTransaction,
@@ -38,7 +38,7 @@ export const IMPORT: CommandTests = {
     await fill(kv, "i2", { "/n7": "changed", "/more": "", "-outside": "" });
     const lock = await kv.lock("i2/lock", EXPIRING);
     assert.is(
-      await output(site, `import ${shuffled} --prefix i --delete-others --dry-run`),
+      await output(site, `import ${shuffled} --prefix i2 --delete-others --dry-run`),
       "put\ti2/n7\ndelete\ti2/more\ndry run: 1 would be written, 1199 unchanged, 1 would be deleted\n",
     );
     assert.is(
@@ -62,7 +62,8 @@ export const IMPORT: CommandTests = {
     const [first, middle, last] = (await output(site, "export --prefix i4/")).split("\n").map(file);
     for (const part of [first, last]) await exitsWith(2, site, `import ${part} --prefix i4/ --delete-others`);
     assert.match((await exitsWith(2, site, `import ${middle} --delete-others`)).stderr, "--whole-store");
-    await exitsWith(6, site, `import ${first}`);
+    for (const part of [first, last])
+      assert.match((await exitsWith(2, site, `import ${part}`)).stderr, "cut short");
     assert.is(await kv.count({ prefix: "i4/", withLocks: true }), 3);
     await output(site, `import ${first} --delete-others --assume-complete`);
     assert.equal(await contents(kv, "i4/"), ["a="]);
@@ -82,29 +83,21 @@ export const IMPORT: CommandTests = {
     assert.equal(await contents(kv, "i5/new/"), ["a/1=new", "a/secret=", "b/1=", "c/1=new", "c/y.bak="]);
   },
 
-  async "import makes a key permanent even if it already has the value"(site) {
-    await site.client().put("i6", "1", EXPIRING);
-    await output(site, `import ${file('{"key":"i6","value":"1"}')}`);
-    assert.is(await output(site, "ttl i6"), "none\n");
-  },
-
   async "import fails on empty input and on a value that is too large"(site) {
     await exitsWith(1, site, "import");
     await exitsWith(1, site, `import ${file("\ufeff\r\n")}`);
     await output(site, "import --assume-complete");
     const large = file(`{"key":"i7/a","value":""}\n{"key":"i7/b","value":"${"v".repeat(2 ** 20 + 1)}"}`);
-    assert.match((await exitsWith(6, site, `import ${large}`)).stderr, '"i7/b"');
+    assert.match((await exitsWith(2, site, `import ${large}`)).stderr, '"i7/b"');
+    assert.equal(await contents(site.client(), "i7/"), []);
+    assert.match(await output(site, `import ${large} --exclude b`), "1 written");
   },
 
-  async "import --delete-others guards against a missing separator and unsupported wildcards"(site) {
-    const kv = site.client();
-    await kv.put("slash/st-dev/a", "1");
-    const line = `import ${file('{"key":"v/a","value":"2"}')} --delete-others --add-prefix slash/st`;
-    for (const flag of ["--strip-prefix v/", "--exclude [a-z]", "--exclude {a,b}"])
-      assert.match((await exitsWith(2, site, `${line} ${flag}`)).stderr, flag.split(" ")[0]!);
-    assert.equal(await contents(kv, "slash/"), ["st-dev/a=1"]);
-    assert.match((await exitsWith(0, site, line)).stderr, /warning: .*separator/);
-    assert.equal(await contents(kv, "slash/"), ["stv/a=2"]);
+  async "--exclude rejects an empty pattern and unsupported wildcards"(site) {
+    const line = `import ${file('{"key":"v/a","value":"2"}')} --add-prefix slash/`;
+    for (const pattern of ["[a-z]", "{a,b}", ""])
+      assert.match((await exitsWith(2, site, `${line} --exclude-optional=${pattern}`)).stderr, "--exclude");
+    await output(site, `${line} --exclude-optional=?a-z?`);
   },
 
   async "import accepts the longest key, and deletes others under --add-prefix"(site) {
@@ -131,14 +124,16 @@ export const IMPORT: CommandTests = {
     const exported = await output(site, "export --prefix i11/p/web/");
     const flags = "--strip-prefix i11/p/ --add-prefix i11/s/ --delete-others";
     await exitsWith(2, site, `import ${file(exported.replace(/web.([abc])/g, "x/$1"))} ${flags}`);
-    await output(site, `import ${file(exported.replace(/web.([ac])/g, "x/$1"))} ${flags}`);
+    const partly = `import ${file(exported.replace(/web.([ac])/g, "x/$1"))} ${flags}`;
+    assert.match((await exitsWith(2, site, partly)).stderr, '"i11/s/x/a", "i11/s/x/c"');
+    await output(site, `${partly} --exclude x`);
     const partial = await output(site, "export --prefix i11/p/ --exclude p/db");
     await exitsWith(
       2,
       site,
       `import ${file(partial.replaceAll("p/web", "s/web"))} --prefix i11/s/ --delete-others`,
     );
-    assert.equal(await contents(kv, "i11/s/"), ["db=", "web/b=", "x/a=", "x/c="]);
+    assert.equal(await contents(kv, "i11/s/"), ["db=", "web/b="]);
   },
 
   async "import does not recreate a key that another client deletes while it runs"(site) {
@@ -167,13 +162,14 @@ export const IMPORT: CommandTests = {
     assert.equal(await contents(kv, "i14/"), ["a=fresh"]);
   },
 
-  async "--exclude matches zero or more levels with **, and warns of a pattern without a match"(site) {
+  async "--exclude matches zero or more levels with **, and has no other special characters"(site) {
     const kv = site.client();
     await fill(kv, "i15/", { pw: "", "a/b/pw": "", "not-pw": "", "top/a": "" });
-    const flags = "--prefix i15/ --exclude i15/**/pw --exclude **/i15/top/** --exclude ^a";
+    const flags = "--prefix i15/ --exclude i15/**/pw --exclude **/i15/top/**";
     for (const command of ["export", `import ${file('{"key":"i15/k","value":""}')} --delete-others`]) {
-      const { stderr } = await exitsWith(0, site, `${command} ${flags}`);
-      assert.equal(stderr.match(/(?<=warning: --exclude )\S+/g), ['"^a"']);
+      const { stderr } = await exitsWith(2, site, `${command} ${flags} --exclude ^a`);
+      assert.match(stderr, 'matches no key: "^a";');
+      await output(site, `${command} ${flags}`);
     }
     assert.equal(await contents(kv, "i15/"), ["a/b/pw=", "k=", "pw=", "top/a="]);
   },
@@ -188,10 +184,10 @@ export const IMPORT: CommandTests = {
     const input = file(
       '{"key":"i10/a","value":""}\n{"key":"i10/000000000000002a","value":"","isExpiryUnknown":true}',
     );
-    await exitsWith(6, site, `import ${input} --assume-permanent`);
+    await exitsWith(2, site, `import ${input} --assume-permanent`);
     assert.is(
       await output(site, `import ${input} --assume-no-locks`),
-      "OK 1 written, 1 unchanged, 0 deleted\n",
+      "OK 2 written, 0 unchanged, 0 deleted\n",
     );
   },
 };

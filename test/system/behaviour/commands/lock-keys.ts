@@ -70,7 +70,7 @@ export const LOCK_KEYS: CommandTests = {
       "del --prefix lk3/",
       `rollback --prefix lk3/ --to ${revision} --replace-expiring`,
       "mv --prefix lk3/ lk3-moved/",
-      `import ${file('{"key":"lk3","value":""}')} --prefix lk3 --delete-others`,
+      `import ${file('{"key":"lk3","value":""}')} --prefix lk3 --delete-others --exclude lk3-moved`,
     ]) {
       await fill(kv, "lk3/", data);
       await output(site, command);
@@ -100,15 +100,12 @@ export const LOCK_KEYS: CommandTests = {
     );
     await kv.put(`lk9/numbered/${NUMBER}`, "data", EXPIRING);
     const plain = file(await output(site, "export --plain --prefix lk9/"));
-    await output(site, `import ${plain} --with-expiring --strip-prefix lk9/ --add-prefix lk9-copy/`);
+    await output(
+      site,
+      `import ${plain} --with-expiring --assume-no-locks --strip-prefix lk9/ --add-prefix lk9-copy/`,
+    );
     assert.equal(await contents(kv, "lk9-copy/"), [`numbered/${NUMBER}=data`]);
     await lock.release();
     await (await waiter).release();
-  },
-
-  async "import --with-expiring imports every key of a file that marks no locks"(site) {
-    const input = file(`{"key":"lk4/${NUMBER}","value":"1","ttlMs":2000}`);
-    assert.match((await exitsWith(0, site, `import ${input} --with-expiring`)).stderr, "block their locks");
-    assert.equal(await contents(site.client(), "lk4/"), [`${NUMBER}=1`]);
   },
 };

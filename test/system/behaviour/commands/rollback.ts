@@ -82,7 +82,10 @@ export const ROLLBACK: CommandTests = {
     await Promise.all([released.release(), kv.delete("r5/dead"), kv.delete("r5/a")]);
     const held = await kv.lock("r5/lock", EXPIRING);
     for (const key of ["r5/b", "r5/live"]) await kv.put(key, "2", EXPIRING);
-    const { stderr } = await exitsWith(6, site, `rollback --prefix r5/ --to ${good}`);
+    const back = `rollback --prefix r5/ --to ${good}`;
+    assert.match((await exitsWith(2, site, back)).stderr, /"r5\/b".*--replace-expiring/);
+    assert.not.ok(await kv.get("r5/a"));
+    const { stderr } = await exitsWith(0, site, `${back} --exclude b`);
     for (const key of [released.place, held.place, "r5/dead", "r5/b", "r5/live"])
       assert.match(stderr, `"${key}"`);
     const lockKey = `${held.place.subarray(3)}=`;
@@ -117,11 +120,16 @@ export const ROLLBACK: CommandTests = {
     const { revision } = JSON.parse(await output(site, "mv --prefix r7/a/ r7/b/ -o json"));
     assert.match(
       (await exitsWith(0, site, `rollback --undo ${revision} --prefix r7/b/ --dry-run`)).stderr,
-      /partial undo.* 2 keys/,
+      /partial undo.*2 in all/,
     );
     for (const args of [`--undo ${revision}`, `--prefix r7/ --to ${good}`]) {
-      await exitsWith(6, site, `rollback ${args} --replace-expiring`);
-      assert.equal(await contents(kv, "r7/"), ["a/port=80", "b/session=1"]);
+      assert.match(
+        (await exitsWith(2, site, `rollback ${args} --replace-expiring`)).stderr,
+        '"r7/b/session"',
+      );
+      assert.equal(await contents(kv, "r7/"), ["b/port=80", "b/session=1"]);
     }
+    await output(site, `rollback --undo ${revision}`);
+    assert.equal(await contents(kv, "r7/"), ["a/port=80", "b/session=1"]);
   },
 };

@@ -1,8 +1,8 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import type { Clock, Disk, DiskFile } from "../../../platform/ports.ts";
 import { sleep } from "../../../platform/sleep.ts";
+import type { HashKey } from "../../../record-format/key-hash.ts";
 import { IMAGE_CHANGES_SHARE, IMAGE_RETRY_MS } from "../../policy.ts";
-import type { HashKey } from "../../store/index/key-hash.ts";
 import { type KeyImage, readKeyImage } from "../../store/index/key-image.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import type { StateMemory } from "../state-memory.ts";

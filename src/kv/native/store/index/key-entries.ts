@@ -1,5 +1,5 @@
+import { type HashKey, keyHash } from "../../../record-format/key-hash.ts";
 import type { Arena } from "./arena.ts";
-import { type HashKey, keyHash } from "./key-hash.ts";
 import { headOf } from "./key-head.ts";
 import { chunkOf, UNIT_BYTES, unitOf } from "./ref.ts";
 

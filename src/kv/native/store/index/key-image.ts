@@ -16,12 +16,12 @@ import {
   storeKeysCodec,
 } from "../../../gen/store.ts";
 import type { DiskFile } from "../../../platform/ports.ts";
+import type { HashKey } from "../../../record-format/key-hash.ts";
 import { SealError, seal, unseal } from "../../../record-format/record-codec.ts";
 import { type HashedRevision, StoreHash } from "../../../record-format/store-hash.ts";
 import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries } from "./key-entries.ts";
-import type { HashKey } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CHUNK_BYTES } from "./ref.ts";
 

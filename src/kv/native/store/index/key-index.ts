@@ -2,12 +2,13 @@
  * This folder is the in-memory index from each key to the revisions that changed it. It lives in typed arrays outside
  * V8's heap, where items are addressed by 32-bit numbers called refs. Start reading at `KeyIndex`.
  */
+
+import { type HashKey, keyHash } from "../../../record-format/key-hash.ts";
 import { mixed } from "../../../record-format/store-hash.ts";
 import { Arena } from "./arena.ts";
 import { BlockLocator, LOCATOR_SHARE } from "./block-locator.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";
-import { type HashKey, keyHash } from "./key-hash.ts";
 import { type BlockSummary, KeyOrder, type OrderCursor } from "./key-order.ts";
 import { type IdsByRef, RefTable } from "./ref-table.ts";
 

@@ -1,0 +1,67 @@
+import type { SessionPool } from "../client/calls/session-pool.ts";
+import { changesAround } from "../client/keys/changes-between.ts";
+import { KvTransaction } from "../client/keys/transaction.ts";
+import type { KvClient } from "../client/kv-client.ts";
+import { KV_ITEM_MAX, KV_OPS_MAX } from "../gen/kv.ts";
+import { addChecks, addWrites } from "./step-writer.ts";
+import type { RevisionCheck } from "./steps.ts";
+import { Undo, type UndoHistory } from "./undo.ts";
+import { type RestoreObstacle, restoreActionFor } from "./write-rules.ts";
+
+type UndoClient = Pick<KvClient, "entry" | "delivery" | "getMany" | "transact">;
+
+/**
+ * An undo for a server to run. Its plan depends only on the history, so a repeated request makes the same transaction.
+ * Planning reads no values, so that a revision of any size costs little memory.
+ */
+export class AtomicUndo extends Undo {
+  /** The keys to write, each with the revision that the undone change gave it. */
+  readonly restored: RevisionCheck[] = [];
+  readonly deleted: RevisionCheck[] = [];
+  readonly skipped: { readonly key: Buffer; readonly reason: RestoreObstacle }[] = [];
+
+  /**
+   * Returns undefined if the undo does not fit in one transaction.
+   * @param keys  keys that the revision changed, in sorted order
+   */
+  static async plan(
+    kv: UndoClient,
+    revision: number,
+    keys: readonly Buffer[],
+  ): Promise<AtomicUndo | undefined> {
+    if (keys.length > KV_OPS_MAX) return undefined;
+    const history: UndoHistory = {
+      lookUp: (some, at) => Promise.all(some.map((key) => kv.entry(key, { revision: at }))),
+      changesOf: (some, first, last) => changesAround(kv, some, first, last),
+    };
+    const undo = new AtomicUndo(history, revision, keys);
+    let bytes = 0;
+    for await (const page of undo.versions(revision))
+      for (const { past, current } of page) {
+        const action = restoreActionFor({ past, current }, { rewritesEqualValues: true });
+        if (action === "keep") continue;
+        const { key } = (past ?? current)!;
+        const check = { key, modRevision: current?.modRevision ?? 0 };
+        if (action === "restore") {
+          undo.restored.push(check);
+          bytes += key.length + past!.size;
+        } else if (action === "delete") undo.deleted.push(check);
+        else undo.skipped.push({ key, reason: action });
+      }
+    return bytes > KV_ITEM_MAX ? undefined : undo;
+  }
+
+  /** Applies the plan if its keys are still as the revision left them. Returns the new revision. */
+  async commit(kv: UndoClient, session: SessionPool | undefined): Promise<number> {
+    const keys = this.restored.map(({ key }) => key);
+    const pairs = await kv.getMany(keys, { revision: this.revision - 1 });
+    const steps = [
+      ...this.restored.map((check, at) => ({ ...check, value: pairs[at]!.value })),
+      ...this.deleted.map((check) => ({ ...check, value: undefined })),
+    ];
+    const txn = new KvTransaction((branches) => kv.transact(branches, {}, session));
+    addChecks(txn, steps);
+    addWrites(txn, steps);
+    return (await txn.commit()).revision;
+  }
+}

@@ -1,0 +1,156 @@
+import type { KvEntry } from "../client/keys/entries.ts";
+import type { KvSpanOptions } from "../client/keys/transaction.ts";
+import type { KvClient } from "../client/kv-client.ts";
+import { KV_KEY_MAX } from "../gen/kv.ts";
+import { processClock } from "../platform/process-clock.ts";
+import { looksLikePlace } from "../protocol/lease.ts";
+import { expiryOf } from "../protocol/model/expiry.ts";
+import type { Change } from "./change.ts";
+import { BulkError } from "./errors.ts";
+import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
+import type { Plan } from "./plan.ts";
+import { continuesName, joinsNames, SiblingCheck } from "./separators.ts";
+import { hasValue, StoreReader, type Target } from "./store-reader.ts";
+import { readAhead } from "./streams.ts";
+
+export interface CopyRequest extends PrefixChange {
+  /** Whether `from` is a prefix, and not a single key. */
+  readonly isPrefix: boolean;
+  readonly isMove: boolean;
+  readonly ifAbsent: boolean;
+  /** It must be false if `overlaps` is true. */
+  readonly allowsBatches: boolean;
+  /** Binary keys have no separators, so their prefixes are not checked. */
+  readonly hasBinaryKeys: boolean;
+}
+
+/** A source key, the name of its target, and the target's entry if it was read. */
+interface Pairing {
+  readonly source: KvEntry;
+  readonly key: Buffer;
+  readonly target: Target | "unread";
+}
+
+/** Whether a copied key would land under the source prefix, where a second run would copy it again. */
+export async function overlaps(kv: KvClient, { from, to }: PrefixChange): Promise<boolean> {
+  if (!startsWith(from, to)) return startsWith(to, from);
+  const prefix = withPrefixChanged(from, { from: to, to: from });
+  return prefix.length <= KV_KEY_MAX && (await kv.count({ prefix, limit: 1, withLocks: true })) > 0;
+}
+
+/** Copies or moves keys, with their leases. */
+export class Copy implements Change {
+  readonly reader: StoreReader;
+  readonly allowsBatches: boolean;
+  readonly isRetried = true;
+  readonly unchanged: KvSpanOptions | undefined;
+  private readonly request: CopyRequest;
+  private readonly span: KvSpanOptions;
+
+  constructor(kv: KvClient, request: CopyRequest) {
+    this.reader = new StoreReader(kv);
+    this.request = request;
+    this.allowsBatches = request.allowsBatches;
+    this.span = request.isPrefix ? { prefix: request.from } : spanAround([request.from]);
+    this.unchanged = request.allowsBatches ? undefined : this.span;
+  }
+
+  start(): Promise<number> {
+    return this.reader.revision(this.span);
+  }
+
+  async *describe(plan: Plan): AsyncGenerator<number> {
+    const { request } = this;
+    const checksNames = request.isPrefix && !request.hasBinaryKeys;
+    const siblings = new SiblingCheck(checksNames ? request.from : undefined);
+    const mayJoin = checksNames && joinsNames(request);
+    for await (const page of readAhead(this.pairings(plan))) {
+      for (const pairing of page) {
+        const { source, key } = pairing;
+        const isWritten = this.planKey(plan, pairing);
+        siblings.add(source.key, isWritten);
+        if (isWritten && mayJoin && continuesName(key, request.to.length))
+          plan.findings.add("joinedName", key);
+      }
+      yield page.length;
+    }
+    siblings.report(plan.findings);
+  }
+
+  /** Reports the source keys that another client created during a move in batches. */
+  async verify({ revision, findings }: Plan): Promise<void> {
+    if (!this.request.isMove || !this.allowsBatches) return;
+    for await (const { entries } of this.reader.pages(this.span))
+      for (const { key, createRevision, isLock } of entries)
+        if (createRevision > revision && !isLock) findings.add("changed", key);
+  }
+
+  /** Returns whether the target is written. */
+  private planKey(plan: Plan, { source, key, target }: Pairing): boolean {
+    const { isMove, ifAbsent } = this.request;
+    const current = typeof target === "string" ? undefined : target;
+    if (source.isLock) plan.findings.add("lock", source.key);
+    else if (ifAbsent && current !== undefined && !this.isFromEarlierRun(source, current))
+      throw new BulkError({ code: "targetExists", key });
+    else if (target === "deleted") plan.findings.add("changed", key);
+    else if (!isMove && current !== undefined && isCopy(source, current)) plan.unchanged += 1;
+    else if (plan.mayOverwrite(current)) {
+      this.addStep(plan, source, key, target === "unread" ? undefined : (current?.modRevision ?? 0));
+      return true;
+    }
+    return false;
+  }
+
+  private addStep(plan: Plan, source: KvEntry, key: Buffer, modRevision: number | undefined): void {
+    const { isMove } = this.request;
+    // Reuse the source's lease only for a move or a single-transaction copy. A lease holds a limited number of
+    // keys, and a large copy must not use up that capacity.
+    const id = isMove || !this.allowsBatches ? source.lease?.id : undefined;
+    const lease = source.lease && { id, endMs: processClock.nowMs() + source.lease.leftMs };
+    if (lease !== undefined && id === undefined) plan.findings.add("newLease");
+    // Require an unchanged source for a move, and also for an expiring key, whose lease may change with its value.
+    const isChecked = isMove || expiryOf(source) !== "permanent";
+    const check = isChecked
+      ? { key: source.key, modRevision: source.modRevision, isMoved: isMove }
+      : undefined;
+    plan.add({ key, value: source.value, modRevision, lease, source: check });
+  }
+
+  private isFromEarlierRun(source: KvEntry, current: KvEntry): boolean {
+    const isResumable = this.allowsBatches && !this.request.isMove;
+    return isResumable && hasValue(current, source.value) && expiryOf(current) === expiryOf(source);
+  }
+
+  private async *pairings(plan: Plan): AsyncGenerator<Pairing[]> {
+    const { revision } = plan;
+    // Copy nothing at revision 0, when the store was empty. A read at revision 0 would return the latest keys.
+    if (revision === 0) return;
+    const { reader, allowsBatches, request } = this;
+    // A single transaction overwrites its targets without reading them, so write permission is enough for them.
+    const mustRead = (key: Buffer): boolean => allowsBatches || request.ifAbsent || looksLikePlace(key);
+    for await (const { entries } of reader.pages({ ...this.span, revision, values: true })) {
+      const keys = entries.map(({ key }) => this.targetOf(key));
+      const values = allowsBatches && !request.isMove;
+      const found = await reader.lookUp(keys.filter(mustRead), { values }, entries);
+      const targets = allowsBatches ? await reader.markDeletedSince(plan, keys, found) : found;
+      let next = 0;
+      yield keys.map((key, at) => ({
+        source: entries[at]!,
+        key,
+        target: mustRead(key) ? targets[next++] : "unread",
+      }));
+    }
+  }
+
+  private targetOf(source: Buffer): Buffer {
+    const key = withPrefixChanged(source, this.request);
+    if (key.length > 0 && key.length <= KV_KEY_MAX) return key;
+    throw new BulkError({ code: "invalidTarget", key: source, targetBytes: key.length });
+  }
+}
+
+function isCopy(source: KvEntry, target: KvEntry): boolean {
+  const arePermanent = expiryOf(source) === "permanent" && expiryOf(target) === "permanent";
+  const shareLease = source.lease?.id !== undefined && source.lease.id === target.lease?.id;
+  return (arePermanent || shareLease) && hasValue(target, source.value);
+}

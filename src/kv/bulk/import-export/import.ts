@@ -1,0 +1,218 @@
+/**
+ * This folder reads the input of an import, and selects the keys of an export. Start reading at `Import`, and at
+ * `export.ts`. The files named `tree-` map keys to a directory.
+ */
+import type { KvClient } from "../../client/kv-client.ts";
+import type { InputPair } from "../../formats/pair-file.ts";
+import type { KeySpan } from "../../protocol/arguments.ts";
+import { expiryOf } from "../../protocol/model/expiry.ts";
+import type { Change } from "../change.ts";
+import { BulkError, refusal } from "../errors.ts";
+import { Findings, type Reason } from "../findings.ts";
+import { includedRanges, pagesOfRanges } from "../included-ranges.ts";
+import type { OwnedRanges } from "../isolated-write.ts";
+import type { Plan } from "../plan.ts";
+import { continuesName, joinsNames, SiblingCheck } from "../separators.ts";
+import { hasValue, type StoreReader, type Target } from "../store-reader.ts";
+import { mapAhead } from "../streams.ts";
+import { obstacleToChange } from "../write-rules.ts";
+import { ImportInput, type Selection } from "./import-input.ts";
+import type { ImportSource } from "./import-source.ts";
+import { PrefixMisreading } from "./misreading.ts";
+
+export interface ImportRequest extends Selection {
+  /** Whether to delete the permanent keys that the input shows to be absent. */
+  readonly deletesOthers: boolean;
+  /** Whether that deletion may reach any key of the store. */
+  readonly allowsWholeStore: boolean;
+  /** Whether to accept empty input, empty directories, and an export that lacks lines. */
+  readonly assumesComplete: boolean;
+  /** Whether to write the hidden and backup files of a directory. */
+  readonly writesHidden: boolean;
+  /** Whether the keys are names in a configuration file, which are not absolute. */
+  readonly isConfigFile: boolean;
+  /** Binary keys have no separators, so their prefixes are not checked. */
+  readonly hasBinaryKeys: boolean;
+}
+
+const CONCURRENT_LOOKUPS = 4;
+
+/** Makes keys of the store match an input. All keys that it writes are permanent. */
+export class Import implements Change {
+  readonly reader: StoreReader;
+  readonly allowsBatches = true;
+  readonly isRetried = true;
+  owned: OwnedRanges | undefined;
+  private readonly source: ImportSource;
+  private readonly request: ImportRequest;
+  private readonly startRevision: Promise<number>;
+  /** What the latest attempt has read. */
+  private input: ImportInput;
+
+  /** @param startRevision  the revision before the source was opened, so that writes during a slow read are conflicts */
+  constructor(
+    reader: StoreReader,
+    startRevision: Promise<number>,
+    source: ImportSource,
+    request: ImportRequest,
+  ) {
+    this.reader = reader;
+    this.startRevision = startRevision;
+    this.source = source;
+    this.request = request;
+    this.input = new ImportInput(source, request);
+  }
+
+  /** The prefix of all keys that the import can write or delete. It can be empty. */
+  get scope(): Buffer {
+    return this.input.scope;
+  }
+
+  start(): Promise<number> {
+    return this.startRevision;
+  }
+
+  async *describe(plan: Plan): AsyncGenerator<number> {
+    const { source, request } = this;
+    const { findings } = plan;
+    const { deletesOthers, assumesComplete, prefix, rename } = request;
+    if (deletesOthers && source.isPiped) throw refusal("pipedInput");
+    const input = new ImportInput(source, request);
+    this.input = input;
+    const selecting = prefix.length > rename.to.length ? prefix : rename.to;
+    const siblings = new SiblingCheck(request.hasBinaryKeys ? undefined : selecting);
+    yield* this.planPuts(plan, siblings);
+    if (input.total === 0 && findings.total("refused") === 0) {
+      if (deletesOthers || findings.total("skipped") > 0) throw new BulkError({ code: "noKeys", findings });
+      if (input.isBlank && !assumesComplete) throw new BulkError({ code: "blankInput" });
+    }
+    if (input.isCutShort && !assumesComplete) findings.add("cutShort");
+    if (deletesOthers) yield* this.planDeletions(plan, siblings);
+    if (!assumesComplete) await this.checkEmptyDirectories(findings);
+    input.checkPathPatterns(findings);
+    siblings.report(findings);
+    request.exclusions.reportUnmatched(findings);
+  }
+
+  private async *planPuts(plan: Plan, siblings: SiblingCheck): AsyncGenerator<number> {
+    const { reader, input } = this;
+    const { findings } = plan;
+    const joinedAt = this.joinedPrefix()?.length;
+    const marked: [Reason, Buffer][] = [];
+    const batches = mapAhead(input.batches(findings), CONCURRENT_LOOKUPS, async (pairs) => {
+      const keys = pairs.map(({ key }) => key);
+      const entries = await reader.lookUp(keys, { values: true }, pairs);
+      return { pairs, targets: await reader.markDeletedSince(plan, keys, entries) };
+    });
+    for await (const { pairs, targets } of batches) {
+      for (const [at, pair] of pairs.entries()) {
+        const { key, marker } = pair;
+        const isWritten = this.planPut(plan, pair, targets[at]);
+        siblings.add(key, isWritten);
+        if (!isWritten) continue;
+        if (joinedAt !== undefined && continuesName(key, joinedAt)) findings.add("joinedName", key);
+        if (marker !== undefined)
+          marked.push([targets[at] ? "overwritesMarkedKey" : "createsMarkedKey", key]);
+      }
+      yield pairs.length;
+    }
+    // A text filter can match the marks of an export instead of its data, and so keep the marked lines by mistake (ADR 39).
+    if (input.coverage.lacksKeys && !this.request.assumesComplete)
+      for (const [reason, key] of marked) findings.add(reason, key);
+  }
+
+  /** Returns the prefix that the import puts before whole names, if it lacks a separator. */
+  private joinedPrefix(): Buffer | undefined {
+    const { rename, prefix, hasBinaryKeys } = this.request;
+    const isOfDirectory = this.source.tree !== undefined && prefix.length > 0;
+    const change = isOfDirectory ? { from: Buffer.alloc(0), to: prefix } : rename;
+    return !hasBinaryKeys && joinsNames(change) ? change.to : undefined;
+  }
+
+  /** Returns whether the key is written. */
+  private planPut(plan: Plan, { key, value, expiry, warning }: InputPair, target: Target): boolean {
+    const { findings } = plan;
+    const { policy, writesHidden } = this.request;
+    if (target === "deleted") {
+      findings.add("changed", key);
+      return false;
+    }
+    const isEqual = hasValue(target, value);
+    const current = target && expiryOf(target);
+    if (isEqual && (current === "permanent" || expiry === "unrecorded" || expiry === "possibleLock")) {
+      plan.keep(target);
+      return false;
+    }
+    if (!plan.mayOverwrite(target)) return false;
+    // An input that records the same value with a lease is imported only if the caller wants the key to be permanent.
+    if (current === "expiring" && !(isEqual && expiry === "expiring")) findings.add("removesLease", key);
+    if (current === undefined && expiry === "unrecorded" && !policy.writesUnknown)
+      findings.add("unrecordedExpiry", key);
+    if (warning === "hiddenFile" && !writesHidden) findings.add(warning, key);
+    if (warning === "unmarkedLock" && !policy.writesPossibleLocks) findings.add(warning, key);
+    plan.add({ key, value, modRevision: target?.modRevision ?? 0 });
+    return true;
+  }
+
+  private async *planDeletions(plan: Plan, siblings: SiblingCheck): AsyncGenerator<number> {
+    const { reader, input, request } = this;
+    const { findings } = plan;
+    await input.checkRecordedRanges(findings);
+    const ranges = await this.rangesToClean(reader.kv, findings);
+    this.owned = { ranges, wouldDelete: (entry) => input.provesAbsent(entry, new Findings()) };
+    const misreading = request.isConfigFile ? new PrefixMisreading(input, request) : undefined;
+    for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
+      for (const entry of entries) {
+        const { key, modRevision } = entry;
+        const isAbsent = input.provesAbsent(entry, findings);
+        const obstacle =
+          obstacleToChange(entry, "delete", { replacesUnknown: true }) ??
+          (modRevision > plan.revision ? "newerThanInput" : undefined);
+        const isDeleted = isAbsent && obstacle === undefined;
+        if (isAbsent && obstacle !== undefined) findings.add(obstacle, key);
+        siblings.add(key, isDeleted);
+        misreading?.add(key, isDeleted);
+        if (!isDeleted) continue;
+        if (!request.assumesComplete && input.isBelowEmptyDirectory(key))
+          findings.add("belowEmptyDirectory", key);
+        plan.add({ key, value: undefined, modRevision, mayYield: true });
+      }
+      yield entries.length;
+    }
+    misreading?.report(findings, input.total + findings.countOf("outsidePrefix"));
+  }
+
+  /** Returns the key ranges that the input covers, and in which its absent keys are deleted. */
+  private async rangesToClean(kv: KvClient, findings: Findings): Promise<KeySpan[]> {
+    const { input } = this;
+    const { coverage } = input;
+    const { rename, prefix, allowsWholeStore } = this.request;
+    const areKeysRenamed = coverage.hasRangeWithoutKeys && !coverage.isRecorded;
+    if (areKeysRenamed && coverage.hasExclusions) throw refusal("renamedExclusions");
+    if (areKeysRenamed && prefix.length === 0 && !allowsWholeStore) throw refusal("renamedExport");
+    const prefixes = coverage.prefixes(rename, prefix);
+    if (prefixes.length === 0) throw refusal("otherPrefix");
+    if (prefixes[0]!.length === 0 && !allowsWholeStore) {
+      if (!coverage.isRecorded || rename.from.length > 0) throw refusal("wholeStore");
+      findings.add("exportOfWholeStore");
+    }
+    const ranges: KeySpan[] = [];
+    for (const covered of prefixes) {
+      if (coverage.isRecorded && !covered.equals(prefix)) findings.add("rangeOfExport", covered);
+      ranges.push(...(await includedRanges(kv, { prefix: covered }, (denied) => input.excludesAll(denied))));
+    }
+    return ranges;
+  }
+
+  /**
+   * An empty directory may be a missing submodule or an unmounted volume, so the input is no complete list of keys. That
+   * does not apply to a directory that stands for a folder key of the store.
+   */
+  private async checkEmptyDirectories(findings: Findings): Promise<void> {
+    const levels = this.input.emptyLevels();
+    const folders = await this.reader.lookUp(levels);
+    for (const [at, level] of levels.entries())
+      if (folders[at] === undefined)
+        findings.add(this.request.deletesOthers ? "missingFiles" : "emptyDirectory", level);
+  }
+}

@@ -1,0 +1,162 @@
+import { hasCode } from "../client/calls/try-failure.ts";
+import { KvError } from "../client/errors.ts";
+import type { KvSpanOptions } from "../client/keys/transaction.ts";
+import type { KvClient } from "../client/kv-client.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { expiryOf } from "../protocol/model/expiry.ts";
+import type { Change } from "./change.ts";
+import { changesOfKeys, joinByKey, keysChangedAt } from "./differences.ts";
+import { BulkError } from "./errors.ts";
+import type { Exclusions } from "./exclusions.ts";
+import type { Findings } from "./findings.ts";
+import { pagesOfRanges } from "./included-ranges.ts";
+import type { OwnedRanges } from "./isolated-write.ts";
+import { KeySet } from "./key-set.ts";
+import type { Plan } from "./plan.ts";
+import { SiblingCheck } from "./separators.ts";
+import { type EntryPage, hasValue, StoreReader } from "./store-reader.ts";
+import { readAhead } from "./streams.ts";
+import { Undo, type UndoHistory } from "./undo.ts";
+import { type KeyVersions, restoreActionFor, type WritePolicy } from "./write-rules.ts";
+
+export interface RollbackRequest {
+  /** The revision to return to, or the one to reverse. */
+  readonly revision: number;
+  readonly isUndo: boolean;
+  /** The selected keys, or undefined for the whole store. */
+  readonly span: KvSpanOptions | undefined;
+  /** The prefix that selects the keys, unless it is binary. */
+  readonly prefix: Buffer | undefined;
+  /** The parts of the selection that `Exclusions.rangesToRead` returns. */
+  readonly ranges: readonly KeySpan[];
+  readonly exclusions: Exclusions;
+  readonly policy: WritePolicy;
+  readonly allowsBatches: boolean;
+}
+
+/** Lists the keys to restore, page by page. */
+type Versions = () => AsyncIterable<readonly KeyVersions[]>;
+
+/** Restores earlier values from the history. */
+export class Rollback implements Change {
+  readonly reader: StoreReader;
+  readonly allowsBatches: boolean;
+  readonly isRetried = false;
+  readonly owned: OwnedRanges | undefined;
+  private readonly request: RollbackRequest;
+  private startRevision: Promise<number> | undefined;
+
+  constructor(kv: KvClient, request: RollbackRequest) {
+    const { isUndo, ranges, exclusions } = request;
+    this.reader = new StoreReader(kv);
+    this.request = request;
+    this.allowsBatches = request.allowsBatches;
+    this.owned = isUndo ? undefined : { ranges, wouldDelete: ({ key }) => !exclusions.has(key) };
+  }
+
+  start(): Promise<number> {
+    this.startRevision ??= this.reader.revision(this.request.ranges[0]!);
+    return this.startRevision;
+  }
+
+  async *describe(plan: Plan): AsyncGenerator<number> {
+    const { revision, isUndo, ranges, exclusions } = this.request;
+    const current = plan.revision;
+    if (revision > current) throw new BulkError({ code: "futureRevision", revision, current });
+    if (isUndo) {
+      try {
+        yield* this.restore(plan, await this.versionsToUndo(current));
+      } catch (error) {
+        throw hasCode(error, "COMPACTED") ? new BulkError({ code: "undoCompacted", revision }) : error;
+      }
+      await this.reportOtherKeys(plan.findings);
+      // An undo has tried the patterns only on the keys of its revision.
+      await exclusions.tryOn(pagesOfRanges(this.reader, ranges, { revision: current }));
+    } else {
+      yield* this.restore(plan, () =>
+        joinByKey(readAhead(this.pagesAt(revision)), readAhead(this.pagesAt(current))),
+      );
+    }
+    exclusions.reportUnmatched(plan.findings);
+  }
+
+  private async *restore(plan: Plan, versions: Versions): AsyncGenerator<number> {
+    const { exclusions, prefix } = this.request;
+    const { findings } = plan;
+    const policy = { ...this.request.policy, replacesUnknown: true };
+    const siblings = new SiblingCheck(prefix);
+    const vanished = policy.replacesExpiring ? await vanishedExpiringValues(versions) : undefined;
+    const mayHaveMoved = ({ past, current }: KeyVersions): boolean =>
+      current !== undefined &&
+      current.modRevision !== past?.modRevision &&
+      expiryOf(current) === "expiring" &&
+      vanished?.has(current.value) === true;
+    for await (const page of versions()) {
+      for (const pair of page) {
+        const { past, current } = pair;
+        const key = (past ?? current)?.key;
+        const action = key !== undefined && exclusions.has(key) ? "excluded" : restoreActionFor(pair, policy);
+        const isWritten = action === "restore" || action === "delete";
+        if (action === "keep") plan.keep(current);
+        else if (action !== "excluded" && mayHaveMoved(pair)) findings.add("movedWithLease", key);
+        else if (isWritten)
+          plan.add({ key: key!, value: past?.value, modRevision: current?.modRevision ?? 0 });
+        else findings.add(action, key);
+        if (key !== undefined) siblings.add(key, isWritten);
+      }
+      yield page.length;
+    }
+    siblings.report(findings);
+  }
+
+  /** Reads the keys at a revision. Revision 0 is the empty store. It cannot be read, and counts as compacted when revision 1 is. */
+  private async *pagesAt(revision: number): AsyncGenerator<EntryPage, void> {
+    const { ranges } = this.request;
+    if (revision > 0) return yield* pagesOfRanges(this.reader, ranges, { revision, values: true });
+    await this.reader.kv.count({ ...ranges[0]!, revision: 1, limit: 1 });
+    yield { entries: [], more: false, revision };
+  }
+
+  /** @throws BulkError if the revision changed no selected key, or if one of its keys has changed again */
+  private async versionsToUndo(current: number): Promise<Versions> {
+    const { reader } = this;
+    const { revision, ranges, exclusions, allowsBatches } = this.request;
+    const changed = await Promise.all(ranges.map((range) => keysChangedAt(reader, range, revision)));
+    const keys = changed.flat().filter((key) => !exclusions.has(key));
+    if (keys.length === 0) throw new BulkError({ code: "nothingToUndo", revision });
+    const history: UndoHistory = {
+      lookUp: (some, at) => reader.lookUp(some, { revision: at, values: true }),
+      changesOf: (some, first, last) => changesOfKeys(reader, some, first, last),
+    };
+    const undo = new Undo(history, revision, keys);
+    const later = await undo.findConflict(current, allowsBatches);
+    if (later !== undefined) throw new BulkError({ code: "changedAgain", revision, ...later });
+    return () => undo.versions(current);
+  }
+
+  /** Reports that the revision to undo also changed keys outside the selection. */
+  private async reportOtherKeys(findings: Findings): Promise<void> {
+    const { span, revision } = this.request;
+    if (span === undefined) return;
+    try {
+      const all = await keysChangedAt(this.reader, {}, revision);
+      const others = all.length - (await keysChangedAt(this.reader, span, revision)).length;
+      if (others > 0) findings.add("partialUndo", undefined, String(others));
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      findings.add("possiblyPartialUndo");
+    }
+  }
+}
+
+/**
+ * Returns the values that had a lease at the target revision, and that their keys no longer hold. A rollback does not
+ * restore such a value, so it must not delete a copy that was moved to another key.
+ */
+async function vanishedExpiringValues(versions: Versions): Promise<KeySet> {
+  const values = new KeySet();
+  for await (const page of versions())
+    for (const { past, current } of page)
+      if (past?.lease !== undefined && !hasValue(current, past.value)) values.add(past.value);
+  return values;
+}

@@ -1,0 +1,220 @@
+/** The mistakes that stop a bulk command before its first write, each with the nearest input that passes. */
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as assert from "uvu/assert";
+import type { Site } from "../site.ts";
+import {
+  type CommandTests,
+  contents,
+  directory,
+  EXPIRING,
+  exitsWith,
+  file,
+  fill,
+  output,
+} from "./support.ts";
+
+/** Runs a command that must exit with 2, name the problem, and leave the store as it was. */
+async function refused(site: Site, line: string, problem: string | RegExp): Promise<void> {
+  const revision = async (): Promise<number> => (await site.client().range({ prefix: "none" })).revision;
+  const before = await revision();
+  const { stderr } = await exitsWith(2, site, line);
+  assert.match(stderr, problem, `${line}: ${stderr}`);
+  assert.is(await revision(), before, line);
+}
+
+const pair = (key: string, value: string, fields: object = {}): string =>
+  `${JSON.stringify({ key, value, ...fields })}\n`;
+
+export const REFUSALS: CommandTests = {
+  async "a hand-written file needs no marks, with or without --strict"(site) {
+    const input = file(pair("hand/a", "1") + pair("hand/b", "2"));
+    for (const option of ["", " --strict"]) {
+      const { stderr } = await exitsWith(0, site, `import ${input} --prefix hand/ --delete-others${option}`);
+      assert.not.match(stderr, "mark");
+    }
+  },
+
+  async "a prefix without a separator is refused only if the plan reaches a sibling"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "sep/", {
+      "cfg/a": "1",
+      "cfg-dev/a": "1",
+      "one/a": "1",
+      job1: "1",
+      job2: "1",
+    });
+    await fill(kv, "sep/", { "cfg/a": "2", job1: "2", job2: "2" });
+    await output(site, `rollback --prefix sep/cfg --to ${start}`);
+    await output(site, `rollback --prefix sep/job --to ${start}`);
+    await output(site, `import ${file(pair("sep/one/b", "1"))} --prefix sep/one --delete-others`);
+    await output(site, "mv --prefix sep/one sep/two");
+    const last = await fill(kv, "sep/", { "cfg-dev/a": "2" });
+    for (const line of [
+      `rollback --prefix sep/cfg --to ${start}`,
+      `rollback --prefix sep/cfg --undo ${last}`,
+      `import ${file(pair("sep/cfg/a", "3"))} --prefix sep/cfg --delete-others`,
+      "cp --prefix sep/cfg sep/new",
+      "mv --prefix sep/cfg sep/new",
+    ])
+      await refused(site, line, /separator.*"sep\/cfg-dev\/a"/);
+    await output(site, `import ${file(pair("sep/cfg/a", "3"))} --prefix sep/cfg`);
+    assert.equal(await contents(kv, "sep/"), ["cfg-dev/a=2", "cfg/a=3", "job1=1", "job2=1", "two/b=1"]);
+  },
+
+  async "a new prefix must not run into the names behind it"(site) {
+    await fill(site.client(), "join/from/", { port: "1" });
+    for (const command of [
+      `import ${directory({ port: "1" })} --prefix`,
+      `import ${file("port=1")} --format=env --add-prefix`,
+      `import ${file(pair("v/port", "1"))} --strip-prefix v/ --add-prefix`,
+      "cp --prefix join/from/",
+    ]) {
+      await refused(site, `${command} join/to`, '"join/toport"');
+      await output(site, `${command} join/to-`);
+    }
+    await output(site, `import ${file(pair("/port", "1"))} --add-prefix join/to`);
+    assert.equal(await contents(site.client(), "join/to"), ["-port=1", "/port=1"]);
+  },
+
+  async "an empty prefix is taken for an unset variable"(site) {
+    const kv = site.client();
+    const command = `import ${directory({ "unset/a": "1" })}`;
+    for (const option of ["--prefix=", "--add-prefix=", "--strip-prefix=", "--prefix=unset/ --add-prefix="])
+      await refused(site, `${command} ${option}`, "prefix is empty");
+    await output(site, command);
+    await output(site, `${command} --prefix= --whole-store`);
+    await refused(site, "export --prefix=", "prefix is empty");
+    await kv.put("nested/unset/a", "2");
+    for (const name of ["cp", "mv"]) await refused(site, `${name} --prefix nested/ `, "prefix is empty");
+    await output(site, "mv --whole-store --prefix nested/ ");
+    assert.equal(await contents(kv, "unset/"), ["a=2"]);
+  },
+
+  async "hidden and backup files are written only with --with-hidden"(site) {
+    const kv = site.client();
+    const command = `import ${directory({ "app.env": "1", ".env": "secret", "a~": "", ".git/HEAD": "" })} --prefix hid/`;
+    await refused(site, command, /"hid\/.env", "hid\/a~".*--with-hidden/);
+    await output(site, `${command} --exclude .env --exclude *~`);
+    assert.equal(await contents(kv, "hid/"), ["app.env=1"]);
+    await output(site, `${command} --with-hidden`);
+    assert.is(await output(site, command), "OK 0 written, 3 unchanged, 0 deleted\n");
+  },
+
+  async "--trim-newline does not shorten a binary file"(site) {
+    const tree = directory({ text: "é\n" });
+    const command = `import ${tree} --prefix trim/ --trim-newline`;
+    writeFileSync(`${tree}/key`, Buffer.from([0xff, 0x80, 0x0a]));
+    await refused(site, command, /not UTF-8.*"trim\/key"/);
+    writeFileSync(`${tree}/key`, Buffer.from([0xff, 0x80]));
+    await output(site, command);
+    assert.equal(await contents(site.client(), "trim/"), ["key=\xff\x80", "text=\xc3\xa9"]);
+  },
+
+  async "import does not make an expiring key permanent, and rollback does not skip one silently"(site) {
+    const kv = site.client();
+    await kv.put("override/a", "override", EXPIRING);
+    const start = await fill(kv, "override/", { b: "1" });
+    for (const value of ["deployed", "override"])
+      await refused(site, `import ${directory({ a: value })} --prefix override/`, /lease.*"override\/a"/);
+    await output(site, `import ${directory({ a: "deployed", b: "2" })} --prefix override/ --exclude a`);
+    await output(site, `import ${directory({ b: "3" })} --prefix override/ --delete-others`);
+    assert.is.not(await output(site, "ttl override/a"), "none\n");
+    await kv.put("override/a", "deployed");
+    const back = `rollback --prefix override/ --to ${start}`;
+    await refused(site, back, /had a lease.*"override\/a"/);
+    await output(site, `${back} --exclude a`);
+    assert.equal(await contents(kv, "override/"), ["a=deployed", "b=1"]);
+  },
+
+  async "the output of range may update permanent keys, but creates keys only with --assume-permanent"(site) {
+    const kv = site.client();
+    await kv.put("listed/session", "1", EXPIRING);
+    await kv.put("listed/port", "80");
+    const edited = file((await output(site, "range --prefix listed/ -o json")).replace('"80"', '"81"'));
+    assert.is(await output(site, `import ${edited}`), "OK 1 written, 1 unchanged, 0 deleted\n");
+    assert.is.not(await output(site, "ttl listed/session"), "none\n");
+    await kv.delete("listed/session");
+    await refused(site, `import ${edited}`, /"listed\/session".*--assume-permanent/);
+    await output(site, `import ${edited} --assume-permanent`);
+  },
+
+  async "an expiring key that may be a lock key needs --assume-no-locks"(site) {
+    const numbered = (fields: object): string =>
+      `import ${file(pair("maybe/0000000000000001", "", { ttlMs: 2000, ...fields }))} --with-expiring`;
+    await refused(site, numbered({}), "--assume-no-locks");
+    await output(site, `${numbered({})} --assume-no-locks --dry-run`);
+    await output(site, numbered({ isLock: false }));
+  },
+
+  async "an export with fewer lines is refused only if it would overwrite a marked key"(site) {
+    const kv = site.client();
+    await fill(kv, "edit/", { a: "1", b: "2", c: "3", d: "4" });
+    const lines = await output(site, "export --prefix edit/");
+    const shorter = file(lines.replace(pair("edit/b", "2"), "").replace('"3"', '"new"'));
+    await output(site, `import ${shorter} --delete-others`);
+    await output(site, `import ${shorter} --add-prefix copy/`);
+    await kv.put("edit/a", "fresh");
+    await refused(site, `import ${shorter}`, /"edit\/a".*--plain/);
+    await output(site, `import ${shorter} --assume-complete --dry-run`);
+    await output(site, `import ${file(lines + pair("edit/e", "5"))}`);
+    assert.equal(await contents(kv, "edit/"), ["a=1", "b=2", "c=3", "d=4", "e=5"]);
+  },
+
+  async "import deletes the keys below an empty directory only with --assume-complete"(site) {
+    const kv = site.client();
+    await fill(kv, "submodule/", { a: "old", "shared/db/host": "1" });
+    const tree = directory({ a: "new" });
+    mkdirSync(join(tree, "shared"));
+    const command = `import ${tree} --add-prefix submodule/`;
+    const sync = `${command} --delete-others`;
+    await refused(site, sync, '"submodule/shared/db/host"');
+    writeFileSync(join(tree, "shared/.git"), "gitdir: elsewhere");
+    await refused(site, sync, '"submodule/shared/db/host"');
+    await output(site, command);
+    assert.equal(await contents(kv, "submodule/"), ["a=new", "shared/db/host=1"]);
+    await output(site, `${sync} --assume-complete`);
+    assert.equal(await contents(kv, "submodule/"), ["a=new"]);
+  },
+
+  async "a mistake at the end of a large import is found before the first batch"(site) {
+    const kv = site.client();
+    await kv.put("late/z/host", "1");
+    const large = "x".repeat(700_000);
+    const tree = directory(Object.fromEntries([..."abcdefgh"].map((name) => [name, large + name])));
+    mkdirSync(join(tree, "z"));
+    await refused(site, `import ${tree} --prefix late/ --delete-others`, '"late/z/host"');
+    symlinkSync("../a", join(tree, "z/host"));
+    await refused(site, `import ${tree} --prefix late/`, /symbolic links.*"late\/z\/host"/);
+    const dryRun = await exitsWith(2, site, `import ${tree} --prefix late/ --exclude typo --dry-run`);
+    assert.match(dryRun.stdout, "put\tlate/h\n");
+    assert.match(dryRun.stderr, /"typo".*symbolic links/s);
+    await output(site, `import ${tree} --prefix late/ --exclude z`);
+    const written = (await contents(kv, "late/")).map((text) => text.replace(large, "large "));
+    assert.equal(written, [...[..."abcdefgh"].map((name) => `${name}=large ${name}`), "z/host=1"]);
+    await output(site, "del --prefix late/");
+  },
+
+  async "a key whose file has become a directory must be deleted first"(site) {
+    await fill(site.client(), "nested/", { db: "old", "db/host": "1" });
+    const command = `import ${directory({ "db/host": "1" })} --prefix nested/`;
+    await refused(site, `${command} --delete-others`, /directory.*"nested\/db"/);
+    await output(site, command);
+    await output(site, "del nested/db");
+    await output(site, `${command} --delete-others --dry-run --exit-code`);
+  },
+
+  async "--delete-others refuses a new key that the exclusions of its export would keep forever"(site) {
+    await fill(site.client(), "marked/", { a: "1", "x.pem": "1" });
+    const tree = directory({});
+    const lines = await output(site, "export --prefix marked/ --exclude *.pem");
+    await output(site, `export --prefix marked/ --exclude *.pem --dir ${tree}`);
+    writeFileSync(join(tree, "y.txt"), "");
+    for (const input of [tree, file(pair("marked/y.txt", "") + lines)])
+      await output(site, `import ${input} --prefix marked/ --delete-others`);
+    writeFileSync(join(tree, "y.pem"), "");
+    const added = pair("marked/y.pem", "");
+    for (const input of [tree, file(lines + added), file(added + lines)])
+      await refused(site, `import ${input} --prefix marked/ --delete-others`, 'delete them: "marked/y.pem"');
+  },
+};
