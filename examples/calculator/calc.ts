@@ -29,7 +29,7 @@ export type CalcResult =
     };
 export const calcResultCodec: Codec<CalcResult> = {
   encode(writer, value) {
-    writer.discriminant().bool(value.ok, "calc_result.ok");
+    writer.bool(value.ok, "calc_result.ok");
     switch (value.ok) {
       case true:
         writer.int32(value.value, "calc_result.value");

@@ -40,7 +40,7 @@ const authenticate: Authenticate = ({ proc, credential }) => {
   return AuthStat.AUTH_OK;
 };
 
-const udp = process.argv.includes("--no-cache") ? {} : { duplicateCache: {} };
+const udp = process.argv.includes("--no-cache") ? ({ duplicateCache: false } as const) : {};
 
 await serveRpc({ services: [tallyV1Service(handlers)], authenticate, udp, host: "127.0.0.1" });
 

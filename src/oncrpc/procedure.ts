@@ -1,5 +1,6 @@
 import type { OptionNames } from "../base/options.ts";
 import type { Codec } from "../xdr/index.ts";
+import type { HostPort } from "./address.ts";
 import type { CallCredential } from "./call-credential.ts";
 import type { CallReservation, ConnectionBudget } from "./connection-budget.ts";
 import type { GssIdentity } from "./gss-context.ts";
@@ -71,6 +72,13 @@ export interface CallContext {
   readonly transport: TransportKind;
   /** Address of the caller, for logs, for example `127.0.0.1:40112`. */
   readonly peer: string;
+  /** The caller's IP address and port. It is undefined unless the transport is TCP or UDP. */
+  readonly remote: HostPort | undefined;
+  /**
+   * Aborts if the caller goes away before the call is answered, as described for {@link onGone}. Pass it to work that
+   * only produces the reply. It never aborts after {@link noReply}, because nobody waits for a one-way call.
+   */
+  readonly signal: AbortSignal;
   /** The TLS session of the call, which identifies the caller's host. It is undefined for a plaintext call. */
   readonly tls: TlsSession | undefined;
   readonly xid: number;

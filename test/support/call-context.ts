@@ -5,6 +5,8 @@ export function callContext(given: Partial<CallContext> = {}): CallContext {
   return {
     transport: "stream",
     peer: "test",
+    remote: undefined,
+    signal: new AbortController().signal,
     tls: undefined,
     xid: 1,
     credential: { flavor: "none" },

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,6 +39,17 @@ func (e entry) write(w *xdr.Writer) {
 	for _, text := range []string{e.netid, e.address, ""} {
 		w.Text(text, rpcbTextBytesMax, "rpcb")
 	}
+}
+
+// addrPort returns the zero value if the address is not an IP address with a port.
+func (e entry) addrPort() netip.AddrPort {
+	portText := portAtEnd.FindString(e.address)
+	ip, err := netip.ParseAddr(strings.TrimSuffix(e.address, portText))
+	var high, low uint8
+	if _, portErr := fmt.Sscanf(portText, ".%d.%d", &high, &low); err != nil || portErr != nil {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(ip, uint16(high)<<8|uint16(low))
 }
 
 func readEntries(r *xdr.Reader) map[entry]bool {
@@ -81,8 +94,9 @@ var live = struct {
 	owners map[entryKey]*registration
 }{owners: map[entryKey]*registration{}}
 
-// add adds all entries or none, in place of those of other processes. It only warns if there is no rpcbind.
-func (r *registration) add() error {
+// add adds all entries or none, and only warns if there is no rpcbind. The entries of servers that have stopped are
+// replaced. With replaces, so are those of running servers.
+func (r *registration) add(replaces bool) error {
 	live.Lock()
 	defer live.Unlock()
 	conn, err := dialLocalRpcbind()
@@ -91,14 +105,20 @@ func (r *registration) add() error {
 		return nil
 	}
 	defer conn.Close()
+	if replaces {
+		err = r.replaceEntries(conn)
+	} else {
+		err = r.addEntries(conn)
+	}
+	if err != nil {
+		// The first error matters more than a failure of the rollback.
+		removeEntries(conn, r.entries)
+		return err
+	}
 	for _, own := range r.entries {
 		live.owners[own.entryKey] = r
 	}
-	if err = r.replaceEntries(conn); err != nil {
-		// The first error matters more than a failure of the rollback.
-		removeEntries(conn, r.release())
-	}
-	return err
+	return nil
 }
 
 // remove removes the entries, except those that a newer server has taken over. It only warns if that fails.
@@ -119,13 +139,71 @@ func (r *registration) remove() {
 	}
 }
 
+func (r *registration) serves(key entryKey) bool {
+	return slices.ContainsFunc(r.entries, func(own entry) bool { return own.entryKey == key })
+}
+
+func (r *registration) addEntries(conn *Conn) error {
+	for _, own := range r.entries {
+		isDone, err := callRpcbind(conn, setProc, own.write, (*xdr.Reader).Bool)
+		if err == nil && !isDone {
+			err = replaceStaleEntry(conn, own)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func replaceStaleEntry(conn *Conn, own entry) error {
+	entries, err := callRpcbind(conn, dumpProc, func(*xdr.Writer) {}, readEntries)
+	if err != nil {
+		return err
+	}
+	for present := range entries {
+		if present.entryKey != own.entryKey {
+			continue
+		}
+		if err := requireStale(present, own); err != nil {
+			return err
+		}
+		if _, err := callRpcbind(conn, unsetProc, present.write, (*xdr.Reader).Bool); err != nil {
+			return err
+		}
+	}
+	return change(conn, setProc, "register", own)
+}
+
+// requireStale fails if the server of present is still running.
+func requireStale(present, own entry) error {
+	at, ownAt := present.addrPort(), own.addrPort()
+	// No other server can have this server's port on an overlapping address.
+	overlaps := at.Addr() == ownAt.Addr() || at.Addr().IsUnspecified() || ownAt.Addr().IsUnspecified()
+	if at.Port() == 0 || (at.Port() == ownAt.Port() && overlaps) {
+		return nil
+	}
+	detail := ""
+	switch probeServer(present.entryKey, at) {
+	case serverGone:
+		return nil
+	case serverSilent:
+		detail = " but does not respond"
+	}
+	return &Error{ErrRegistrationRefused, false, fmt.Errorf(
+		"cannot register program %d version %d for %s: another server is registered at %s and is still running%s; "+
+			"stop it, or set ServerOptions.ReplaceRegistration",
+		own.prog, own.vers, own.netid, present.address, detail,
+	)}
+}
+
 func (r *registration) replaceEntries(conn *Conn) error {
 	cleared := map[entryKey]bool{}
 	for _, own := range r.entries {
 		for _, netid := range []string{"tcp", "udp", "tcp6", "udp6"} {
 			key := entryKey{own.prog, own.vers, netid}
 			// Another server of this process keeps the transports that this server does not serve.
-			if owner := live.owners[key]; cleared[key] || (owner != nil && owner != r) {
+			if cleared[key] || (live.owners[key] != nil && !r.serves(key)) {
 				continue
 			}
 			cleared[key] = true

@@ -17,15 +17,19 @@ import (
 type server struct {
 	dispatcher
 	limits ServerLimits
+	// duplicates is nil if retransmitted calls run again.
+	duplicates *duplicateCache
 	// workers counts the goroutines that receive, execute or answer calls.
 	workers sync.WaitGroup
 }
 
 // Serve serves over TCP and UDP until the context ends. Use signal.NotifyContext to stop on SIGINT and SIGTERM.
 //
-// The services replace their entries in this machine's rpcbind. Without an rpcbind, Serve logs a warning and serves
-// anyway. When the context ends, it removes the entries, starts no more calls, and returns nil once the running calls
-// are answered. After ServerLimits.StopTimeout it cancels the handlers' context, and returns an error.
+// The services are registered with this machine's rpcbind. If a server that is still running has registered one of them,
+// Serve fails with ErrRegistrationRefused. Without an rpcbind, it logs a warning and serves anyway.
+//
+// When the context ends, Serve removes the entries, starts no more calls, and returns nil once the running calls are
+// answered. After ServerLimits.StopTimeout it cancels the handlers' context, and returns an error.
 //
 // A handler refuses a call by returning ErrProgUnavail, ErrProcUnavail, ErrGarbageArgs, ErrSystem, an ErrAuth code,
 // DenyAuth or VersionMismatch. Any other error, or a panic, is logged and becomes SYSTEM_ERR.
@@ -59,7 +63,7 @@ func Serve(ctx context.Context, options ServerOptions, services ...*Service) err
 	registered := &registration{log: s.log}
 	if !options.NoRegistration {
 		registered.entries = append(entriesAt(services, "tcp", tcpAddress), entriesAt(services, "udp", udpAddress)...)
-		if err := registered.add(); err != nil {
+		if err := registered.add(options.ReplaceRegistration); err != nil {
 			return err
 		}
 	}
@@ -86,6 +90,9 @@ func newServer(options ServerOptions, services []*Service) (*server, error) {
 	s.decoding = *cmp.Or(options.Decoding, ServerDecoding())
 	s.log = &serverLog{Logger: cmp.Or(options.Logger, slog.Default()), warnedAt: map[string]time.Time{}}
 	s.isConcurrent = options.Concurrent
+	if !options.NoDuplicateCache {
+		s.duplicates = newDuplicateCache()
+	}
 	for _, service := range services {
 		key := programVersion{service.prog, service.vers}
 		if s.services[key] != nil {

@@ -11,7 +11,7 @@ import (
 	"sundial.example/kv/xdr"
 )
 
-// ServerOptions configures Serve. The zero value serves as a C server from rpcgen does.
+// ServerOptions configures Serve. The zero value serves TCP and UDP on free ports, and registers them.
 type ServerOptions struct {
 	// Host is the address to listen on. "::" serves both IPv4 and IPv6. The default is every IPv4 address.
 	Host string
@@ -21,6 +21,10 @@ type ServerOptions struct {
 	NoTCP, NoUDP bool
 	// NoRegistration keeps the services out of this machine's rpcbind.
 	NoRegistration bool
+	// ReplaceRegistration takes the registration from a server that is still running, instead of failing.
+	ReplaceRegistration bool
+	// NoDuplicateCache runs a retransmitted UDP call again. By default, it gets the reply that it got before.
+	NoDuplicateCache bool
 	// Concurrent runs handlers in parallel. The calls of one TCP connection still run in order. By default, the server
 	// runs one handler at a time, so handlers need no locks.
 	Concurrent bool
@@ -57,11 +61,10 @@ type ServerLimits struct {
 	StopTimeout time.Duration
 }
 
-// ServerDecoding returns a copy of the default for ServerOptions.Decoding, in which single fields can be changed. It
-// accepts what a C server accepts: padding that is not zero, trailing bytes, unknown enum values, which the server can
-// also send, and 1,000 levels of nesting.
+// ServerDecoding returns a copy of the default for ServerOptions.Decoding, in which single fields can be changed. Like
+// a C server, it accepts padding that is not zero, and 1,000 levels of nesting.
 func ServerDecoding() *xdr.Options {
-	return &xdr.Options{DepthLimit: 1000, AllowNonZeroPadding: true, AllowTrailingBytes: true, AllowUnknownEnums: true}
+	return &xdr.Options{DepthLimit: 1000, AllowNonZeroPadding: true}
 }
 
 func (l ServerLimits) withDefaults() (ServerLimits, error) {

@@ -56,12 +56,24 @@ func (s *server) receiveDatagrams(socket *net.UDPConn) {
 }
 
 func (s *server) answerDatagram(socket *net.UDPConn, call, control, buffer []byte, sender netip.AddrPort) {
-	reply, _ := s.dispatch(call, buffer, origin{"udp", unmapped(sender), s.limits.UDPReplyBytes, nil})
-	if reply == nil {
+	execute := func() []byte {
+		reply, _ := s.dispatch(call, buffer, origin{"udp", unmapped(sender), s.limits.UDPReplyBytes, nil})
+		if reply == nil {
+			return nil
+		}
+		return reply[markBytes:]
+	}
+	var reply []byte
+	if s.duplicates != nil && isCacheable(call) {
+		reply = s.duplicates.replyTo(call, sender, execute)
+	} else {
+		reply = execute()
+	}
+	if len(reply) == 0 {
 		return
 	}
 	// The reply comes from the address that was called, as firewalls require. A broadcast address cannot be a source.
-	if _, _, err := socket.WriteMsgUDPAddrPort(reply[markBytes:], sourceOfReply(control), sender); err != nil {
-		socket.WriteToUDPAddrPort(reply[markBytes:], sender)
+	if _, _, err := socket.WriteMsgUDPAddrPort(reply, sourceOfReply(control), sender); err != nil {
+		socket.WriteToUDPAddrPort(reply, sender)
 	}
 }

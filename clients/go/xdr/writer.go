@@ -70,9 +70,14 @@ func (w *Writer) Chosen(isThere bool, field string) bool {
 
 // Within returns a writer that checks the range of an integer which C stores in a narrower type.
 func Within[T int32 | uint32](low, high T) func(*Writer, T) {
+	return FieldWithin(low, high, "number")
+}
+
+// FieldWithin is like Within, but its error names the field.
+func FieldWithin[T int32 | uint32](low, high T, field string) func(*Writer, T) {
 	return func(w *Writer, value T) {
 		if value < low || value > high {
-			w.fail(ErrOutOfRange, "%d is outside the range %d to %d", value, low, high)
+			w.fail(ErrOutOfRange, "%s: %d is outside the range %d to %d", field, value, low, high)
 		}
 		w.Uint32(uint32(value))
 	}

@@ -1,4 +1,5 @@
 import type { XdrWriter } from "../../xdr/index.ts";
+import { type HostPort, parseAddress } from "../address.ts";
 import type { CallReservation, ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
 import type { OpaqueAuth } from "../gen/rpc.ts";
@@ -14,6 +15,7 @@ import type {
   TransportKind,
 } from "../procedure.ts";
 import type { TlsSession } from "../tls-session.ts";
+import { CallAbort } from "./call-abort.ts";
 import type { CallSteps } from "./call-steps.ts";
 
 /** The source of calls and the destination of their replies: a connection, or a single UDP datagram. */
@@ -123,6 +125,8 @@ export class ServedCall implements CallContext {
   /** Frees the room that is reserved for the reply, if it has had to wait for that. */
   releaseReply: (() => void) | undefined;
   private oneWay = false;
+  private hasEnded = false;
+  private abort: CallAbort | undefined;
   private observer: CallObserver | undefined;
   private began = 0;
 
@@ -174,6 +178,27 @@ export class ServedCall implements CallContext {
     return this.origin.peer;
   }
 
+  get remote(): HostPort | undefined {
+    const { kind, peer } = this.origin;
+    if (kind !== "tcp" && kind !== "udp") return undefined;
+    const address = parseAddress(peer);
+    // A socket that was reset before it was accepted has no address. Its port 0 must not pass for a privileged port.
+    return address.port === 0 ? undefined : address;
+  }
+
+  get signal(): AbortSignal {
+    if (this.abort === undefined) {
+      this.abort = new CallAbort();
+      if (!this.oneWay && !this.hasEnded) this.abort.watch(this.origin);
+    }
+    return this.abort.signal;
+  }
+
+  /** Whether the handler has read `signal`, and that has aborted. */
+  get isAborted(): boolean {
+    return this.abort?.signal.aborted === true;
+  }
+
   get argBytes(): Uint8Array {
     const { message, argsStart } = this;
     return new Uint8Array(message.buffer, message.byteOffset + argsStart, message.length - argsStart);
@@ -189,6 +214,7 @@ export class ServedCall implements CallContext {
 
   noReply(): void {
     this.oneWay = true;
+    this.abort?.stopWatching();
   }
 
   observe(observer: CallObserver): void {
@@ -199,6 +225,8 @@ export class ServedCall implements CallContext {
   /** Releases the call's reservation, and passes `result` to `CallObserver.ended`. Repeated calls have no effect. */
   ended(result: unknown, replyBytes?: number): void {
     const { observer, reservation } = this;
+    this.hasEnded = true;
+    this.abort?.stopWatching();
     this.observer = undefined;
     this.reservation = undefined;
     reservation?.release(replyBytes);

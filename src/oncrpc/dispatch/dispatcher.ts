@@ -51,8 +51,6 @@ export interface FailedCall {
 export interface DispatcherOptions {
   /** Options for decoding arguments. */
   readonly xdr?: XdrReaderOptions | undefined;
-  /** Converts the numbers in results to their XDR types. */
-  readonly convertNumbers?: boolean | undefined;
   /**
    * Called with the error of a handler, or for a result that cannot be encoded or is too large for a datagram. The
    * caller sees only SYSTEM_ERR.
@@ -60,12 +58,14 @@ export interface DispatcherOptions {
   readonly onHandlerError?: ((error: unknown, call: FailedCall) => void) | undefined;
   /** Accepts or denies each call. By default, flavors other than AUTH_NONE and AUTH_SYS get AUTH_REJECTEDCRED. */
   readonly authenticate?: Authenticate | undefined;
-  /** Enables RPCSEC_GSS. By default, such calls are denied with AUTH_REJECTEDCRED. */
+  /** Enables RPCSEC_GSS. Without `authenticate`, it also denies all other calls except pings. */
   readonly gss?: GssServerOptions | undefined;
   /** Starts a call only after the previous one has finished and its reply is encoded. */
   readonly oneCallAtATime?: boolean | undefined;
   /** Denies all plaintext calls except the AUTH_TLS probe. */
   readonly requireTls?: boolean | undefined;
+  /** Exempts pings from `requireTls`. */
+  readonly answersPlaintextPings?: boolean | undefined;
   /**
    * Denies calls in a TLS session without a verified client certificate. Such a session can come from an already
    * encrypted stream that is passed to `RpcServer.serve`.
@@ -100,6 +100,8 @@ export class Dispatcher {
   private readonly reader: XdrReader;
   private readonly gss: GssGate | undefined;
   private readonly auth: AuthGate | undefined;
+  /** Whether calls need RPCSEC_GSS. If there is an `authenticate` hook, the hook decides that for each call. */
+  private readonly requiresGss: boolean;
   /** The procedures that have returned a large reply. */
   private readonly largestReplies = new Map<AnyProcedure, number>();
 
@@ -107,10 +109,8 @@ export class Dispatcher {
     this.table = table;
     this.options = options;
     this.reader = new XdrReader(new Uint8Array(0), withRpcDefaults(options.xdr));
-    this.leniency = {
-      allowUnknownEnums: this.reader.allowsUnknownEnums,
-      convertNumbers: options.convertNumbers,
-    };
+    this.leniency = { allowUnknownEnums: this.reader.allowsUnknownEnums };
+    this.requiresGss = options.gss !== undefined && options.authenticate === undefined;
     if (options.oneCallAtATime === true)
       this.queue = new CallQueue(
         (message, origin) => this.execute(message, origin),
@@ -168,7 +168,7 @@ export class Dispatcher {
       this.answerProbe(message, origin);
       return true;
     }
-    if (this.isTooWeak(origin)) {
+    if (this.isTooWeak(origin) && !this.isPlaintextPingAllowed(message)) {
       // Deny a call that lacks the required TLS or client certificate. RFC 9289 §4.1 leaves that to the server's
       // policy, and RFC 5531 §9 defines the status.
       denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
@@ -182,9 +182,11 @@ export class Dispatcher {
     if (credential === AuthStat.AUTH_BADCRED) denyAuth(header.xid, credential, origin);
     else if (this.auth !== undefined && header.credFlavor !== AuthFlavor.RPCSEC_GSS)
       this.auth.receive({ called: calledOf(header), credential, message, origin });
-    else if (credential.flavor === "none" || credential.flavor === "sys")
-      this.route(header, credential, undefined, message, origin);
-    else denyAuth(header.xid, AuthStat.AUTH_REJECTEDCRED, origin);
+    else if (credential.flavor !== "none" && credential.flavor !== "sys")
+      denyAuth(header.xid, AuthStat.AUTH_REJECTEDCRED, origin);
+    else if (this.requiresGss && !isPing(header, message))
+      denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
+    else this.route(header, credential, undefined, message, origin);
     return true;
   }
 
@@ -198,6 +200,14 @@ export class Dispatcher {
   private isTooWeak({ tls }: CallOrigin): boolean {
     if (tls === undefined) return this.options.requireTls === true;
     return this.options.requireCertificate === true && tls.peerCertificate === undefined;
+  }
+
+  private isPlaintextPingAllowed(message: Uint8Array): boolean {
+    return this.options.answersPlaintextPings === true && isPing(this.header, message);
+  }
+
+  private lacksProtection({ origin, secured }: ServedCall): boolean {
+    return this.isTooWeak(origin) || (this.requiresGss && secured === undefined);
   }
 
   /**
@@ -262,8 +272,17 @@ export class Dispatcher {
     }
     const row = version.rows.get(proc);
     if (row === undefined) fail(call, PROC_UNAVAIL);
+    else if (proc === 0 && this.lacksProtection(call)) this.answerPing(call);
     else if (isUnimplemented(row, version)) this.handlerMissing(row.procedure, call);
     else this.run(row, call);
+  }
+
+  /** Answers a ping that lacks the required protection. No handler runs, because procedure 0 could return data. */
+  private answerPing({ origin, xid, verifier }: ServedCall): void {
+    const start = origin.beginReply();
+    if (verifier === undefined) encodeSuccessHeader(origin.writer, xid);
+    else encodeVerifiedHeader(origin.writer, xid, verifier);
+    origin.endReply(start);
   }
 
   private handlerMissing({ name, proc }: AnyProcedure, call: ServedCall): void {
@@ -423,7 +442,8 @@ export class Dispatcher {
     }
     log("%s from %s failed: %O", procedure.name, call.peer, error);
     if (!call.isOneWay) fail(call, SYSTEM_ERR);
-    this.report(error, { procedure: procedure.name, peer: call.peer, xid: call.xid });
+    if (!(call.isAborted && isDeliberate(error)))
+      this.report(error, { procedure: procedure.name, peer: call.peer, xid: call.xid });
     // Notify the observer last, so that the error is reported even if the observer throws.
     call.ended(Unanswered.FAILED);
   }
@@ -451,6 +471,11 @@ export class Dispatcher {
         return false;
     }
   }
+}
+
+/** Whether a call is of procedure 0 and has no arguments, as the calls of `rpcinfo` are. */
+function isPing({ proc, argsStart }: CallHeader, message: Uint8Array): boolean {
+  return proc === 0 && argsStart === message.length;
 }
 
 /** Whether a handler threw on purpose: to refuse the call, or to abort its work because the caller disconnected. */

@@ -98,7 +98,7 @@ export const rpcGssCredVers1Codec: Codec<RpcGssCredVers1> = {
 export type RpcGssCred = { readonly vers: typeof RPCSEC_GSS_VERS_1; readonly call: RpcGssCredVers1 };
 export const rpcGssCredCodec: Codec<RpcGssCred> = {
   encode(writer, value) {
-    writer.discriminant().uint32(value.vers, "rpc_gss_cred.vers");
+    writer.uint32(value.vers, "rpc_gss_cred.vers");
     switch (value.vers) {
       case RPCSEC_GSS_VERS_1:
         rpcGssCredVers1Codec.encode(writer, value.call);

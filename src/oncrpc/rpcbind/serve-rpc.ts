@@ -8,6 +8,7 @@ import { RpcTransportError } from "../errors.ts";
 import type { RpcService } from "../procedure.ts";
 import { RPC_SERVER_NAMES, RpcServer, type RpcServerOptions } from "../server/server.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../server/server-limits.ts";
+import { requiresTls } from "../tls/tls-offer.ts";
 import { UDP_LISTEN_NAMES, type UdpListenOptions } from "../udp/udp-limits.ts";
 import { RPCBIND_ADDRESS_NAMES, type RpcbindAddress } from "./connect-rpcbind.ts";
 import {
@@ -18,7 +19,7 @@ import {
 } from "./register.ts";
 import { unregisterAtExit } from "./unregister-at-exit.ts";
 
-/** The options of {@link serveRpc}. All options of `RpcServer` apply, but some have the defaults of a C server. */
+/** The options of {@link serveRpc}. All options of `RpcServer` apply, but a few have other defaults. */
 export interface ServeRpcOptions extends RpcServerOptions {
   /** The address to listen on. `::` serves both IPv4 and IPv6. Default: 0.0.0.0, which is every IPv4 address. */
   readonly host?: string | undefined;
@@ -26,11 +27,11 @@ export interface ServeRpcOptions extends RpcServerOptions {
   readonly port?: number | undefined;
   /** Whether to serve TCP. Default: true. */
   readonly tcp?: boolean | undefined;
-  /** The options for `listenUdp`, or false to serve no UDP. There is no duplicate request cache unless you pass one. */
+  /** The options for `listenUdp`, or false to serve no UDP. A server that requires TLS serves no UDP by default. */
   readonly udp?: UdpListenOptions | false | undefined;
   /** The rpcbind to register with, or false for none. Default: the local machine's. */
   readonly rpcbind?: RpcbindAddress | false | undefined;
-  /** Whether to take the registration from a server that is still running, instead of failing. Default: true. */
+  /** Whether to take the registration from a server that is still running, instead of failing. Default: false. */
   readonly replaceRegistration?: boolean | undefined;
   /**
    * Whether SIGINT, SIGTERM and SIGHUP close the server, and then end the process unless it has its own listener for the
@@ -38,6 +39,8 @@ export interface ServeRpcOptions extends RpcServerOptions {
    * running calls. No signal can interrupt a synchronous handler unless this is false. Default: true.
    */
   readonly closeOnSignals?: boolean | undefined;
+  /** Aborting it closes the server, as `close` does. If the server has not started yet, `serveRpc` rejects. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const SERVE_RPC_NAMES: OptionNames<ServeRpcOptions> = {
@@ -48,6 +51,7 @@ const SERVE_RPC_NAMES: OptionNames<ServeRpcOptions> = {
   rpcbind: RPCBIND_ADDRESS_NAMES,
   replaceRegistration: "flag",
   closeOnSignals: "flag",
+  signal: "value",
   ...RPC_SERVER_NAMES,
 };
 
@@ -57,7 +61,7 @@ export interface RunningRpcServer {
   readonly server: RpcServer;
   /** The TCP address, or undefined with `tcp: false`. */
   readonly tcp: HostPort | undefined;
-  /** The UDP address, or undefined with `udp: false`. */
+  /** The UDP address, or undefined if UDP is not served. */
   readonly udp: HostPort | undefined;
   /** Removes the registrations, and closes the server as `RpcServer.close` does. */
   close(): Promise<void>;
@@ -70,50 +74,45 @@ const C_LIMITS: Partial<ServerLimits> = {
   writeTimeoutMs: 600_000,
 };
 
-const C_DECODING: XdrReaderOptions = {
-  allowNonZeroPadding: true,
-  allowTrailingBytes: true,
-  allowUnknownEnums: true,
-  depthLimit: 1000,
-};
+/** libtirpc does not always clear its padding, which carries no information. It has no limit on nesting. */
+const C_DECODING: XdrReaderOptions = { allowNonZeroPadding: true, depthLimit: 1000 };
 
 /**
- * Does what the `main` function from rpcgen and `svc_run` do. It listens on TCP and UDP on all addresses, replaces the
- * services' registrations with rpcbind, and removes them when the process exits. If there is no rpcbind, it emits a
+ * Does what the `main` function from rpcgen and `svc_run` do. It listens on TCP and UDP on all addresses, registers the
+ * services with rpcbind, and removes the registrations when the process exits. If there is no rpcbind, it emits a
  * warning and serves anyway.
  *
- * Like a C server, it runs one call at a time, replays no reply, decodes leniently, sends unknown enum values, and
- * converts numbers to their types. The options override each of these.
+ * Like a C server, it runs one call at a time, accepts large calls and any padding, and keeps silent connections open.
+ * The options override each of these.
  *
  * @throws RpcTransportError `LISTEN_FAILED`
- * @throws RpcBindingError `REGISTRATION_REFUSED`, for example if another user has registered one of the programs
+ * @throws RpcBindingError `REGISTRATION_REFUSED`, for example if a running server has registered one of the programs
  */
 export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServer> {
   checkOptions(options, SERVE_RPC_NAMES);
-  const { host = "0.0.0.0", port, rpcbind = {} } = options;
-  if (options.tcp === false && options.udp === false)
-    throw new TypeError("serveRpc needs a transport, but the options tcp and udp are both false");
+  const { host = "0.0.0.0", port, rpcbind = {}, signal } = options;
+  const udpOptions = options.udp ?? (requiresTls(options.tls) ? false : {});
+  if (options.tcp === false && udpOptions === false) {
+    const reason = options.udp === false ? "udp is false too" : "UDP calls cannot use the required TLS";
+    throw new TypeError(`serveRpc needs a transport, but the option tcp is false, and ${reason}`);
+  }
+  signal?.throwIfAborted();
   const server = new RpcServer(withCDefaults(options));
   if (options.tcp !== false) warnOfFewOpenFiles(options.limits?.connectionsLimit);
   try {
     const address = { host, port: port ?? 0 };
     const tcp = options.tcp === false ? undefined : await server.listen(address);
-    const udp =
-      options.udp === false
-        ? undefined
-        : await server.listenUdp(
-            address,
-            withDefaults<UdpListenOptions>({ duplicateCache: false }, options.udp),
-          );
+    const udp = udpOptions === false ? undefined : await server.listenUdp(address, udpOptions);
     const programs = [
       ...programsAt(options.services, "tcp", tcp),
       ...programsAt(options.services, "udp", udp),
     ];
     const registration =
-      rpcbind === false ? undefined : await register(programs, rpcbind, options.replaceRegistration ?? true);
+      rpcbind === false ? undefined : await register(programs, rpcbind, options.replaceRegistration === true);
 
     let closing: Promise<void> | undefined;
     const stop = async (): Promise<void> => {
+      signal?.removeEventListener("abort", close);
       await registration?.unregister();
       await server.close();
       stopListening?.();
@@ -126,6 +125,11 @@ export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServ
       options.closeOnSignals === false
         ? undefined
         : closeOnSignals({ close, isInterruptible: true, leavesHangUpToProgram: true });
+    signal?.addEventListener("abort", close);
+    if (signal?.aborted) {
+      await close();
+      throw signal.reason;
+    }
     return { server, tcp, udp, close };
   } catch (error) {
     await server.close();
@@ -139,7 +143,6 @@ function withCDefaults(options: ServeRpcOptions): RpcServerOptions {
   return {
     ...pickOptions(options, RPC_SERVER_NAMES),
     oneCallAtATime: options.oneCallAtATime ?? true,
-    convertNumbers: options.convertNumbers ?? true,
     tcpKeepAlive: options.tcpKeepAlive ?? false,
     xdr: withDefaults(C_DECODING, options.xdr),
     limits: { unfinishedLimitBytes: Math.max(unfinishedLimitBytes, 2 * limits.recordLimitBytes!), ...limits },

@@ -88,12 +88,6 @@ export interface RpcServerOptions extends TcpOptions {
   /** Options for decoding arguments. With `allowUnknownEnums`, the server can also send such values. */
   readonly xdr?: XdrReaderOptions | undefined;
   /**
-   * Converts a number in a result to its XDR type as an assignment in C does: a fraction is dropped, an integer wraps
-   * around, and a nonzero number is a true bool. A union's discriminant is never converted. Default: false, so the
-   * caller gets SYSTEM_ERR.
-   */
-  readonly convertNumbers?: boolean | undefined;
-  /**
    * Called when a handler throws, or when its result cannot be encoded or is too large for a datagram. The caller
    * receives only SYSTEM_ERR. Default: a process warning.
    */
@@ -117,13 +111,17 @@ export interface RpcServerOptions extends TcpOptions {
    * AUTH_REJECTEDCRED.
    */
   readonly authenticate?: Authenticate | undefined;
-  /** Enables RPCSEC_GSS (Kerberos). By default, such calls are denied with AUTH_REJECTEDCRED. */
+  /**
+   * Requires RPCSEC_GSS (Kerberos). Other calls get AUTH_TOOWEAK, except for pings of procedure 0. If there is an
+   * `authenticate` hook, the hook decides which other calls to serve. By default, RPCSEC_GSS calls are denied with
+   * AUTH_REJECTEDCRED.
+   */
   readonly gss?: GssServerOptions | undefined;
   /** The credential for callbacks through `context.caller` and `connection.caller`. Default: AUTH_NONE. */
   readonly credential?: Credential | undefined;
   /**
-   * Offers TLS to clients that request it (RFC 9289). It does not apply to UDP, because Node has no DTLS. Default:
-   * no TLS.
+   * Requires TLS (RFC 9289) on every transport, unless its field `require` is false. UDP calls cannot use TLS, because
+   * Node has no DTLS. Default: no TLS.
    */
   readonly tls?: TlsServerOptions | undefined;
   /**
@@ -154,7 +152,6 @@ export const RPC_SERVER_NAMES: OptionNames<RpcServerOptions> = {
   limits: SERVER_LIMIT_NAMES,
   oneCallAtATime: "flag",
   xdr: XDR_READER_NAMES,
-  convertNumbers: "flag",
   onHandlerError: "value",
   onConnectionError: "value",
   onDroppedCall: "value",
@@ -241,6 +238,7 @@ export class RpcServer {
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...this.options,
       requireTls: this.tls?.isRequired,
+      answersPlaintextPings: this.tls?.answersPlaintextPings,
       requireCertificate: this.tls?.policy === "required",
       onError,
       onDroppedCall,

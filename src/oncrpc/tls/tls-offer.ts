@@ -29,8 +29,8 @@ export interface TlsServerOptions extends TlsCommonOptions, ClientPolicyOptions 
   /** Whether clients must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
   readonly alpn?: AlpnRule | undefined;
   /**
-   * Deny plaintext calls with AUTH_TOOWEAK, including calls of procedure 0. Only the AUTH_TLS probe is answered.
-   * Default: true if client certificates are required, and otherwise false.
+   * By default, plaintext calls are denied with AUTH_TOOWEAK, except for the AUTH_TLS probe and the pings of `rpcinfo`.
+   * `false` serves plaintext calls too. `true` also denies the pings, and so does requiring client certificates.
    */
   readonly require?: boolean | undefined;
   /**
@@ -69,10 +69,17 @@ const TLS_SERVER_NAMES: OptionNames<TlsServerOptions> = {
 const CA_MISSING =
   "tls: client certificates are required, so the ca option must contain the CA that signs them";
 
+/** Whether a server with this `tls` option denies plaintext calls. */
+export function requiresTls(options: TlsServerOptions | undefined): boolean {
+  return options !== undefined && options.require !== false;
+}
+
 /** A server's TLS support. It holds the policy and certificates, starts handshakes, and reports their outcomes. */
 export class TlsOffer {
   /** Whether plaintext calls are denied. */
   readonly isRequired: boolean;
+  /** Whether plaintext pings are answered although TLS is required. */
+  readonly answersPlaintextPings: boolean;
   readonly policy: ClientPolicy;
   private readonly options: TlsServerOptions;
   private readonly onError: OnConnectionError;
@@ -101,7 +108,8 @@ export class TlsOffer {
     checkAccessOptions(options);
     checkOptions(options, TLS_SERVER_NAMES, "tls");
     this.policy = clientPolicyOf(options);
-    this.isRequired = options.require === true || (this.policy === "required" && options.require !== false);
+    this.isRequired = requiresTls(options);
+    this.answersPlaintextPings = options.require !== true && this.policy !== "required";
     const alpn = options.alpn ?? "required";
     this.acceptor = new TlsAcceptor(
       { ...pickOptions(options, TLS_COMMON_NAMES), alpn, policy: this.policy },
@@ -170,7 +178,8 @@ export class TlsOffer {
 
   /** Reports that a client has made a call in plaintext. */
   reportPlaintext(peer: string): unknown {
-    const fate = this.isRequired ? ", and is denied" : "";
+    const exception = this.answersPlaintextPings ? " unless the call is a ping" : "";
+    const fate = this.isRequired ? `, and is denied${exception}` : "";
     const reason = `the client made a call without requesting TLS${fate}`;
     log("%s: no TLS: %s", peer, reason);
     return this.options.onOutcome?.({ outcome: "plaintext", peer, reason });

@@ -2,6 +2,7 @@ import type { OptionNames } from "../../base/options.ts";
 import { DUPLICATE_LIFETIME_MS } from "../policy.ts";
 import { ByteRing } from "./byte-ring.ts";
 import { callChecksum, wordAt } from "./call-checksum.ts";
+import { FIRST_UNPRIVILEGED_PORT, PrivilegedPorts } from "./privileged-ports.ts";
 
 export interface DuplicateCacheLimits {
   /**
@@ -14,8 +15,9 @@ export interface DuplicateCacheLimits {
   /** How long a call stays cached after its reply was last sent. Default: 2 minutes. */
   readonly lifetimeMs: number;
   /**
-   * Whether to replay replies to source ports below 1024. A libtirpc program that runs as root uses the same such port
-   * for each new client, and soon repeats an xid. Its call then gets an old reply, and never runs. Default: false.
+   * Whether to replay every cached reply to a source port below 1024. By default, such a port gets only the replies to
+   * its latest calls with consecutive xids, up to 64. A libtirpc program that runs as root uses the same port for each
+   * new client, and soon repeats an older xid. With this option, such a call gets an old reply, and never runs.
    */
   readonly privilegedPorts?: boolean | undefined;
 }
@@ -96,6 +98,7 @@ export class DuplicateCache {
   /** The number of the newest entry in each hash bucket. There is one bucket per entry slot. */
   private readonly buckets: Float64Array;
   private readonly replies: ByteRing;
+  private readonly privilegedPorts = new PrivilegedPorts();
   private readonly placeMask: number;
   private readonly seed = Math.floor(Math.random() * 0x1_0000_0000);
   private readonly madeMs: number;
@@ -135,6 +138,7 @@ export class DuplicateCache {
     key.checksum = callChecksum(key.message, this.seed ^ key.port);
     if (this.running.size > 0)
       for (const call of this.running.get(key.checksum) ?? NO_CALLS) if (isSame(call, key)) return NO_BYTES;
+    if (key.port < FIRST_UNPRIVILEGED_PORT && !this.mayRepeat(key)) return undefined;
     const number = this.numberOf(key);
     if (number === undefined || this.ageMs(number, nowMs) > this.limits.lifetimeMs) return undefined;
     const { entries, replies } = this;
@@ -159,7 +163,7 @@ export class DuplicateCache {
 
   /** Caches the reply of a finished call. `reply` is empty if none was sent. */
   finish(key: CallKey, reply: Uint8Array, nowMs: number): void {
-    this.forget(key);
+    this.endRunning(key);
     this.append(key, reply.length <= this.replies.sizeBytes ? reply : NO_BYTES, nowMs);
   }
 
@@ -168,8 +172,12 @@ export class DuplicateCache {
     while (this.size > 0 && this.ageMs(this.oldest, nowMs) > this.limits.lifetimeMs) this.forgetOldest();
   }
 
-  /** Ends a call without caching its reply, so that an identical call runs again. */
-  forget(key: CallKey): void {
+  private mayRepeat({ address, port, message }: CallKey): boolean {
+    if (this.limits.privilegedPorts === true) return true;
+    return this.privilegedPorts.mayRepeat(address, port, wordAt(message, XID));
+  }
+
+  private endRunning(key: CallKey): void {
     if (this.running.size === 0) return;
     const calls = this.running.get(key.checksum) ?? NO_CALLS;
     const others = calls.filter((call) => call !== key);

@@ -29,7 +29,6 @@ const log = logFor("oncrpc:server");
  * The minimum size of a call: xid, mtype, rpcvers, prog, vers, proc, and a credential and a verifier without bodies.
  */
 const CALL_HEADER_BYTES = 40;
-const FIRST_UNPRIVILEGED_PORT = 1024;
 const NEW_BUFFER_BYTES = 16 * 1024;
 /** The largest reply buffer that is kept for reuse. Any valid reply fits into it. */
 const KEPT_BUFFER_BYTES = 128 * 1024;
@@ -326,10 +325,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private settle(call: UdpCall, reply: Uint8Array): void {
     if (!call.shouldCache) return;
     call.shouldCache = false;
-    // A privileged port does not identify a caller: see `DuplicateCacheLimits.privilegedPorts`.
-    if (call.port < FIRST_UNPRIVILEGED_PORT && this.settings.duplicateCache?.privilegedPorts !== true)
-      this.duplicates?.forget(call);
-    else this.duplicates?.finish(call, reply, performance.now());
+    this.duplicates?.finish(call, reply, performance.now());
   }
 
   private send(reply: Uint8Array, { address, port, socket }: UdpCall): void {

@@ -131,24 +131,6 @@ export function encodeScalar(
   return call(method, [checked, ...place]);
 }
 
-/** The statements that write a union's discriminant. A converted number could select another arm than the one sent. */
-export function encodeDiscriminant(
-  type: Type,
-  value: string,
-  field: string,
-  context: EmitContext,
-): Printable[] {
-  const inner = inPlace(type);
-  if (inner.kind === "enum") return encodeStatements(type, value, field, context);
-  // The resolver accepts only enums and integers as discriminants.
-  const { kind, range } = inner as ScalarType;
-  const checked =
-    range === undefined
-      ? value
-      : call(context.imports.xdr("intWithin"), [value, ...range.map(String), field]);
-  return [[call(`writer.discriminant().${scalarMethod(kind, context)}`, [checked, field]), ";"]];
-}
-
 function encodeArray(type: ArrayType, value: string, field: string, context: EmitContext): Printable[] {
   const method = type.kind === "fixed array" ? "writer.fixedArrayLength" : "writer.arrayLength";
   const length = call(method, [value, context.bound(type.bound), field]);

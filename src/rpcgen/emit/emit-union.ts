@@ -12,7 +12,7 @@ import { codec } from "./emit-codec.ts";
 import type { EmitContext } from "./emit-context.ts";
 import { decodeExpression, decodeFields, fieldLabel, property } from "./emit-decode.ts";
 import { docComment } from "./emit-doc.ts";
-import { controlStatement, encodeDiscriminant, encodeStatements } from "./emit-encode.ts";
+import { controlStatement, encodeStatements } from "./emit-encode.ts";
 import { member } from "./emit-struct.ts";
 import { typeText } from "./emit-type.ts";
 import {
@@ -134,7 +134,7 @@ class UnionEmitter {
     if (this.needsNoArmCase())
       cases.push({ labels: ["default:"], statements: [this.noArm(`"there is no arm for it"`)] });
     return [
-      ...encodeDiscriminant(this.type.discriminant.type, tag, this.tagLabel, this.context),
+      ...encodeStatements(this.type.discriminant.type, tag, this.tagLabel, this.context),
       switchBlock(tag, cases),
     ];
   }

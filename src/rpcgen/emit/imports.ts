@@ -12,7 +12,6 @@ export const XDR_VALUES = [
   "hyperCodec",
   "hyperNumberCodec",
   "int32Codec",
-  "intWithin",
   "narrowInt",
   "quadrupleCodec",
   "uhyperCodec",

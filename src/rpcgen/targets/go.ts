@@ -285,14 +285,18 @@ class GoEmitter implements GoValues {
   }
 
   /** Returns the Go function that reads or writes an element or result, which is always a named type or a scalar. */
-  function(verb: "read" | "write", type: Type): string {
+  function(verb: "read" | "write", type: Type, label?: string): string {
     if (type.kind === "external")
       return `of${this.module.name(type)}.${SPELLING.codec(verb, typeName(type.name))}`;
     if ("name" in type) return this.module.codec(verb, type);
     if ("element" in type || "bound" in type) throw new Error(`a ${type.kind} has no name`);
     const [method, scalar] = SCALARS[type.kind];
-    if ("range" in type && type.range !== undefined)
-      return `xdr.${verb === "read" ? "Narrow" : "Within"}[${scalar}](${type.range.join(", ")})`;
+    if ("range" in type && type.range !== undefined) {
+      const range = type.range.join(", ");
+      if (verb === "read") return `xdr.Narrow[${scalar}](${range})`;
+      if (label === undefined) return `xdr.Within[${scalar}](${range})`;
+      return `xdr.FieldWithin[${scalar}](${range}, "${label}")`;
+    }
     return `(*xdr.${verb === "read" ? "Reader" : "Writer"}).${method}`;
   }
 
@@ -316,10 +320,10 @@ class GoEmitter implements GoValues {
   write(type: Type, value: string, label: string): string {
     const { module } = this;
     if ("name" in type || ("range" in type && type.range !== undefined))
-      return `${this.function("write", type)}(w, ${value})`;
+      return `${this.function("write", type, label)}(w, ${value})`;
     if (type.kind === "fixed opaque") return `w.FixedOpaque(${value.replace("*", "")}[:])`;
     if ("element" in type) {
-      const element = this.function("write", type.element);
+      const element = this.function("write", type.element, label);
       if (type.kind === "optional") return `xdr.WriteOptional(w, ${value}, ${element})`;
       const name = type.kind === "fixed array" ? "WriteFixedArray" : "WriteArray";
       return `xdr.${name}(w, ${value}, ${module.bound(type.bound)}, ${element}, "${label}")`;

@@ -92,7 +92,6 @@ test("code from an earlier compiler still sends members, and its error for other
   const errors: unknown[] = [];
   const options = {
     xdr: { allowUnknownEnums: true },
-    convertNumbers: true,
     onHandlerError: (error: unknown) => errors.push(error),
   };
   await withEcho(codec, options, async (client) => {

@@ -52,13 +52,13 @@ test("servers of one process keep each other's transports, even if they start to
       mapper.set({ prog: ECHO.prog, vers: ECHO.vers, netid: "tcp6", address: "::1.35.41" });
     assert.ok(await leaveEntry());
     const [tcp, udp] = await Promise.all([
-      serve({ rpcbind: { socketPath }, udp: false }),
-      serve({ rpcbind: { port, socketPath }, tcp: false }),
+      serve({ rpcbind: { socketPath }, udp: false, replaceRegistration: true }),
+      serve({ rpcbind: { port, socketPath }, tcp: false, replaceRegistration: true }),
     ]);
     assert.equal(await listed(), ["tcp", "udp"]);
 
     assert.ok(await leaveEntry());
-    const successor = await serve({ rpcbind: { socketPath }, udp: false });
+    const successor = await serve({ rpcbind: { socketPath }, udp: false, replaceRegistration: true });
     await tcp.close();
     assert.equal(await listed(), ["tcp", "udp"]);
     await successor.close();

@@ -2,6 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
+  AuthStat,
   GssCaller,
   memoryStreamPair,
   RpcClient,
@@ -68,7 +69,11 @@ testThatNeeds(LACK, "an unusable renewal causes one warning, and the previous id
 });
 
 test("a rejection of accept or initiate fails only the call", async () => {
-  const server = new RpcServer({ services: [echoService()], gss: { accept: rejecting } });
+  const server = new RpcServer({
+    services: [echoService()],
+    gss: { accept: rejecting },
+    authenticate: () => AuthStat.AUTH_OK,
+  });
   const rpc = connectTo(server);
   for (const initiate of [rejecting, () => new FakeGss(true, { name: "alice" })])
     await failureOfClass(

@@ -222,7 +222,9 @@ test("RPCSEC_GSS: a context that cannot be closed, when it is refused or after i
       vers: ECHO.vers,
       initiate: () => new FakeGss(true, { name: "alice", ...(key && { key }) }),
     });
-  await play(throwing, { gss: { accept } }, ({ client }) =>
+  // The bystander does not use RPCSEC_GSS.
+  const authenticate = () => AuthStat.AUTH_OK;
+  await play(throwing, { gss: { accept }, authenticate }, ({ client }) =>
     isLost(secured(client(), new Uint8Array(32)).call(ECHO, GOOD)),
   );
 
@@ -231,7 +233,7 @@ test("RPCSEC_GSS: a context that cannot be closed, when it is refused or after i
     new Promise((resolve) => {
       answer = resolve;
     });
-  await play(waiting, { gss: { accept, contextsLimit: 1 } }, async ({ client }) => {
+  await play(waiting, { gss: { accept, contextsLimit: 1 }, authenticate }, async ({ client }) => {
     const lost = isLost(secured(client()).call(ECHO, BAD));
     await until(() => answer !== undefined, "the call waits");
     const evicting = client();
@@ -300,7 +302,11 @@ testThatNeeds(LACK, "a call in plaintext is not carried out when onOutcome throw
     await OUTCOMES.plaintext(echo);
     assert.is(calls, 0);
   };
-  return TlsEcho.serve(isNotServed, { onOutcome: throwing }, { services, onConnectionError: () => {} });
+  return TlsEcho.serve(
+    isNotServed,
+    { onOutcome: throwing, require: false },
+    { services, onConnectionError: () => {} },
+  );
 });
 
 testThatNeeds(LACK, "a renewal that throws: the certificate before it serves", () => {

@@ -283,7 +283,11 @@ testThatNeeds(
   "RFC 9289 §5.1.1: calls back go through the same session, and none in plaintext while it begins",
   async () => {
     const contexts: CallContext[] = [];
-    await serve(
+    const service = echoService((data, context) => {
+      contexts.push(context);
+      return data;
+    });
+    await TlsEcho.serve(
       async (echo) => {
         const peer = await RawPeer.connect(echo.address);
         await peer.exchange(echoCall(1, A));
@@ -298,10 +302,8 @@ testThatNeeds(
         assert.equal(await back, bytes("63"));
         secured.destroy();
       },
-      (data, context) => {
-        contexts.push(context);
-        return data;
-      },
+      { require: false },
+      { services: [service] },
     );
   },
 );

@@ -15,6 +15,7 @@ import { until } from "../../support/until.ts";
 
 const LACK = lackOf(CERTIFICATE_TOOLS_MISSING);
 const A = bytes("61");
+const WITH_PLAINTEXT = { require: false };
 
 /** auth_stat (RFC 5531 §9). */
 const AUTH_BADCRED = 1;
@@ -129,7 +130,7 @@ testThatNeeds(LACK, "RFC 9289 §4.1: AUTH_TLS in a call other than NULL is denie
     assert.is(hex(await secured.exchange(probeCall(3, { proc: ECHO.proc }))), denial(3, AUTH_BADCRED));
     await serves(secured, 4);
     for (const one of [peer, secured]) one.destroy();
-  }),
+  }, WITH_PLAINTEXT),
 );
 
 testThatNeeds(
@@ -165,7 +166,7 @@ testThatNeeds(
       assert.is(hex(await peer.exchange(garbage)), hex(words(4, 1, 0, 0, 0, 4)));
       await serves(peer, 5);
       peer.destroy();
-    }),
+    }, WITH_PLAINTEXT),
 );
 
 test("RFC 9289 §4.1: a server without TLS denies a probe with AUTH_ERROR, and goes on in plaintext", async () => {
@@ -261,7 +262,7 @@ testThatNeeds(
         );
         secured.destroy();
       },
-      {},
+      WITH_PLAINTEXT,
       { services: [echoService(seen.handler)] },
     );
   },
@@ -282,7 +283,7 @@ testThatNeeds(
         await serves(secured, 3);
         secured.destroy();
       },
-      {},
+      WITH_PLAINTEXT,
       { services: [echoService(seen.handler)] },
     );
   },
@@ -303,7 +304,7 @@ testThatNeeds(
         assert.equal(seen.xids, [1]);
         assert.match(echo.failures[0]!, /plaintext after the AUTH_TLS probe/);
       },
-      {},
+      WITH_PLAINTEXT,
       { services: [echoService(seen.handler)] },
     );
   },

@@ -10,7 +10,7 @@ const NOW_MS = 5000;
 const LIMITS = { entriesLimit: 8, bytesLimit: 400, lifetimeMs: 1000 };
 const REPLY = bytes("01020304");
 
-function key(message: Uint8Array, address: string = "10.0.0.1", port: number = 1000): CallKey {
+function key(message: Uint8Array, address: string = "10.0.0.1", port: number = 2000): CallKey {
   return { message, address, port, checksum: 0 };
 }
 
@@ -34,7 +34,7 @@ test("a call is known by address, port, xid, program, version, procedure, and th
     key(message),
     key(message, "10.0.0.2"),
     key(message, "::ffff:10.0.0.1"),
-    key(message, "10.0.0.1", 1001),
+    key(message, "10.0.0.1", 2001),
     // xid, program, version, procedure, verifier, length of the argument, argument
     ...[3, 15, 19, 23, 39, 43, 44].map((at) => key(changed(at))),
     key(message.slice(0, 44)),

@@ -10,19 +10,24 @@ import { echoCall } from "../../support/echo-messages.ts";
 import { echoService } from "../../support/echo-service.ts";
 import { turns } from "../../support/until.ts";
 
-const CASES: readonly [string, number, UdpListenOptions, number][] = [
-  ["a finished call from port 1023 runs again", 1023, {}, 2],
-  ["a finished call from port 1024 is replayed", 1024, {}, 1],
-  ["other limits of the cache do not turn replays on", 1023, { duplicateCache: { entriesLimit: 9 } }, 2],
+/** Each case has a source port, the options, the xids of the calls after the first, and the number of runs. */
+const CASES: readonly [string, number, UdpListenOptions, number[], number][] = [
+  ["the latest call from port 1023 is replayed", 1023, {}, [1], 1],
+  ["an earlier call of the same client is replayed", 1023, {}, [2, 18, 1], 3],
+  ["a lost call that arrives late does not end the replays", 1023, {}, [3, 2, 1, 3], 3],
+  ["a call from port 1023 runs again after a jump of the xids", 1023, {}, [18, 1], 3],
+  ["a call from port 1023 runs again after 64 further xids", 1023, {}, [17, 33, 49, 65, 1], 6],
+  ["a call from port 1024 is replayed after a jump", 1024, {}, [18, 1], 2],
   [
-    "privilegedPorts replays a finished call from port 1023",
+    "privilegedPorts replays a call after a jump",
     1023,
     { duplicateCache: { privilegedPorts: true } },
-    1,
+    [18, 1],
+    2,
   ],
 ];
 
-for (const [title, port, options, expectedRuns] of CASES)
+for (const [title, port, options, xids, expectedRuns] of CASES)
   test(`${title}, and a duplicate of a running call is dropped`, async () => {
     let runs = 0;
     let replies = 0;
@@ -39,16 +44,19 @@ for (const [title, port, options, expectedRuns] of CASES)
     };
     const owner = { dispatcher, stats: noUdpStats(), closeTimeoutMs: 0, onError, onClosed() {} };
     const listener = new UdpListener({ main }, udpSettings(options), owner);
-    const receive = () => main.emit("message", echoCall(1, Uint8Array.of(1)), { address: "127.0.0.1", port });
-    receive();
-    receive();
+    const receive = (xid: number) =>
+      main.emit("message", echoCall(xid, Uint8Array.of(1)), { address: "127.0.0.1", port });
+    receive(1);
+    receive(1);
     await turns();
     const afterFirst = [runs, replies];
-    receive();
-    await turns();
+    for (const xid of xids) {
+      receive(xid);
+      await turns();
+    }
     listener.close();
     assert.equal(afterFirst, [1, 1]);
-    assert.equal([runs, replies], [expectedRuns, 2]);
+    assert.equal([runs, replies], [expectedRuns, 1 + xids.length]);
   });
 
 test.run();

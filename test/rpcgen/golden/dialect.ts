@@ -13,7 +13,6 @@ import {
   boolCodec,
   type Codec,
   int32Codec,
-  intWithin,
   narrowInt,
   UNBOUNDED,
   voidCodec,
@@ -383,7 +382,7 @@ export type Letter =
   | { readonly which: number; readonly others: Later | null };
 export const letterCodec: Codec<Letter> = {
   encode(writer, value) {
-    writer.discriminant().int32(intWithin(value.which, -128, 255, "letter.which"), "letter.which");
+    writer.int32(writer.narrowed(value.which, -128, 255, "letter.which"), "letter.which");
     switch (value.which) {
       case 97:
         if (!("a" in value))
@@ -418,7 +417,7 @@ export const letterCodec: Codec<Letter> = {
 export type Truth = { readonly which: 1; readonly yes: number } | { readonly which: 0 };
 export const truthCodec: Codec<Truth> = {
   encode(writer, value) {
-    writer.discriminant().int32(value.which, "truth.which");
+    writer.int32(value.which, "truth.which");
     switch (value.which) {
       case 1:
         writer.int32(value.yes, "truth.yes");

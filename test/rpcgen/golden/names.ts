@@ -207,7 +207,7 @@ export type XdrReader_ =
   | { readonly reader: number; readonly value: number };
 export const xdrReaderCodec: Codec<XdrReader_> = {
   encode(writer, value) {
-    writer.discriminant().int32(value.reader, "xdr_reader.reader");
+    writer.int32(value.reader, "xdr_reader.reader");
     switch (value.reader) {
       case 1:
         if (!("reader_" in value))
@@ -281,7 +281,7 @@ export type Own =
   | { readonly kind: number; readonly hasOwnProperty_: number };
 export const ownCodec: Codec<Own> = {
   encode(writer, value) {
-    writer.discriminant().int32(value.kind, "own.kind");
+    writer.int32(value.kind, "own.kind");
     switch (value.kind) {
       case 1:
         if (!("valueOf_" in value))

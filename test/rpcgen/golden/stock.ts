@@ -11,7 +11,6 @@ import type {
 } from "../../../src/oncrpc/index.ts";
 import {
   type Codec,
-  intWithin,
   narrowInt,
   UNBOUNDED,
   voidCodec,
@@ -244,7 +243,7 @@ export type Letter =
   | { readonly which: number; readonly other: bigint };
 export const letterCodec: Codec<Letter> = {
   encode(writer, value) {
-    writer.discriminant().int32(intWithin(value.which, -128, 255, "letter.which"), "letter.which");
+    writer.int32(writer.narrowed(value.which, -128, 255, "letter.which"), "letter.which");
     switch (value.which) {
       case 97:
         if (!("all" in value))
@@ -278,7 +277,7 @@ export const letterCodec: Codec<Letter> = {
 export type Truth = { readonly which: 1; readonly yes: Implied } | { readonly which: 0 };
 export const truthCodec: Codec<Truth> = {
   encode(writer, value) {
-    writer.discriminant().int32(value.which, "truth.which");
+    writer.int32(value.which, "truth.which");
     switch (value.which) {
       case 1:
         impliedCodec.encode(writer, value.yes);
@@ -382,7 +381,7 @@ export type Wide =
   | { readonly which: bigint; readonly other: bigint };
 export const wideCodec: Codec<Wide> = {
   encode(writer, value) {
-    writer.discriminant().hyper(value.which, "wide.which");
+    writer.hyper(value.which, "wide.which");
     switch (value.which) {
       case -5000000000n:
         if (!("below" in value))
@@ -435,7 +434,7 @@ export type StockUnion =
   { readonly which: 17293822569102704640n; readonly lists: StockLists } | { readonly which: 1n };
 export const stockUnionCodec: Codec<StockUnion> = {
   encode(writer, value) {
-    writer.discriminant().uhyper(value.which, "stock_union.which");
+    writer.uhyper(value.which, "stock_union.which");
     switch (value.which) {
       case 17293822569102704640n:
         stockListsCodec.encode(writer, value.lists);

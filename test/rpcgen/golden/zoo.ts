@@ -364,7 +364,7 @@ export const unnamedStructCodec: Codec<UnnamedStruct> = {
 export type UnnamedUnion = { readonly yes: true; readonly a: number } | { readonly yes: false };
 export const unnamedUnionCodec: Codec<UnnamedUnion> = {
   encode(writer, value) {
-    writer.discriminant().bool(value.yes, "unnamed_union.yes");
+    writer.bool(value.yes, "unnamed_union.yes");
     switch (value.yes) {
       case true:
         writer.int32(value.a, "unnamed_union.a");
@@ -980,7 +980,7 @@ export type InlineTypesThree =
   { readonly kind: 1; readonly many: readonly InlineTypesThreeMany[] } | { readonly kind: number };
 export const inlineTypesThreeCodec: Codec<InlineTypesThree> = {
   encode(writer, value) {
-    writer.discriminant().uint32(value.kind, "inline_types_three.kind");
+    writer.uint32(value.kind, "inline_types_three.kind");
     switch (value.kind) {
       case 1:
         if (!("many" in value))
@@ -1105,7 +1105,7 @@ export type ByInt =
   | { readonly tag: number; readonly o: Color };
 export const byIntCodec: Codec<ByInt> = {
   encode(writer, value) {
-    writer.discriminant().int32(value.tag, "by_int.tag");
+    writer.int32(value.tag, "by_int.tag");
     switch (value.tag) {
       case 0:
         break;
@@ -1220,7 +1220,7 @@ export type ByUint =
   | { readonly tag: typeof Color.RED; readonly b: readonly number[] };
 export const byUintCodec: Codec<ByUint> = {
   encode(writer, value) {
-    writer.discriminant().uint32(value.tag, "by_uint.tag");
+    writer.uint32(value.tag, "by_uint.tag");
     switch (value.tag) {
       case 4294967295:
         writer.int32(value.a, "by_uint.a");
@@ -1251,7 +1251,7 @@ export type ByUintDefault =
   { readonly tag: 1; readonly a: readonly number[] } | { readonly tag: number; readonly b: readonly Point[] };
 export const byUintDefaultCodec: Codec<ByUintDefault> = {
   encode(writer, value) {
-    writer.discriminant().uint32(value.tag, "by_uint_default.tag");
+    writer.uint32(value.tag, "by_uint_default.tag");
     switch (value.tag) {
       case 1:
         if (!("a" in value))
@@ -1287,7 +1287,7 @@ export const byUintDefaultCodec: Codec<ByUintDefault> = {
 export type ByBool = { readonly tag: true; readonly a: number } | { readonly tag: false };
 export const byBoolCodec: Codec<ByBool> = {
   encode(writer, value) {
-    writer.discriminant().bool(value.tag, "by_bool.tag");
+    writer.bool(value.tag, "by_bool.tag");
     switch (value.tag) {
       case true:
         writer.int32(value.a, "by_bool.a");
@@ -1312,7 +1312,7 @@ export type ByBoolDefault =
   { readonly tag: false; readonly a: number } | { readonly tag: true; readonly b: string };
 export const byBoolDefaultCodec: Codec<ByBoolDefault> = {
   encode(writer, value) {
-    writer.discriminant().bool(value.tag, "by_bool_default.tag");
+    writer.bool(value.tag, "by_bool_default.tag");
     switch (value.tag) {
       case false:
         writer.int32(value.a, "by_bool_default.a");
@@ -1707,7 +1707,7 @@ export type Stringlist =
   { readonly opted: true; readonly element: StringlistElement } | { readonly opted: false };
 export const stringlistCodec: Codec<Stringlist> = {
   encode(writer, value) {
-    writer.discriminant().bool(value.opted, "stringlist.opted");
+    writer.bool(value.opted, "stringlist.opted");
     switch (value.opted) {
       case true:
         stringlistElementCodec.encode(writer, value.element);

@@ -109,7 +109,7 @@ for (const peer of RPC_PEERS) {
 
   testThatNeeds(
     LACK,
-    `${language}: a server replaces the entries of other processes, but not of its own`,
+    `${language}: on request, a server replaces the entries of other processes, but not of its own`,
     () =>
       withRpcbindProgram("debian", [], () =>
         peer.serving(["serve", "host=::"], (older) =>
@@ -148,8 +148,9 @@ for (const peer of RPC_PEERS) {
         "90",
       ]);
       const reader = await RawDatagrams.open(udp);
+      let xid = 0;
       await eventually("the call before the close arrives", async () => {
-        const reply = await reader.exchange(words(1, 0, 2, 0x2000_0e50, 1, 7, 0, 0, 0, 0));
+        const reply = await reader.exchange(words(++xid, 0, 2, 0x2000_0e50, 1, 7, 0, 0, 0, 0));
         return hex(reply.subarray(24)) === hex(words(100)) || undefined;
       }).finally(() => reader.destroy());
       // Over UDP, nothing is confirmed.

@@ -34,6 +34,28 @@ export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
+    changelog: "Generated TypeScript called `XdrWriter.discriminant()`",
+    kind: "typescript",
+    at: "xdr/writer.d.ts",
+    released: "discriminant(): this;",
+    today: "",
+  },
+  {
+    changelog: "and so did `convertNumbers: true`",
+    kind: "typescript",
+    at: "oncrpc/server/server.d.ts",
+    released: "readonly convertNumbers?: boolean | undefined;",
+    today: "",
+  },
+  {
+    changelog: "`CallContext` also has `signal` and `remote`",
+    kind: "typescript",
+    at: "oncrpc/procedure.d.ts",
+    released: "readonly peer: string;",
+    today:
+      "readonly peer: string; readonly signal: AbortSignal; readonly remote: { readonly host: string; readonly port: number } | undefined;",
+  },
+  {
     changelog: "The first upgraded leader raises the level to 16",
     kind: "command",
     at: "snapshot status backup.sundial --output=json",

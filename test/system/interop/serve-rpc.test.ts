@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-/** A libtirpc client cannot tell a server of `serveRpc` from the one that rpcgen generates. */
+/** A libtirpc client cannot tell a port to `serveRpc` from the one that rpcgen generates. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -107,7 +107,7 @@ testThatNeeds(
       );
       const expected = await outcomes();
       for (const peer of RPC_PEERS)
-        await peer.serving(["serve"], async () =>
+        await peer.serving(["serve-as-in-c"], async () =>
           assert.fixture(await outcomes(), expected, `${peer.language}, seed ${seed}`),
         );
     }),

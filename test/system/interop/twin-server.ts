@@ -32,19 +32,26 @@ const service = twinV1Service({
       : { status: TwinStat.TWIN_OK, found };
   },
   convert: ({ left, right }) => ({
-    difference: left - right,
-    wideDifference: BigInt(left - right),
-    product: left * right,
-    quotient: left / right,
-    shortSum: left + right,
-    byteSum: left + right,
-    commonBits: (left & right) as unknown as boolean,
-    negated: [-left, -right],
+    difference: (left - right) >>> 0,
+    wideDifference: BigInt.asUintN(64, BigInt(left - right)),
+    product: Math.imul(left, right),
+    quotient: Math.trunc(left / right),
+    shortSum: ((left + right) << 16) >> 16,
+    byteSum: (left + right) & 0xff,
+    commonBits: (left & right) !== 0,
+    negated: [-left >>> 0, -right >>> 0],
   }),
-  hash: (data) => data.reduce((hash, byte) => (Math.imul(hash, 31) + byte) | 0, 0),
+  hash: (data) => data.reduce((hash, byte) => (Math.imul(hash, 31) + byte) >>> 0, 0),
 });
 
-const running = await serveRpc({ services: [service], onDroppedCall: () => {} });
+const running = await serveRpc({
+  services: [service],
+  // These options restore the behaviour of the C server.
+  udp: { duplicateCache: false },
+  xdr: { allowUnknownEnums: true, allowTrailingBytes: true },
+  replaceRegistration: true,
+  onDroppedCall: () => {},
+});
 
 process.on("SIGUSR2", () => {
   if (process.argv[2] === "exit") process.exit(3);

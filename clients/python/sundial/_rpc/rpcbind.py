@@ -14,6 +14,7 @@ from .._rpc_messages import RpcError
 from .._sockets import connect_tcp, without_zone
 from .connection import Connection
 from .limits import log
+from .probe import probe_server
 
 PORT = 111
 
@@ -76,21 +77,28 @@ class Registration:
     def __init__(self, entries: Sequence[Entry]) -> None:
         self._entries = entries
 
-    def add(self) -> None:
-        """Adds all entries or none, in place of those of other processes. Only warns if there is no rpcbind."""
+    def add(self, replaces: bool) -> None:
+        """Adds all entries or none, and only warns if there is no rpcbind.
+
+        The entries of servers that have stopped are replaced. With `replaces`, so are those of running servers.
+        """
         try:
             rpcbind = _connect()
         except OSError as error:
             log.warning("serving without a registration, so clients must know the port: no rpcbind: %s", error)
             return
         with rpcbind, self._lock:
-            self._live.update((entry[:3], self) for entry in self._entries)
             try:
-                self._replace_entries(rpcbind)
+                if replaces:
+                    self._replace_entries(rpcbind)
+                else:
+                    for entry in self._entries:
+                        _add_entry(rpcbind, entry)
             except BaseException:
                 with contextlib.suppress(RpcError):
-                    _remove_entries(rpcbind, self._release())
+                    _remove_entries(rpcbind, self._entries)
                 raise
+            self._live.update((entry[:3], self) for entry in self._entries)
 
     def remove(self) -> None:
         """Removes the entries, except those that a newer server has taken over. Only warns if that fails."""
@@ -111,10 +119,11 @@ class Registration:
         cls._lock = threading.Lock()
 
     def _replace_entries(self, rpcbind: Connection) -> None:
+        own = {entry[:3] for entry in self._entries}
         for prog, vers in {entry[:2] for entry in self._entries}:
             for netid in _NETIDS:
                 # Another server of this process keeps the transports that this server does not serve.
-                if self._live.get((prog, vers, netid), self) is self:
+                if (prog, vers, netid) in own or (prog, vers, netid) not in self._live:
                     _change(rpcbind, _UNSET, Entry(prog, vers, netid, ""))
         for entry in self._entries:
             if not _change(rpcbind, _SET, entry):
@@ -147,6 +156,43 @@ def _connect_to_socket_file() -> socket.socket | None:
         return sock
     sock.close()
     return None
+
+
+def _add_entry(rpcbind: Connection, entry: Entry) -> None:
+    """Adds an entry, in place of a stale one if necessary."""
+    if _change(rpcbind, _SET, entry):
+        return
+    for present in rpcbind.call(_PROGRAM, 3, _DUMP, xdr.Writer(), _read_entries):
+        if present[:3] == entry[:3]:
+            _require_stale(present, entry)
+            if _change(rpcbind, _UNSET, present) and _change(rpcbind, _SET, entry):
+                return
+    raise _refusal("register", entry)
+
+
+def _require_stale(present: Entry, own: Entry) -> None:
+    """Raises REGISTRATION_REFUSED if the server of `present` is still running."""
+    host, port = _split_universal_address(present.address)
+    own_host, own_port = _split_universal_address(own.address)
+    # No server has port 0, and no other server can have this server's port on an overlapping address.
+    if port == 0 or (port == own_port and (host == own_host or {host, own_host} & {"0.0.0.0", "::"})):
+        return
+    state = probe_server(present.prog, present.vers, present.netid, host, port)
+    if state != "gone":
+        detail = " but does not respond" if state == "silent" else ""
+        raise RpcError(
+            "REGISTRATION_REFUSED",
+            f"cannot register program {own.prog} version {own.vers} for {own.netid}: another server is registered at "
+            f"{present.address} and is still running{detail}; stop it, or pass replace_registration=True",
+        )
+
+
+def _split_universal_address(address: str) -> tuple[str, int]:
+    """Returns the host and port. The port is 0 if the address is invalid."""
+    match = re.fullmatch(r"(.+)\.([0-9]{1,3})\.([0-9]{1,3})", address)
+    if match is None or max(int(match[2]), int(match[3])) > 255:
+        return "", 0
+    return match[1], int(match[2]) * 256 + int(match[3])
 
 
 def _remove_entries(rpcbind: Connection, entries: Sequence[Entry]) -> None:

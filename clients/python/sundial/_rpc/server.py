@@ -19,11 +19,9 @@ from .stop_signals import stopping_on_signals
 from .tcp_listener import TcpListener
 from .udp_listener import UdpListener
 
-_AS_IN_C = xdr.DecodeOptions(
-    depth_limit=1000, allow_non_zero_padding=True, allow_trailing_bytes=True, allow_unknown_enums=True
-)
-#: How `serve` decodes by default. It accepts what a C server accepts, within Python's recursion limit.
-SERVER_DECODING = _AS_IN_C
+#: How `serve` decodes by default. Like a C server, it accepts any padding, and deep nesting within Python's recursion
+#: limit.
+SERVER_DECODING = xdr.DecodeOptions(depth_limit=1000, allow_non_zero_padding=True)
 _DEFAULT_LIMITS = ServerLimits()
 # In seconds.
 _CHECK_INTERVAL_MAX = 1.0
@@ -37,7 +35,9 @@ def serve(
     tcp: bool = True,
     udp: bool = True,
     register: bool = True,
-    decoding: xdr.DecodeOptions = _AS_IN_C,
+    replace_registration: bool = False,
+    duplicate_cache: bool = True,
+    decoding: xdr.DecodeOptions = SERVER_DECODING,
     limits: ServerLimits = _DEFAULT_LIMITS,
     stop_on_signals: bool = True,
     on_ready: Callable[[Server], object] | None = None,
@@ -45,8 +45,11 @@ def serve(
     """Serves over TCP and UDP until the server is stopped. Handlers run one at a time, on the calling thread.
 
     The host "::" serves both IPv4 and IPv6. With port 0, each transport gets a free port. With `register`, the
-    services replace their entries in this machine's rpcbind, and remove them at the end. Without an rpcbind, the
-    server logs a warning and serves anyway.
+    services are registered with this machine's rpcbind until the end. If a server that is still running has registered
+    one of them, `serve` fails, unless `replace_registration` is true. Without an rpcbind, the server logs a warning and
+    serves anyway.
+
+    A retransmitted UDP call gets the reply that it got before. If `duplicate_cache` is false, it runs again.
 
     `decoding` replaces all defaults. To change one, pass `dataclasses.replace(SERVER_DECODING, depth_limit=50)`.
 
@@ -55,7 +58,7 @@ def serve(
 
     A child that is forked meanwhile, as by multiprocessing, has neither the server's sockets nor its signal handlers.
 
-    Raises OSError if it cannot listen, and RpcError if rpcbind refuses the registration.
+    Raises OSError if it cannot listen, and RpcError if the registration is refused.
     """
     if not tcp and not udp:
         raise ValueError("serve needs a transport, but tcp and udp are both false")
@@ -67,11 +70,11 @@ def serve(
         if tcp:
             server._listen_tcp(host, port)
         if udp:
-            server._listen_udp(host, port)
+            server._listen_udp(host, port, duplicate_cache)
         with contextlib.ExitStack() as registered:
             if register:
                 registration = Registration(server._entries())
-                registration.add()
+                registration.add(replace_registration)
                 registered.callback(registration.remove)
             if on_ready is not None:
                 on_ready(server)
@@ -144,9 +147,9 @@ class Server:
         self._resources.callback(self._tcp.close)
         self.tcp_address = sock.getsockname()[:2]
 
-    def _listen_udp(self, host: str, port: int) -> None:
+    def _listen_udp(self, host: str, port: int, has_cache: bool) -> None:
         sock = self._bind(host, port, socket.SOCK_DGRAM)
-        listener = UdpListener(sock, self._dispatcher, self._limits.udp_reply_bytes)
+        listener = UdpListener(sock, self._dispatcher, self._limits.udp_reply_bytes, has_cache)
         self._selector.register(sock, selectors.EVENT_READ, listener.on_ready)
         self.udp_address = sock.getsockname()[:2]
 

@@ -7,9 +7,12 @@ from typing import Any
 
 from .._sockets import peer_of
 from .dispatcher import MARK_BYTES, BadStream, Dispatcher
+from .duplicate_cache import DuplicateCache, Source, key_of
 
 _RECEIVE_BUFFER_BYTES = 1 << 20
 _CONTROL_BYTES = 64
+_PROCEDURE_NUMBER = slice(20, 24)
+_PING = bytes(4)
 
 _Control = list[tuple[int, int, bytes]]
 
@@ -17,10 +20,11 @@ _Control = list[tuple[int, int, bytes]]
 class UdpListener:
     """Answers datagrams. On Linux, a reply comes from the address that was called, as firewalls require."""
 
-    def __init__(self, sock: socket.socket, dispatcher: Dispatcher, reply_limit: int) -> None:
+    def __init__(self, sock: socket.socket, dispatcher: Dispatcher, reply_limit: int, has_cache: bool) -> None:
         self._socket = sock
         self._dispatcher = dispatcher
         self._reply_limit = reply_limit
+        self._duplicates = DuplicateCache() if has_cache else None
         # Some systems reject a size above their limit.
         with contextlib.suppress(OSError):
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _RECEIVE_BUFFER_BYTES)
@@ -38,12 +42,26 @@ class UdpListener:
                 call, control, _, sender = self._socket.recvmsg(65536, _CONTROL_BYTES)
             else:
                 call, sender = self._socket.recvfrom(65536)
-            reply = self._dispatcher.dispatch(call, "udp", peer_of(sender), self._reply_limit)
-            # A reply in parts is too large for a datagram, so the dispatcher has replaced it.
-            if isinstance(reply, bytearray):
-                self._send(memoryview(reply)[MARK_BYTES:], control, sender)
+            if reply := self._reply_to(call, peer_of(sender)):
+                self._send(reply, control, sender)
 
-    def _send(self, reply: memoryview, control: _Control, to: tuple[Any, ...]) -> None:
+    def _reply_to(self, call: bytes, peer: Source) -> bytes:
+        """Returns no bytes for a one-way call. A retransmission that arrives while its call runs is read afterwards."""
+        if self._duplicates is None or call[_PROCEDURE_NUMBER] == _PING:
+            return self._execute(call, peer)
+        key = key_of(call, peer)
+        reply = self._duplicates.find(key, peer)
+        if reply is None:
+            reply = self._execute(call, peer)
+        self._duplicates.keep(key, reply)
+        return reply
+
+    def _execute(self, call: bytes, peer: Source) -> bytes:
+        reply = self._dispatcher.dispatch(call, "udp", peer, self._reply_limit)
+        # A reply in parts is too large for a datagram, so the dispatcher has replaced it.
+        return bytes(reply[MARK_BYTES:]) if isinstance(reply, bytearray) else b""
+
+    def _send(self, reply: bytes, control: _Control, to: tuple[Any, ...]) -> None:
         if control:
             # This fails if the call went to a broadcast address, which cannot be a source.
             with contextlib.suppress(OSError):

@@ -168,7 +168,7 @@ export const gauntletChoiceCodec: Codec<GauntletChoice> = {
 export type GauntletFlag = { readonly on: true; readonly since: bigint } | { readonly on: false };
 export const gauntletFlagCodec: Codec<GauntletFlag> = {
   encode(writer, value) {
-    writer.discriminant().bool(value.on, "gauntlet_flag.on");
+    writer.bool(value.on, "gauntlet_flag.on");
     switch (value.on) {
       case true:
         writer.hyper(value.since, "gauntlet_flag.since");

@@ -240,11 +240,18 @@ func serverOptions(args []string) oncrpc.ServerOptions {
 	return options
 }
 
+func serveAsInC(ctx context.Context) {
+	decoding := oncrpc.ServerDecoding()
+	decoding.AllowUnknownEnums = true
+	decoding.AllowTrailingBytes = true
+	serve(ctx, oncrpc.ServerOptions{ReplaceRegistration: true, NoDuplicateCache: true, Decoding: decoding, OnReady: printPorts})
+}
+
 func serveEachTransport(ctx context.Context) {
 	ready, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
-		serve(ctx, oncrpc.ServerOptions{NoUDP: true, OnReady: func(_, _ netip.AddrPort) { close(ready) }})
+		serve(ctx, oncrpc.ServerOptions{NoUDP: true, ReplaceRegistration: true, OnReady: func(_, _ netip.AddrPort) { close(ready) }})
 	}()
 	<-ready
 	serve(ctx, oncrpc.ServerOptions{NoTCP: true, OnReady: printPorts})
@@ -310,6 +317,8 @@ func main() {
 	switch args := os.Args[2:]; os.Args[1] {
 	case "serve":
 		serve(ctx, serverOptions(args))
+	case "serve-as-in-c":
+		serveAsInC(ctx)
 	case "serve-each-transport":
 		serveEachTransport(ctx)
 	case "add":

@@ -1,5 +1,6 @@
 """The servers and clients of the tests of Python's RPC runtime. peer.go has the same commands; see rpc-peers.ts."""
 
+import dataclasses
 import functools
 import os
 import queue
@@ -176,9 +177,18 @@ def serve(options: dict[str, str]) -> None:
     oncrpc.serve(all_services(), host=host, decoding=xdr.STRICT, limits=limits, on_ready=print_ports)
 
 
+def serve_as_in_c() -> None:
+    decoding = dataclasses.replace(oncrpc.SERVER_DECODING, allow_unknown_enums=True, allow_trailing_bytes=True)
+    oncrpc.serve(
+        all_services(), replace_registration=True, duplicate_cache=False, decoding=decoding, on_ready=print_ports
+    )
+
+
 def serve_each_transport() -> None:
     ready: queue.SimpleQueue[oncrpc.Server] = queue.SimpleQueue()
-    thread = threading.Thread(target=lambda: oncrpc.serve(all_services(), udp=False, on_ready=ready.put))
+    thread = threading.Thread(
+        target=lambda: oncrpc.serve(all_services(), udp=False, replace_registration=True, on_ready=ready.put)
+    )
     thread.start()
     first = ready.get()
     oncrpc.serve(all_services(), tcp=False, on_ready=print_ports)
@@ -237,6 +247,8 @@ def add_after_timeout(address: str) -> int | None:
 match sys.argv[1:]:
     case ["serve", *options]:
         serve(dict(option.split("=") for option in options))
+    case ["serve-as-in-c"]:
+        serve_as_in_c()
     case ["serve-each-transport"]:
         serve_each_transport()
     case ["add", protocol, *addresses]:

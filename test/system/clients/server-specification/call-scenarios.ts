@@ -9,10 +9,12 @@ import {
   SPEC_ADD,
   SPEC_COLOR,
   SPEC_FAIL,
+  SPEC_NAP,
   SPEC_NEGATE,
   SPEC_POST,
   SPEC_SIZE,
   SPEC_TREE,
+  SPEC_ZEROS,
 } from "./gen/spec.ts";
 import { commandOf } from "./implementations.ts";
 import type { Scenarios } from "./scenario.ts";
@@ -43,10 +45,17 @@ function expectTree(
   return expectReply(client, call(SPEC_TREE, words(...tree(levels))), reply);
 }
 
-async function expectLeniency(client: Client): Promise<void> {
-  await expectReply(client, call(SPEC_SIZE, words(1, 0x01ff_ffff)), success(1));
-  await expectReply(client, concat(call(SPEC_SIZE, words(0)), words(9)), success(0));
-  await expectReply(client, call(SPEC_COLOR, words(9)), success(9));
+const WITH_PADDING = call(SPEC_SIZE, words(1, 0x01ff_ffff));
+const WITH_TRAILING_BYTES = concat(call(SPEC_SIZE, words(0)), words(9));
+const WITH_UNKNOWN_ENUM = call(SPEC_COLOR, words(9));
+
+function withXid(xid: number, message: Uint8Array): Uint8Array {
+  return concat(words(xid), message.subarray(4));
+}
+
+/** Adds 1 to the counter in a call with this xid, and expects the reply to have `total`. */
+function expectAddition(client: Client, xid: number, total: number): Promise<void> {
+  return expectReply(client, withXid(xid, call(SPEC_ADD, words(1))), withXid(xid, success(total)));
 }
 
 export const CALL_SCENARIOS: Scenarios = {
@@ -100,13 +109,31 @@ export const CALL_SCENARIOS: Scenarios = {
     }
   },
 
-  async "Numbers out of range"(serve, language) {
-    const reply = language === "python" || language === "go" ? SYSTEM_ERR : success(255);
-    await expectReply(await (await serve()).connect(), call(SPEC_NEGATE, words(1)), reply);
+  async "Numbers out of range"(serve) {
+    const server = await serve();
+    for (const client of await server.bothTransports())
+      await expectReply(client, call(SPEC_NEGATE, words(1)), SYSTEM_ERR);
+    await server.logs(/quota\.left/);
   },
 
-  async Decoding(serve) {
-    for (const client of await (await serve()).bothTransports()) await expectLeniency(client);
+  async Padding(serve) {
+    for (const client of await (await serve()).bothTransports())
+      await expectReply(client, WITH_PADDING, success(1));
+  },
+
+  async "Arguments of a newer client"(serve) {
+    const server = await serve();
+    for (const client of await server.bothTransports())
+      for (const message of [WITH_UNKNOWN_ENUM, WITH_TRAILING_BYTES])
+        await expectReply(client, message, GARBAGE_ARGS);
+    await server.logs(/allow_?unknown_?enums/i);
+  },
+
+  async "Arguments of a newer client: the options accept them"(serve) {
+    for (const client of await (await serve({ lenient: 1 })).bothTransports()) {
+      await expectReply(client, WITH_UNKNOWN_ENUM, success(9));
+      await expectReply(client, WITH_TRAILING_BYTES, success(0));
+    }
   },
 
   async Nesting(serve, language) {
@@ -124,12 +151,65 @@ export const CALL_SCENARIOS: Scenarios = {
     const client = await (await serve({ depth: 10 })).connect();
     await expectTree(client, 10);
     await expectTree(client, 11, GARBAGE_ARGS);
-    await expectLeniency(client);
+    await expectReply(client, WITH_PADDING, success(1));
   },
 
   async "Repeated UDP calls"(serve) {
+    const server = await serve();
+    const client = await server.datagrams();
+    await expectAddition(client, 1, 1);
+    await expectAddition(client, 5000, 2);
+    await expectAddition(client, 1, 1);
+    // Other arguments or another port make it another call.
+    await expectReply(client, withXid(1, call(SPEC_ADD, words(10))), withXid(1, success(12)));
+    await expectAddition(await server.datagrams(), 1, 13);
+  },
+
+  async "Repeated UDP calls: a slow call and a one-way call run once"(serve, language) {
+    for (const concurrent of language === "go" ? [0, 1] : [0]) {
+      const server = await serve({ concurrent });
+      const client = await server.datagrams();
+      for (let copy = 0; copy < 3; copy++) send(client, call(SPEC_NAP, words(100)));
+      await expectFirstReply(client, success());
+      for (let copy = 0; copy < 3; copy++) send(client, call(SPEC_POST, words(10)));
+      const reader = await server.connect();
+      await ping(await server.datagrams());
+      await eventually("the one-way call runs", async () =>
+        hex(await reader.exchange(call(SPEC_ADD, words(0)))) === hex(success(1)) ? undefined : true,
+      );
+      await expectReply(reader, call(SPEC_ADD, words(0)), success(11));
+    }
+  },
+
+  async "Repeated UDP calls: the oldest replies are evicted"(serve) {
     const client = await (await serve()).datagrams();
-    for (const total of [1, 2]) await expectReply(client, call(SPEC_ADD, words(1)), success(total));
+    await expectAddition(client, 1, 1);
+    const fetchMib = async (firstXid: number, mib: number): Promise<void> => {
+      for (let xid = firstXid; xid < firstXid + 128 * mib; xid++)
+        await client.exchange(withXid(xid, call(SPEC_ZEROS, words(8192))));
+    };
+    await fetchMib(1000, 3);
+    await expectAddition(client, 1, 1);
+    await fetchMib(2000, 9);
+    await expectAddition(client, 1, 2);
+  },
+
+  async "Repeated UDP calls: an option runs each copy"(serve) {
+    const client = await (await serve({ cache: 0 })).datagrams();
+    for (const total of [1, 2]) await expectAddition(client, 1, total);
+  },
+
+  async "Repeated UDP calls from a port below 1024"(serve, language) {
+    const port = 700 + ["typescript", "python", "go"].indexOf(language);
+    const client = await (await serve()).datagrams(port);
+    for (let copy = 0; copy < 2; copy++) {
+      await expectAddition(client, 0xffff_ffff, 1);
+      await expectAddition(client, 0, 2);
+      await expectAddition(client, 3, 3);
+    }
+    // After a jump, the port has a new client, which may happen to use an xid of the previous one.
+    for (let copy = 0; copy < 2; copy++) await expectAddition(client, 5000, 4);
+    await expectAddition(client, 3, 5);
   },
 
   async "One-way calls"(serve) {

@@ -38,6 +38,12 @@ export interface SpecOptions {
   readonly reportsForcedCollections?: number;
   /** 0 keeps the server out of rpcbind. */
   readonly register?: number;
+  /** 1 takes the registration from a running server. */
+  readonly replace?: number;
+  /** 0 turns the duplicate request cache off. */
+  readonly cache?: number;
+  /** 1 accepts unknown enum values and trailing bytes. */
+  readonly lenient?: number;
 }
 
 async function generate(target: "python" | "go", root: string | undefined): Promise<string> {

@@ -70,10 +70,10 @@ color *spec_color_1_svc(color *given, UNUSED struct svc_req *request)
     return given;
 }
 
-u_char *spec_negate_1_svc(unsigned *number, UNUSED struct svc_req *request)
+quota *spec_negate_1_svc(unsigned *number, UNUSED struct svc_req *request)
 {
-    static u_char result;
-    result = -*number;
+    static quota result;
+    result.left = -*number;
     return &result;
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"reflect"
 	"runtime"
 	"slices"
 	"strconv"
@@ -38,7 +39,9 @@ func (*handlers) Zeros(_ context.Context, count uint32) ([]byte, error) {
 }
 func (*handlers) Tree(_ context.Context, tree spec.Tree) (spec.Tree, error)     { return tree, nil }
 func (*handlers) Color(_ context.Context, color spec.Color) (spec.Color, error) { return color, nil }
-func (*handlers) Negate(_ context.Context, number uint32) (uint32, error)       { return -number, nil }
+func (*handlers) Negate(_ context.Context, number uint32) (spec.Quota, error) {
+	return spec.Quota{Left: -number}, nil
+}
 
 func (*handlers) Fail(_ context.Context, way uint32) ([]byte, error) {
 	switch way {
@@ -156,6 +159,17 @@ func serve(ctx context.Context, args []string) error {
 	if depth, ok := given["depth"]; ok {
 		options.Decoding = oncrpc.ServerDecoding()
 		options.Decoding.DepthLimit = depth
+	}
+	if given["lenient"] == 1 {
+		options.Decoding = oncrpc.ServerDecoding()
+		options.Decoding.AllowUnknownEnums = true
+		options.Decoding.AllowTrailingBytes = true
+	}
+	// The benchmarks also build this program with the latest release, which lacks these fields.
+	for arg, field := range map[string]string{"replace=1": "ReplaceRegistration", "cache=0": "NoDuplicateCache"} {
+		if slices.Contains(args, arg) {
+			reflect.ValueOf(&options).Elem().FieldByName(field).SetBool(true)
+		}
 	}
 	return oncrpc.Serve(ctx, options, spec.SpecV1Service(h))
 }

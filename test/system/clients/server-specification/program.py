@@ -6,6 +6,7 @@ import dataclasses
 import os
 import sys
 import time
+from typing import Any
 
 import spec
 
@@ -78,7 +79,7 @@ def serve(options: dict[str, int]) -> None:
         open=open_files,
         tree=lambda tree, request: tree,
         color=lambda color, request: color,
-        negate=lambda number, request: -number,
+        negate=lambda number, request: spec.Quota(-number),
     )
     default = oncrpc.ServerLimits()
     limits = oncrpc.ServerLimits(
@@ -91,11 +92,21 @@ def serve(options: dict[str, int]) -> None:
     decoding = oncrpc.SERVER_DECODING
     if "depth" in options:
         decoding = dataclasses.replace(decoding, depth_limit=options["depth"])
+    if "lenient" in options:
+        decoding = dataclasses.replace(decoding, allow_unknown_enums=True, allow_trailing_bytes=True)
     if "recursion" in options:
         sys.setrecursionlimit(options["recursion"])
     own_data.update((f"item/{n}", [n, f"{n:150}"]) for n in range(2400 * options.get("heapMib", 0)))
     register = options.get("register") != 0
-    oncrpc.serve([service], host="127.0.0.1", register=register, decoding=decoding, limits=limits, on_ready=print_ports)
+    # The benchmarks also run this program on the latest release, which lacks these parameters.
+    newer: dict[str, Any] = {}
+    if options.get("replace") == 1:
+        newer["replace_registration"] = True
+    if options.get("cache") == 0:
+        newer["duplicate_cache"] = False
+    oncrpc.serve(
+        [service], host="127.0.0.1", register=register, decoding=decoding, limits=limits, on_ready=print_ports, **newer
+    )
 
 
 def send(port: str, path: str) -> None:

@@ -85,7 +85,7 @@ const service = specV1Service({
   },
   tree: (tree) => tree,
   color: (color) => color,
-  negate: (number) => -number,
+  negate: (number) => ({ left: -number }),
   work,
   nap(ms) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -112,8 +112,12 @@ async function serve(args: readonly string[]): Promise<void> {
   const pem = (name: string): Buffer => readFileSync(join(certs!, name));
   const options = {
     services: [service],
-    tls: certs === undefined ? undefined : { cert: pem("server.crt"), key: pem("server.key") },
-    xdr: { depthLimit: given.depth },
+    tls:
+      certs === undefined ? undefined : { cert: pem("server.crt"), key: pem("server.key"), require: false },
+    xdr: {
+      depthLimit: given.depth,
+      ...(given.lenient === 1 && { allowUnknownEnums: true, allowTrailingBytes: true }),
+    },
     limits: {
       recordLimitBytes: given.record,
       unfinishedLimitBytes: given.buffered,
@@ -132,6 +136,8 @@ async function serve(args: readonly string[]): Promise<void> {
       ...options,
       host,
       rpcbind: given.register === 0 ? false : undefined,
+      replaceRegistration: given.replace === 1,
+      udp: given.cache === 0 ? { duplicateCache: false } : undefined,
     });
     console.log(`${tcp!.port} ${udp!.port}`);
   }

@@ -14,14 +14,15 @@ import { missingCPackages } from "../../../support/stock-rpcgen.ts";
 import { CALL_SCENARIOS } from "./call-scenarios.ts";
 import type { Language } from "./implementations.ts";
 import { LIMIT_SCENARIOS } from "./limit-scenarios.ts";
+import { REGISTRATION_SCENARIOS } from "./registration-scenarios.ts";
 import type { Scenario, Scenarios, Serve } from "./scenario.ts";
 import { SpecServer } from "./spec-server.ts";
 
 const LACK =
   enterRpcbindNamespaces([...MISSING_RPCBIND, ...missingCPackages()]) ?? lackOfPython() ?? lackOfGo();
-const SCENARIOS: Scenarios = { ...CALL_SCENARIOS, ...LIMIT_SCENARIOS };
+const SCENARIOS: Scenarios = { ...CALL_SCENARIOS, ...LIMIT_SCENARIOS, ...REGISTRATION_SCENARIOS };
 /** These scenarios need the machine's memory, the network or rpcbind for themselves. */
-const ONE_AT_A_TIME = /in 512 MiB|Idle connections|File descriptors/;
+const ONE_AT_A_TIME = /in 512 MiB|Idle connections|File descriptors|A second copy/;
 /** libtirpc handles one message at a time, so a slow peer delays all others. It also has no garbage. */
 const NOT_IN_C = /a slow call|silent uploader|the limit,|own data|no collection/;
 

@@ -53,9 +53,9 @@ export class SpecServer {
   readonly language: Language;
   readonly program: RunningProgram;
   readonly tcp: HostPort;
+  readonly udp: HostPort;
   /** The file for which SPEC_HOLD waits. */
   readonly releasePath: string = join(scratchDirectory(), "released");
-  private readonly udp: HostPort;
   private readonly clients: Client[] = [];
 
   /**
@@ -104,8 +104,8 @@ export class SpecServer {
     return clients;
   }
 
-  async datagrams(): Promise<RawDatagrams> {
-    const client = await RawDatagrams.open(this.udp);
+  async datagrams(sourcePort?: number): Promise<RawDatagrams> {
+    const client = await RawDatagrams.open(this.udp, this.udp.host, sourcePort);
     this.clients.push(client);
     return client;
   }

@@ -4,6 +4,7 @@ typedef opaque blob<>;
 typedef string file_name<>;
 typedef opaque tiny<4>;
 enum color { RED = 1 };
+struct quota { unsigned char left; };
 struct tree { tree *left; int value; tree *right; };
 
 /* What a handler of SPEC_WORK does. RELAY and MEET need a server with concurrent handlers. */
@@ -34,7 +35,7 @@ program SPEC {
         tree SPEC_TREE(tree) = 8;
         color SPEC_COLOR(color) = 9;
         /* Returns the negated argument, which does not fit the type. */
-        unsigned char SPEC_NEGATE(unsigned) = 10;
+        quota SPEC_NEGATE(unsigned) = 10;
         /* Blocks the server for so many milliseconds, and adds 1 to the counter. */
         void SPEC_NAP(unsigned) = 11;
         /* Keeps the data until the job is done, and returns its size. */

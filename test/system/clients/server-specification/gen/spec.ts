@@ -74,6 +74,19 @@ function checkColor(value: number): Color {
   }
 }
 
+/** struct quota */
+export interface Quota {
+  readonly left: number;
+}
+export const quotaCodec: Codec<Quota> = {
+  encode(writer, value) {
+    writer.uint32(writer.narrowed(value.left, 0, 255, "quota.left"), "quota.left");
+  },
+  decode(reader) {
+    return { left: narrowInt(reader.uint32("quota.left"), 0, 255) };
+  },
+};
+
 /** struct tree */
 export interface Tree {
   readonly left: Tree | null;
@@ -254,16 +267,13 @@ export const SPEC_COLOR: Procedure<Color, Color> = {
 };
 
 /** Returns the negated argument, which does not fit the type. */
-export const SPEC_NEGATE: Procedure<number, number> = {
+export const SPEC_NEGATE: Procedure<number, Quota> = {
   name: "SPEC_NEGATE",
   prog: SPEC,
   vers: SPEC_V1,
   proc: 10,
   args: uint32Codec,
-  result: {
-    encode: (writer, value) => writer.uint32(writer.narrowed(value, 0, 255)),
-    decode: (reader) => narrowInt(reader.uint32(), 0, 255),
-  },
+  result: quotaCodec,
 };
 
 /** Blocks the server for so many milliseconds, and adds 1 to the counter. */
@@ -336,7 +346,7 @@ export class SpecV1Client {
   }
 
   /** Returns the negated argument, which does not fit the type. */
-  negate(args: number, options?: CallOptions): Promise<number> {
+  negate(args: number, options?: CallOptions): Promise<Quota> {
     return this.#caller.call(SPEC_NEGATE, args, options);
   }
 
@@ -368,7 +378,7 @@ export interface SpecV1Handlers {
   tree(args: Tree, context: CallContext): Tree | Promise<Tree>;
   color(args: Color, context: CallContext): Color | Promise<Color>;
   /** Returns the negated argument, which does not fit the type. */
-  negate(args: number, context: CallContext): number | Promise<number>;
+  negate(args: number, context: CallContext): Quota | Promise<Quota>;
   /** Blocks the server for so many milliseconds, and adds 1 to the counter. */
   nap(args: number, context: CallContext): void | Promise<void>;
   /** Keeps the data until the job is done, and returns its size. */

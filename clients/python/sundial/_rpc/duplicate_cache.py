@@ -1,0 +1,83 @@
+"""Keeps a retransmitted UDP call from running twice."""
+
+import time
+from collections import OrderedDict
+
+#: The host and port of a caller.
+Source = tuple[str, int]
+
+# Each of the two generations has half of the cache's 65,536 replies and 8 MiB.
+_GENERATION_ENTRIES = 32_768
+_GENERATION_BYTES = 4 << 20
+# In seconds, after the reply was last sent.
+_LIFETIME = 120
+
+_FIRST_UNPRIVILEGED_PORT = 1024
+# The largest step between two xids of one client. Pings and lost calls leave gaps.
+_XID_STEP_MAX = 16
+# How many xids of a port's current client can be replayed. Each adds to the chance that a new client hits one.
+_XIDS_LIMIT = 64
+_PORTS_LIMIT = 4096
+_XID_RANGE = 1 << 32
+
+
+def key_of(call: bytes, source: Source) -> int:
+    """Identifies a call by its xid, and a hash of its source and all its bytes. One integer takes the least memory."""
+    return hash((source, call)) * _XID_RANGE + int.from_bytes(call[:4])
+
+
+class DuplicateCache:
+    """The replies to recent calls. When the newer half of the cache is full, the older half is discarded."""
+
+    def __init__(self) -> None:
+        self._newer: dict[int, tuple[bytes, float]] = {}
+        self._older: dict[int, tuple[bytes, float]] = {}
+        self._newer_bytes = 0
+        self._privileged_ports = _PrivilegedPorts()
+
+    def find(self, key: int, source: Source) -> bytes | None:
+        """Returns None for a new call. The reply to a one-way call is empty."""
+        if source[1] < _FIRST_UNPRIVILEGED_PORT and not self._privileged_ports.may_repeat(source, key % _XID_RANGE):
+            return None
+        found = self._newer.get(key) or self._older.get(key)
+        if found is None:
+            return None
+        reply, sent_at = found
+        return reply if time.monotonic() - sent_at <= _LIFETIME else None
+
+    def keep(self, key: int, reply: bytes) -> None:
+        """Stores a reply, or renews it when it is sent again."""
+        if (replaced := self._newer.pop(key, None)) is not None:
+            self._newer_bytes -= len(replaced[0])
+        if len(self._newer) >= _GENERATION_ENTRIES or self._newer_bytes + len(reply) > _GENERATION_BYTES:
+            self._older = self._newer
+            self._newer = {}
+            self._newer_bytes = 0
+        self._newer[key] = (reply, time.monotonic())
+        self._newer_bytes += len(reply)
+
+
+class _PrivilegedPorts:
+    """Tells the clients of each privileged source port apart.
+
+    A libtirpc program that runs as root uses the same port for each new client, and its first xid has only 20 random
+    bits. A new call could therefore equal a cached call of an earlier client, get its reply and never run. A client
+    counts its xids upwards, so a jump marks a new client, and only the calls since the jump can be retransmissions.
+    """
+
+    def __init__(self) -> None:
+        # The latest xid of each port's current client, and the number of consecutive xids that end with it.
+        self._runs: OrderedDict[Source, tuple[int, int]] = OrderedDict()
+
+    def may_repeat(self, source: Source, xid: int) -> bool:
+        """Records a call, and returns whether the port's current client may have sent it before."""
+        latest, count = self._runs.pop(source, (xid, 0))
+        is_in_run = (latest - xid) % _XID_RANGE < count
+        if not is_in_run:
+            step = (xid - latest) % _XID_RANGE
+            count = min(count + step, _XIDS_LIMIT) if 0 < step <= _XID_STEP_MAX else 1
+            latest = xid
+        self._runs[source] = (latest, count)
+        if len(self._runs) > _PORTS_LIMIT:
+            self._runs.popitem(last=False)
+        return is_in_run
