@@ -35,5 +35,5 @@ try {
   console.error(`${error.message}. Is the server running?`);
   process.exitCode = 1;
 } finally {
-  rpc.close();
+  await rpc.close();
 }

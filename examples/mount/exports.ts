@@ -19,5 +19,5 @@ try {
   console.error(error.message);
   process.exitCode = 1;
 } finally {
-  rpc.close();
+  await rpc.close();
 }

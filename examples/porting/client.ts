@@ -48,5 +48,5 @@ try {
   console.error(`${error.code}: ${error.message}`);
   process.exitCode = 1;
 } finally {
-  rpc.close();
+  await rpc.close();
 }

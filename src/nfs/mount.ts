@@ -39,6 +39,8 @@ export interface NfsMount {
    * @returns the shell command that root can run to unmount the directory, if it is still mounted
    */
   close(): Promise<string | undefined>;
+  /** Calls `close()` at the end of an `await using` block, and throws if the directory is still mounted. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 // Detect nohup at start-up, because the terminal may be gone by the time of the first mount.
@@ -121,7 +123,18 @@ export async function mountNfs(
   if (exitUnmounts.size === 0) process.on("exit", onExit);
   exitUnmounts.add(unmountAtExit);
   const failure = await mounted;
-  return { directory, port, command, failure, close };
+  return {
+    directory,
+    port,
+    command,
+    failure,
+    close,
+    [Symbol.asyncDispose]: () => close().then(requireUnmounted),
+  };
+}
+
+function requireUnmounted(command: string | undefined): void {
+  if (command !== undefined) throw new Error(`the directory is still mounted; as root, run: ${command}`);
 }
 
 /** Throws if the mount would hide the exported directory. The server would deadlock by accessing its own mount. */

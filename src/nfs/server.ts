@@ -40,6 +40,8 @@ export interface NfsServer extends HostPort {
    * again.
    */
   close(): Promise<void>;
+  /** Calls `close()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 const LIMITS = { recordLimitBytes: TRANSFER_BYTES + 4096, callsInFlightLimit: 32, connectionsLimit: 256 };
@@ -107,7 +109,8 @@ export async function startServer(files: FileSystem, settings: ServerSettings): 
   });
   // If the root is inaccessible, fail at startup instead of in each client's calls.
   await files.root();
-  return { ...(await server.listen({ host, port })), close: () => server.close() };
+  const close = (): Promise<void> => server.close();
+  return { ...(await server.listen({ host, port })), close, [Symbol.asyncDispose]: close };
 }
 
 async function isAdmitted(

@@ -23,7 +23,7 @@ export const RECONNECT_MIN_MS = 20;
 export const RECONNECT_MAX_MS = 1000;
 /**
  * How long a closing client waits for the server to close its side. Once all output is in the kernel, the server's
- * progress is invisible until it closes its side. The wait for that grows with the data sent, so that a hung server
+ * progress is invisible until it replies. The wait for that grows with the data sent, so that a hung server
  * does not hold up a process for long because of a few calls.
  */
 export const CLIENT_LINGER_MS = 30_000;

@@ -52,7 +52,7 @@ export interface RpcSender {
    * Makes a one-way call, which gets no reply (batching, RFC 5531 §8.4.1). The server's handler should call
    * {@link CallContext.noReply}.
    *
-   * On a stream, the next normal call closes the batch. It succeeds only if the server has received all the
+   * On a stream, the next normal call or the client's `close` ends the batch. It succeeds only if the server has received all the
    * one-way calls and has replied to none of them with an error. Over UDP, nothing is confirmed.
    *
    * @returns a promise that resolves when the call is buffered. If the buffer is full, it first waits for the peer

@@ -159,6 +159,11 @@ export class RpcbindServer {
     );
   }
 
+  /** Calls `stop()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
   private async close(): Promise<void> {
     this.socketListener?.close();
     await this.rpc.close();

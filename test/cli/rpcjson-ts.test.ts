@@ -1,6 +1,9 @@
 // test-budget-s: 20
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { calcV1Service } from "../../examples/calculator/calc.ts";
@@ -89,6 +92,32 @@ test("a template is encoded and decoded, with record marks, in base64", async ()
   assert.is(decoded.stdout, '{"left":0,"right":0}\n{"left":7,"right":0}\n');
   const wrong = await rpcjson("decode", CALC, "calc", "args.txt");
   assert.equal([wrong.code, wrong.stderr.includes("calc_args")], [2, true]);
+});
+
+test("call fails if its reader exits before the last call, and reports how far it got", async () => {
+  let calls = 0;
+  const add = () => ({ ok: true, value: ++calls }) as const;
+  await using server = new RpcServer({ services: [calcV1Service({ add })] });
+  const { port } = await server.listen();
+  for (const [values, expected] of [
+    [3, 3],
+    [1, 0],
+  ] as const) {
+    calls = 0;
+    const child = spawn(process.execPath, [
+      join(ROOT, "bin", "rpcjson-ts"),
+      "call",
+      CALC,
+      "CALC_ADD",
+      `127.0.0.1:${port}`,
+      "-",
+    ]);
+    child.stdout.destroy();
+    child.stdin.end('{"left":1,"right":1}\n'.repeat(values));
+    const [stderr, [code]] = await Promise.all([textOf(child.stderr), once(child, "close")]);
+    assert.equal([code, calls], [expected, 1]);
+    assert.match(stderr, expected === 0 ? /^$/ : /stopped after value 1\n$/);
+  }
 });
 
 test("a procedure is called over each transport, by address or by rpcbind, with a credential", async () => {

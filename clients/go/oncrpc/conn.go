@@ -9,8 +9,10 @@ package oncrpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"sundial.example/kv/xdr"
 )
@@ -32,14 +34,34 @@ type link interface {
 	exchange(ctx context.Context, call []byte) ([]byte, error)
 	// post sends a one-way call.
 	post(ctx context.Context, call []byte) error
+	// unconfirmed returns the program of the latest one-way call, unless a normal call has confirmed it or failed.
+	unconfirmed() (prog, vers uint32, ok bool)
 	close()
 	isOpen() bool
 }
 
+// closeTimeout limits the call with which Close confirms one-way calls. It is the default timeout of C clients.
+const closeTimeout = 25 * time.Second
+
 // Close closes the connection. Pending calls fail.
+//
+// If no normal call has confirmed the latest one-way call, Close first calls procedure 0, and returns the error of that
+// call. It waits for at most 25 seconds. To wait longer, make a normal call before closing.
 func (c *Conn) Close() error {
-	c.link.close()
-	return nil
+	defer c.link.close()
+	prog, vers, ok := c.link.unconfirmed()
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	normal := *c
+	normal.isOneWay = false
+	_, err := Call(ctx, &normal, prog, vers, 0, func(*xdr.Writer) {}, func(*xdr.Reader) struct{} { return struct{}{} })
+	if failed, ok := errors.AsType[*Error](err); ok {
+		return &Error{failed.Code, true, fmt.Errorf("the one-way calls before Close may not all have been executed: %w", err)}
+	}
+	return err
 }
 
 // IsOpen reports whether neither side has closed the connection, as far as is known.
@@ -47,8 +69,8 @@ func (c *Conn) IsOpen() bool { return c.link.isOpen() }
 
 // OneWay returns a view of the connection whose calls do not wait for a reply, and return the zero value.
 //
-// If the server replies to a one-way call with an error, the next normal call returns that error. Over UDP, a one-way
-// call is sent once, and nothing is confirmed.
+// If the server replies to a one-way call with an error, the next normal call or Close returns that error. Over UDP,
+// a one-way call is sent once, and nothing is confirmed.
 func (c *Conn) OneWay() *Conn {
 	view := *c
 	view.isOneWay = true

@@ -33,7 +33,14 @@ type streamLink struct {
 	waiting map[uint32]chan []byte
 	// batchFailure is the first error that a one-way call has received since the last normal call.
 	batchFailure error
+	// posted counts the one-way calls that are in the socket, and settled those whose fate a caller has learned.
+	posted, settled uint64
+	// postedProg and postedVers belong to the latest one-way call.
+	postedProg, postedVers uint32
 }
+
+// progOffset is where the program and its version are in a call: after the xid, the message type and the RPC version.
+const progOffset = markBytes + 12
 
 // queuedCall is a call that waits to be written to the socket.
 type queuedCall struct {
@@ -69,14 +76,38 @@ func newStreamLink(socket net.Conn, recordLimit, lastFragmentAfter int) *streamL
 	return c
 }
 
-func (c *streamLink) close()       { c.end(net.ErrClosed) }
+func (c *streamLink) close() {
+	c.settleAll()
+	c.end(net.ErrClosed)
+}
+
 func (c *streamLink) isOpen() bool { return c.ended.Err() == nil }
+
+func (c *streamLink) unconfirmed() (prog, vers uint32, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.postedProg, c.postedVers, c.settled < c.posted
+}
+
+func (c *streamLink) notePosted(call []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.posted++
+	c.postedProg = binary.BigEndian.Uint32(call[progOffset:])
+	c.postedVers = binary.BigEndian.Uint32(call[progOffset+4:])
+}
+
+func (c *streamLink) settleAll() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.settled = c.posted
+}
 
 func (c *streamLink) exchange(ctx context.Context, call []byte) ([]byte, error) {
 	reply := make(chan []byte, 1)
 	c.mu.Lock()
 	c.xid += 2
-	xid := c.xid
+	xid, posted := c.xid, c.posted
 	c.waiting[xid] = reply
 	c.mu.Unlock()
 	finishCall(call, xid)
@@ -88,14 +119,14 @@ func (c *streamLink) exchange(ctx context.Context, call []byte) ([]byte, error) 
 			calls = nil
 		case record := <-reply:
 			c.claim()
-			return record, c.endBatch()
+			return record, c.endBatch(posted)
 		case <-ctx.Done():
 		case <-c.ended.Done():
 		}
 	}
 	if c.forget(xid) == nil {
 		defer c.claim()
-		return <-reply, c.endBatch()
+		return <-reply, c.endBatch(posted)
 	}
 	return nil, c.giveUp(ctx, queued)
 }
@@ -114,6 +145,7 @@ func (c *streamLink) post(ctx context.Context, call []byte) error {
 		case calls <- queued:
 			calls = nil
 		case <-queued.written:
+			c.notePosted(call)
 			return nil
 		case <-ctx.Done():
 		case <-c.ended.Done():
@@ -128,6 +160,8 @@ func (c *streamLink) giveUp(ctx context.Context, queued *queuedCall) error {
 	if ctx.Err() != nil {
 		return &Error{ErrCanceled, isSent, c.records.explain(ctx.Err())}
 	}
+	// This error also reports the loss of a batch, so Close does not.
+	c.settleAll()
 	return failure(ErrConnectionLost, isSent, c.records.explain(context.Cause(c.ended)))
 }
 
@@ -142,10 +176,12 @@ func (c *streamLink) noteReplyToOneWayCall(record []byte) {
 	}
 }
 
-// endBatch returns the failure of a one-way call once (RFC 5531 §8.4.1).
-func (c *streamLink) endBatch() error {
+// endBatch returns the failure of a one-way call once (RFC 5531 §8.4.1). posted counts the one-way calls that preceded
+// the normal call.
+func (c *streamLink) endBatch(posted uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.settled = max(c.settled, posted)
 	err := c.batchFailure
 	c.batchFailure = nil
 	return err

@@ -56,6 +56,9 @@ func newUDPLink(socket udpSocket, retransmitAfter time.Duration) *udpLink {
 	return l
 }
 
+// Over UDP, nothing confirms a one-way call.
+func (l *udpLink) unconfirmed() (prog, vers uint32, ok bool) { return 0, 0, false }
+
 func (l *udpLink) close() {
 	l.isClosed.Store(true)
 	l.socket.Close()

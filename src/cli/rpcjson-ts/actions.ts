@@ -141,9 +141,16 @@ export async function call(
   const input = json === "-" || json.startsWith("@") ? inputAt(json.replace(/^@/, "")) : [Buffer.from(json)];
   await using connection = closing(await connect(server, procedure, flags, readerOptions(flags)));
   let calls = 0;
+  let hasReader = true;
   for await (const { value } of jsonIn(input, JSON_GROWTH * flags.limitMib * 2 ** 20)) {
-    await write(lineOf(await connection.caller.call(procedure, value), flags.pretty));
+    if (!hasReader)
+      throw new Failure(
+        Exit.CALL_FAILED,
+        `standard output was closed, so the calls stopped after value ${calls}`,
+      );
+    const line = lineOf(await connection.caller.call(procedure, value), flags.pretty);
     calls += 1;
+    hasReader = await new Promise((resolve) => process.stdout.write(line, (error) => resolve(!error)));
   }
   if (calls === 0) throw new Failure(Exit.MISFIT, "the arguments are empty, so nothing was called");
 }

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { describeSystemError } from "../../base/system-error.ts";
 import { Gssapi } from "../../gssapi/index.ts";
+import { RPCB_PORT } from "../../oncrpc/gen/rpcbind.ts";
 import {
   authSys,
   boundTransport,
@@ -61,7 +62,7 @@ export async function connect(
   flags: CallFlags,
   xdr: XdrReaderOptions,
 ): Promise<Connection> {
-  const { uid, gid, gids, timeoutMs, udp, rpcbindPort, reservedPort, localAddress } = flags;
+  const { uid, gid, gids, timeoutMs, udp, rpcbindPort = RPCB_PORT, reservedPort, localAddress } = flags;
   const ids = { ...(uid !== undefined && { uid }), ...(gid !== undefined && { gid }), ...(gids && { gids }) };
   const auth = flags.auth ?? (Object.keys(ids).length > 0 ? "sys" : "none");
   if (auth !== "sys" && Object.keys(ids).length > 0)
@@ -102,7 +103,7 @@ export async function connect(
 }
 
 function overTcp({ host, port }: HostPort, program: Program & CallFlags, isTls: boolean): ClientTransport {
-  const { prog, vers, ca, cert, key, rpcbindPort, reservedPort, localAddress } = program;
+  const { prog, vers, ca, cert, key, rpcbindPort = RPCB_PORT, reservedPort, localAddress } = program;
   const localEnd = { reservedPort, localAddress };
   const plain =
     port === BY_RPCBIND

@@ -173,13 +173,19 @@ function failureOf(error: unknown): Failure {
 
 /** @returns the exit status */
 export async function runRpcjson(args: readonly string[]): Promise<number> {
+  // Only `call` has an effect besides its output, so it decides for itself whether losing its reader is a failure.
+  let isCalling = false;
+  const program = buildProgram().hook("preAction", (_, command) => {
+    isCalling = command.name() === "call";
+  });
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+    if (isReaderGone(error) && isCalling) return;
     if (isReaderGone(error)) process.exit();
     writeSync(STDERR, `${NAME}: cannot write to standard output: ${describeSystemError(error)}\n`);
     process.exit(Exit.USAGE);
   });
   try {
-    await parseCommandLine(buildProgram(), args, ["define"]);
+    await parseCommandLine(program, args, ["define"]);
     return Exit.DONE;
   } catch (error) {
     if (error instanceof CommanderError && error.code === "commander.help") return Exit.USAGE;

@@ -61,7 +61,8 @@ export async function serveDirectory(path: string, options: DirectoryServerOptio
 /** @throws ProcessStartError */
 export async function startProcess(directory: LocalDirectory, settings: ServerSettings): Promise<NfsServer> {
   const server = new ServerProcess(directory, settings);
-  return { ...(await server.start(settings)), close: () => server.close() };
+  const close = (): Promise<void> => server.close();
+  return { ...(await server.start(settings)), close, [Symbol.asyncDispose]: close };
 }
 
 /** Starts, restarts and stops the process of one server. */

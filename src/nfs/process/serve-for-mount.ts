@@ -42,5 +42,5 @@ function untilRootIsDropped(child: NfsServer, files: FileSystem, options: NfsSer
     clearInterval(timer);
     await (await current).close();
   };
-  return { host, port, close };
+  return { host, port, close, [Symbol.asyncDispose]: close };
 }

@@ -35,6 +35,11 @@ export class Batches {
     this.pending = pending;
   }
 
+  /** Whether a batch is neither confirmed nor known to have failed. */
+  get needsConfirmation(): boolean {
+    return this.unconfirmed.some((batch) => !batch.hasFailed);
+  }
+
   get hasUnconfirmed(): boolean {
     return this.unconfirmed.length > 0;
   }

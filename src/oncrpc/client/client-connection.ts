@@ -1,10 +1,8 @@
 import { freeBuffer } from "../../base/free-buffer.ts";
 import { pickOptions } from "../../base/options.ts";
-import { timerDelay } from "../../base/timer-delay.ts";
 import type { HostPort } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { RECORD_READER_NAMES, RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
-import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_PER_BYTE } from "../policy.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
@@ -57,10 +55,7 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   private readonly stream: ByteStream;
   private readonly reader: RecordReader;
   private readonly owner: ClientConnectionOwner;
-  private readonly writeTimeoutMs: number;
   private isOpen = true;
-  /** Set while the connection delivers its remaining output; see {@link drainAndClose}. */
-  private drainTimer: NodeJS.Timeout | undefined;
   private heardMs: number = performance.now();
 
   /** Reports an unexpected exception, and closes the connection. */
@@ -79,7 +74,6 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
       free: isOwn(stream) ? freeBuffer : undefined,
     });
     this.owner = owner;
-    this.writeTimeoutMs = options.writeTimeoutMs;
     this.stream.start(this);
   }
 
@@ -110,53 +104,19 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
 
   /** Closes the connection immediately, and discards unsent output. */
   close(): void {
-    clearTimeout(this.drainTimer);
-    this.drainTimer = undefined;
     this.isOpen = false;
     this.output.close();
     this.stream.destroy();
   }
 
-  /**
-   * Sends the remaining output and waits for the server to close its side. Input is discarded meanwhile, because
-   * any input for a closed socket resets the connection and discards what the kernel has not sent.
-   */
-  drainAndClose(): void {
-    this.isOpen = false;
-    this.closeAfter(this.writeTimeoutMs);
-    this.output.flush();
-    this.output.whenSent((isSent) => {
-      if (!isSent) return;
-      this.closeAfter(
-        Math.min(this.writeTimeoutMs, CLIENT_LINGER_MS + this.output.sentBytes * CLIENT_LINGER_MS_PER_BYTE),
-      );
-      this.stream.end();
-    });
-  }
-
-  private closeAfter(delayMs: number): void {
-    clearTimeout(this.drainTimer);
-    this.drainTimer = setTimeout(() => {
-      this.abandonDelivery(`the server made no visible progress for ${delayMs} ms after close()`);
-    }, timerDelay(delayMs)).unref();
-  }
-
-  private abandonDelivery(reason: string): void {
-    process.emitWarning(`one-way calls to ${this.stream.peer} may be lost: ${reason}`);
-    this.close();
-  }
-
   /** Closes the connection immediately, and calls the owner's `onLost`. */
   abandon(cause: Error): void {
-    if (this.drainTimer !== undefined)
-      this.abandonDelivery(`the connection was lost after close(): ${cause.message}`);
     if (!this.isOpen) return;
     this.close();
     this.owner.onLost(cause);
   }
 
   onData(chunk: Uint8Array): void {
-    this.drainTimer?.refresh();
     if (!this.isOpen) return;
     this.heardMs = performance.now();
     this.receivedBytes += chunk.length;
@@ -171,7 +131,6 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   }
 
   onDrain(): void {
-    this.drainTimer?.refresh();
     this.output.drained();
   }
 
@@ -181,8 +140,6 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   }
 
   onClose(error: Error | undefined): void {
-    const isDrained = this.drainTimer !== undefined && this.output.unsentBytes === 0;
-    if (isDrained && error === undefined) this.close();
-    else this.abandon(error ?? new Error("closed by the server"));
+    this.abandon(error ?? new Error("closed by the server"));
   }
 }

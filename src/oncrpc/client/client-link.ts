@@ -87,12 +87,11 @@ export class ClientLink {
   }
 
   /** Closes the link permanently, without calling `onLinkDown`. */
-  close(unsentOutput: "deliver" | "discard"): void {
+  close(): void {
     this.current = "closed";
     this.attempt?.abort();
     this.endAttempt();
-    if (unsentOutput === "deliver") this.connection?.drainAndClose();
-    else this.connection?.close();
+    this.connection?.close();
     this.connection = undefined;
   }
 

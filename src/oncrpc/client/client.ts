@@ -5,14 +5,12 @@
  * Tested in `test/oncrpc/client/client-calls.test.ts` and `test/oncrpc/client/client-connection.test.ts`.
  */
 
-import { checkOptions, type OptionNames } from "../../base/options.ts";
-import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
-import { XDR_READER_NAMES } from "../../xdr/reader.ts";
+import { checkOptions } from "../../base/options.ts";
+import { XdrWriter } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
-import { contain, type OnConnectionError, reporter } from "../contain.ts";
+import { contain, reporter } from "../contain.ts";
 import { RpcCancelledError, RpcTransportError } from "../errors.ts";
-import { RECORD_READER_NAMES, type RecordReaderOptions } from "../message/record-reader.ts";
 import {
   CLIENT_UNSENT_LIMIT_BYTES,
   CLIENT_WRITE_TIMEOUT_MS,
@@ -32,80 +30,15 @@ import {
 } from "../procedure.ts";
 import type { ClientTransport } from "../stream/byte-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
-import { BACKOFF_NAMES, type BackoffOptions } from "./backoff.ts";
 import { abortedError, CallTable } from "./call-table.ts";
 import type { ClientConnection, ConnectionTraffic } from "./client-connection.ts";
 import { ClientCredential } from "./client-credential.ts";
 import { ClientLink, type ClientState } from "./client-link.ts";
+import { RPC_CLIENT_NAMES, type RpcClientOptions } from "./client-options.ts";
+import { lastProcedure, whileProgressing } from "./last-call.ts";
 import type { PendingCall } from "./pending-calls.ts";
 
-export interface RpcClientOptions extends RecordReaderOptions {
-  /** The default timeout for calls. `Infinity` disables it. Default: 30 s. */
-  readonly timeoutMs?: number | undefined;
-  /** The timeout for opening a connection, including the name lookup. Default: 5 s. */
-  readonly connectTimeoutMs?: number | undefined;
-  /**
-   * The client drops a connection on which nothing arrives for this long after a call, even if that call has timed
-   * out. The value must exceed the time of the slowest call. Default: no limit.
-   */
-  readonly silenceTimeoutMs?: number | undefined;
-  /**
-   * The maximum bytes of calls to buffer while connecting or while the server is not reading. Further calls fail
-   * immediately. Calls buffered on a connection are sent when the server reads again, even if they have timed out.
-   * Default: 64 MiB.
-   */
-  readonly unsentLimitBytes?: number | undefined;
-  /**
-   * How long `send` and `close` wait when no more data can be written. The kernel frees its send buffer in steps of a
-   * megabyte or more, so the value must exceed the time that the server needs for that many calls. Default: 10 minutes.
-   */
-  readonly writeTimeoutMs?: number | undefined;
-  /** The delay before reconnecting after a failure. */
-  readonly backoff?: BackoffOptions | undefined;
-  /** The credential for calls that do not set one. Default: AUTH_NONE. */
-  readonly credential?: Credential | undefined;
-  /** Options for decoding results. */
-  readonly xdr?: XdrReaderOptions | undefined;
-  /**
-   * @internal Called after each round trip of connecting, counted from 0. With this option, `connectTimeoutMs`
-   * applies to each round trip.
-   */
-  readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
-  /**
-   * @internal Called when a round trip of connecting has timed out, except the first. The calls that wait fail in any case.
-   * If this returns true, connecting continues, for another `connectTimeoutMs`.
-   */
-  readonly keepsHandshake?: (() => boolean) | undefined;
-  /** @internal Whether a connection keeps the buffers of large calls for later calls. Default: false. */
-  readonly reusesOutput?: boolean | undefined;
-  /** Called each time a connection opens. */
-  readonly onConnect?: (() => void) | undefined;
-  /** Called each time a connection ends, except after {@link RpcClient.close}. */
-  readonly onDisconnect?: ((error: RpcTransportError) => void) | undefined;
-  /**
-   * Receives errors thrown by `onConnect`, `onDisconnect`, a stream or the runtime. Such an error closes the
-   * connection and has no other effect. Default: a process warning.
-   */
-  readonly onConnectionError?: OnConnectionError | undefined;
-}
-
-export const RPC_CLIENT_NAMES: OptionNames<RpcClientOptions> = {
-  timeoutMs: "value",
-  connectTimeoutMs: "value",
-  silenceTimeoutMs: "value",
-  unsentLimitBytes: "value",
-  writeTimeoutMs: "value",
-  backoff: BACKOFF_NAMES,
-  credential: "value",
-  xdr: XDR_READER_NAMES,
-  onConnect: "value",
-  onDisconnect: "value",
-  onConnectionError: "value",
-  ...RECORD_READER_NAMES,
-  onConnectStep: "internal",
-  keepsHandshake: "internal",
-  reusesOutput: "internal",
-};
+export type { RpcClientOptions };
 
 /** Counters for events that are otherwise invisible. */
 export interface RpcClientStats {
@@ -161,6 +94,10 @@ export class RpcClient implements RpcCaller, RpcSender {
   private unsentBytes = 0;
   private waiters: Waiter[] = [];
   private busySinceMs = 0;
+  /** The program and credential of the latest one-way call, with which `close` confirms it. */
+  private sentProgram: Pick<Procedure<unknown, unknown>, "prog" | "vers"> | undefined;
+  private sentCredential: Credential | undefined;
+  private closing: Promise<void> | undefined;
   private readonly report = (error: unknown): void =>
     reporter(this.options.onConnectionError)(error, this.target);
 
@@ -211,7 +148,7 @@ export class RpcClient implements RpcCaller, RpcSender {
 
   /** The current state of the connection. */
   get state(): ClientState {
-    return this.link.state;
+    return this.closing === undefined ? this.link.state : "closed";
   }
 
   /** Whether a connection is open. */
@@ -249,8 +186,8 @@ export class RpcClient implements RpcCaller, RpcSender {
    * @throws RpcTransportError
    */
   connect(): Promise<void> {
+    if (this.state === "closed") return Promise.reject(this.closedError("connect", false));
     if (this.connection !== undefined) return Promise.resolve();
-    if (this.link.state === "closed") return Promise.reject(this.closedError("connect", false));
     const promise = new Promise<void>((resolve, reject) => this.waiters.push({ resolve, reject }));
     this.link.open();
     return promise;
@@ -262,7 +199,14 @@ export class RpcClient implements RpcCaller, RpcSender {
     const refusal =
       this.refusal(procedure.name, signal, false) ??
       this.calls.batches.takeFailure(procedure.name, options?.secured);
-    if (refusal !== undefined) return Promise.reject(refusal);
+    return refusal === undefined ? this.start(procedure, args, options) : Promise.reject(refusal);
+  }
+
+  private start<Args, Result>(
+    procedure: Procedure<Args, Result>,
+    args: Args,
+    options: CallOptions | undefined,
+  ): Promise<Result> {
     const { connection, calls } = this;
     const writer = connection === undefined ? this.unsentWriter : connection.output.writer;
     const xid = calls.nextXid();
@@ -297,6 +241,8 @@ export class RpcClient implements RpcCaller, RpcSender {
     const xid = calls.nextXid();
     calls.encodeRecord(writer, xid, procedure, args, calls.credentialOf(options, SEND_NAMES), true);
     calls.batches.addOneWayCall(xid, options?.secured);
+    this.sentProgram = procedure;
+    this.sentCredential = options?.credential;
     const { output, backpressure } =
       this.connection ??
       (await new Promise<ClientConnection>((resolve, reject) => this.keepUnsent({ name, resolve, reject })));
@@ -308,20 +254,40 @@ export class RpcClient implements RpcCaller, RpcSender {
   /**
    * Closes the client. Calls in flight and later calls fail with `RpcCancelledError` `CLIENT_CLOSED`.
    *
-   * One-way calls that `send` has accepted are still delivered. The connection keeps the process running until the
-   * server has read them, or a timeout passes (see `writeTimeoutMs`).
+   * If `send` has accepted calls that nothing has confirmed, the client first calls procedure 0 as their closing call.
+   * The promise rejects as that call does; see `writeTimeoutMs`. Otherwise the client closes at once, and never fails.
    */
-  close(): void {
-    if (this.link.state === "closed") return;
-    const sent = this.connection !== undefined;
-    this.link.close(this.calls.batches.hasUnconfirmed ? "deliver" : "discard");
+  close(): Promise<void> {
+    if (this.state === "closed") return this.closing?.catch(() => {}) ?? Promise.resolve();
+    const { connection, calls } = this;
+    const failure = calls.batches.takeFailure("close", undefined);
+    const mustConfirm = failure === undefined && connection !== undefined && calls.batches.needsConfirmation;
+    if (!mustConfirm) this.disconnect();
+    this.failAll((name) => this.closedError(name, connection !== undefined));
+    if (!mustConfirm) return failure === undefined ? Promise.resolve() : Promise.reject(failure);
+    const options = {
+      ...whileProgressing(connection, this.options.writeTimeoutMs ?? CLIENT_WRITE_TIMEOUT_MS),
+      credential: this.sentCredential,
+    };
+    this.closing = this.start(lastProcedure(this.sentProgram!), undefined, options).finally(() =>
+      this.disconnect(),
+    );
+    return this.closing;
+  }
+
+  /** Calls `close()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private disconnect(): void {
+    this.link.close();
     this.connection = undefined;
-    this.failAll((name) => this.closedError(name, sent));
   }
 
   /** Returns the error that prevents a new call from starting, or undefined if it can start. */
   private refusal(name: string, signal: AbortSignal | undefined, isOneWay: boolean): Error | undefined {
-    if (this.link.state === "closed") return this.closedError(name, false);
+    if (this.state === "closed") return this.closedError(name, false);
     if (signal?.aborted) return abortedError(name, signal, false);
     const { connection, target, unsentLimitBytes } = this;
     if (connection !== undefined) return connection.backpressure.refusal(name, target, isOneWay);
@@ -378,7 +344,7 @@ export class RpcClient implements RpcCaller, RpcSender {
       (name) => new RpcTransportError(error.code, `${name}: ${error.message}`, wasUp, error.cause),
       error,
     );
-    if (wasUp) contain(() => this.options.onDisconnect?.(error), this.report);
+    if (wasUp && this.closing === undefined) contain(() => this.options.onDisconnect?.(error), this.report);
   }
 
   /** Drops the connection if `silenceTimeoutMs` has passed without input. Returns the time of the next check. */

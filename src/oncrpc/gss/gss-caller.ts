@@ -5,6 +5,7 @@
 
 import { checkOptions, type OptionNames } from "../../base/options.ts";
 import { withCapturedArgs } from "../client/captured-args.ts";
+import { lastProcedure } from "../client/last-call.ts";
 import { synchronous } from "../contain.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 import {
@@ -56,6 +57,7 @@ export class GssCaller implements RpcCaller, RpcSender {
   private destroyed: Promise<void> = Promise.resolve();
   /** The calls that are still waiting for a context. */
   private readonly starting = new Set<Promise<unknown>>();
+  private hasOpenBatch = false;
 
   constructor(rpc: RpcCaller & RpcSender, options: GssCallerOptions) {
     checkOptions(options, GSS_CALLER_NAMES);
@@ -73,6 +75,7 @@ export class GssCaller implements RpcCaller, RpcSender {
     const time = new CallTime(procedure.name, options, this.rpc.timeoutMs);
     const captured = withCapturedArgs(procedure, args);
     return this.inSession(time, async (session) => {
+      this.hasOpenBatch = false;
       try {
         return await session.call(captured, args, time);
       } catch (error) {
@@ -88,7 +91,10 @@ export class GssCaller implements RpcCaller, RpcSender {
     checkCredential(procedure.name, options);
     const time = new CallTime(procedure.name, {}, this.rpc.timeoutMs);
     const captured = withCapturedArgs(procedure, args);
-    await this.inSession(time, (session) => session.send(captured, args, time));
+    await this.inSession(time, (session) => {
+      this.hasOpenBatch = true;
+      return session.send(captured, args, time);
+    });
   }
 
   /** Returns the authenticated name of the server, such as `nfs@server`. Establishes a context if there is none. */
@@ -96,11 +102,23 @@ export class GssCaller implements RpcCaller, RpcSender {
     return (await this.established()).peer;
   }
 
-  /** Destroys the context on both sides. The underlying client stays open. */
+  /**
+   * Destroys the context on both sides. The underlying client stays open. If no call has followed the latest one-way
+   * call, this first calls procedure 0, and rejects as that closing call does.
+   */
   async close(): Promise<void> {
     if (this.starting.size > 0) await Promise.allSettled(this.starting);
-    this.discard();
-    await this.destroyed;
+    try {
+      if (this.hasOpenBatch) await this.call(lastProcedure(this.options), undefined);
+    } finally {
+      this.discard();
+      await this.destroyed;
+    }
+  }
+
+  /** Calls `close()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** Makes a call in a usable context. `close` waits until the call is queued in that context. */

@@ -23,11 +23,11 @@ export interface BoundTarget extends LocalEnd, TcpOptions {
    * The machine that serves the program. Default: the local machine, over Unix-domain sockets, or over TCP if
    * only `rpcbindPort` identifies the rpcbind.
    */
-  readonly host?: string | undefined;
+  readonly host?: string;
   /** The TCP port of the host's rpcbind. Default: 111. */
-  readonly rpcbindPort?: number | undefined;
+  readonly rpcbindPort?: number;
   /** The Unix-domain socket of the local rpcbind. Default: `/run/rpcbind.sock`. */
-  readonly rpcbindSocket?: string | undefined;
+  readonly rpcbindSocket?: string;
 }
 
 const BOUND_TARGET_NAMES: OptionNames<BoundTarget> = {

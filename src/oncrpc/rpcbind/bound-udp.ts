@@ -15,9 +15,9 @@ export interface BoundUdpTarget {
   readonly prog: number;
   readonly vers: number;
   /** The machine that serves the program. Default: the local machine. */
-  readonly host?: string | undefined;
+  readonly host?: string;
   /** The UDP port of the host's rpcbind. Default: 111. */
-  readonly rpcbindPort?: number | undefined;
+  readonly rpcbindPort?: number;
 }
 
 const BOUND_UDP_NAMES: OptionNames<BoundUdpTarget> = {

@@ -1,7 +1,8 @@
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { checkOptions, type OptionNames, pickOptions } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { RPC_CLIENT_NAMES, RpcClient, type RpcClientOptions } from "../client/client.ts";
+import { RpcClient, type RpcClientOptions } from "../client/client.ts";
+import { RPC_CLIENT_NAMES } from "../client/client-options.ts";
 import { RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
@@ -44,8 +45,13 @@ export class RpcbindConnection extends RpcbindClient {
     return this.rpc.target;
   }
 
-  close(): void {
-    this.rpc.close();
+  close(): Promise<void> {
+    return this.rpc.close();
+  }
+
+  /** Calls `close()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
 

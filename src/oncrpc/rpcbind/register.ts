@@ -27,6 +27,8 @@ export interface RpcbindRegistration {
    * @throws RpcBindingError `REGISTRATION_REFUSED` if rpcbind denies this user
    */
   unregister(): Promise<void>;
+  /** Calls `unregister()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -61,6 +63,7 @@ export async function registerWithRpcbind(
     JSON.stringify([rpcbind.host, rpcbind.port, rpcbind.socketPath, prog, vers, netid]);
   const isNewest = (program: BoundProgram): boolean => newest.get(keyOf(program)) === registration;
   const registration: RpcbindRegistration = {
+    [Symbol.asyncDispose]: () => registration.unregister(),
     unregister: () => {
       live.delete(registration);
       return withRpcbind(rpcbind, async (client) => {

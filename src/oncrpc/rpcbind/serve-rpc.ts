@@ -65,6 +65,8 @@ export interface RunningRpcServer {
   readonly udp: HostPort | undefined;
   /** Removes the registrations, and closes the server as `RpcServer.close` does. */
   close(): Promise<void>;
+  /** Calls `close()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** libtirpc has none of these limits. They are generous, but keep one client from exhausting or blocking the server. */
@@ -130,7 +132,7 @@ export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServ
       await close();
       throw signal.reason;
     }
-    return { server, tcp, udp, close };
+    return { server, tcp, udp, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await server.close();
     throw error;
@@ -175,7 +177,7 @@ async function register(
   programs: readonly ServedProgram[],
   rpcbind: RpcbindAddress,
   replaces: boolean,
-): Promise<RpcbindRegistration | undefined> {
+): Promise<Pick<RpcbindRegistration, "unregister"> | undefined> {
   let registration: RpcbindRegistration;
   try {
     registration = await (replaces ? replaceRegistrations : registerWithRpcbind)(programs, rpcbind);

@@ -463,6 +463,11 @@ export class RpcServer {
     return this.closing;
   }
 
+  /** Calls `close()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   private newMemory(): SharedMemory {
     const { limits, options } = this;
     return {

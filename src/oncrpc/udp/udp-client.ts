@@ -221,6 +221,11 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     this.failWaiters((name) => this.closedError(name, false));
   }
 
+  /** Calls `close()` at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
   /** Encodes a call message. The returned bytes are never overwritten, so they can be retransmitted. */
   private encode<Args>(
     xid: number,

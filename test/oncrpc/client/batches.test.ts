@@ -1,23 +1,25 @@
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createConnection, createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   AuthStat,
+  authSys,
   duplexStream,
   memoryStreamPair,
   memoryTransport,
   RpcAcceptedError,
+  RpcCancelledError,
   RpcClient,
   RpcServer,
   type RpcServerOptions,
+  RpcTimeoutError,
   RpcTransportError,
   streamTransport,
-  tcpTransport,
 } from "../../../src/oncrpc/index.ts";
 import { words } from "../../support/bytes.ts";
-import { echoReply, xidOf } from "../../support/echo-messages.ts";
+import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOf, failureOfClass } from "../../support/failure.ts";
 import { record } from "../../support/raw-peer.ts";
@@ -102,7 +104,7 @@ test("send waits for a server that does not read, and close delivers everything 
   let accepted = 0;
   const sending = (async () => {
     for (; accepted < 1_000; accepted++) await client.send(ECHO, new Uint8Array(1_000));
-    client.close();
+    await client.close();
   })();
   await turns(50);
   assert.ok(accepted > 0 && accepted < 200, `${accepted} calls were accepted`);
@@ -152,40 +154,72 @@ test("send and close wait for a server that shows no progress for minutes", () =
     await Promise.all([large, next]);
     far.pause();
     await client.send(ECHO, ONE);
-    client.close();
+    const closing = client.close();
     pass(120_000);
     far.resume();
+    await closing;
     await until(() => server.stats.connections === 0, "the connection has ended");
     assert.is(seen.length, 3);
   }));
 
-test("close warns when it gives up on one-way calls", async () => {
+test("close fails when the server makes no progress", async () => {
   const [near] = memoryStreamPair({ peer: "hung" });
   const client = new RpcClient(streamTransport(near), { writeTimeoutMs: 1 });
-  const warnings: Error[] = [];
-  process.once("warning", (warning) => warnings.push(warning));
   await client.send(ECHO, ONE);
-  client.close();
-  await until(() => warnings.length > 0, "the client has given up");
-  assert.match(warnings[0]!.message, "hung");
+  assert.match((await failureOfClass(RpcTimeoutError, client.close())).message, /^close: .*hung/);
+  assert.is(client.connected, false);
+});
+
+test("close fails once for a batch that was denied or lost", async () => {
+  const denied = connect({
+    authenticate: ({ proc }) => (proc === 0 ? AuthStat.AUTH_OK : AuthStat.AUTH_TOOWEAK),
+  });
+  await denied.client.send(ECHO, ONE);
+  const lost = connect();
+  await lost.client.send(ECHO, ONE);
+  await lost.cut();
+  for (const { client } of [denied, lost]) {
+    assert.is((await failureOfClass(RpcTransportError, client.close())).code, "BATCH_FAILED");
+    await client.close();
+  }
+});
+
+test("close confirms with the credential of the batch, and accepts no calls meanwhile", async () => {
+  const { client, seen } = connect({
+    authenticate: ({ credential }) =>
+      credential.flavor === "sys" ? AuthStat.AUTH_OK : AuthStat.AUTH_TOOWEAK,
+  });
+  await client.send(ECHO, ONE, { credential: authSys() });
+  const closing = client.close();
+  assert.is((await failureOfClass(RpcCancelledError, client.send(ECHO, ONE))).code, "CLIENT_CLOSED");
+  await closing;
+  assert.equal(seen, [1]);
+});
+
+test("without unconfirmed one-way calls, close does not wait for a hung server", async () => {
+  const [near] = memoryStreamPair();
+  const client = new RpcClient(streamTransport(near));
+  await client.connect();
+  const cancelled = failureOfClass(RpcCancelledError, client.call(ECHO, ONE));
+  const closing = client.close();
+  assert.is(client.connected, false);
+  await Promise.all([closing, cancelled]);
 });
 
 for (const destroysAtEnd of [false, true]) {
   test(`calls received on a wrapped socket still run after it ${destroysAtEnd ? "closes" : "ends"}`, async () => {
     const listener = createServer().listen(0, "127.0.0.1");
     await once(listener, "listening");
-    const client = new RpcClient(
-      tcpTransport({ host: "127.0.0.1", port: (listener.address() as AddressInfo).port }),
-    );
-    const [[socket]] = await Promise.all([once(listener, "connection"), client.send(ECHO, ONE)]);
+    const client = createConnection((listener.address() as AddressInfo).port, "127.0.0.1").resume();
+    const [[socket]] = await Promise.all([once(listener, "connection"), once(client, "connect")]);
     listener.close();
     const ended = once(socket, "end").then(() => {
       if (destroysAtEnd) socket.destroy();
       return turns();
     });
     const { server, seen } = connect({ authenticate: () => ended.then(() => AuthStat.AUTH_OK) });
-    assert.is(server.serve(duplexStream(socket))!.peer, `127.0.0.1:${client.local!.port}`);
-    client.close();
+    assert.is(server.serve(duplexStream(socket))!.peer, `127.0.0.1:${client.localPort}`);
+    client.end(record(echoCall(1, ONE)));
     await until(() => server.stats.connections === 0, "the connection has ended");
     assert.equal(seen, [1]);
   });

@@ -5,6 +5,7 @@ import {
   RpcClient,
   RpcProtocolError,
   RpcServer,
+  RpcTimeoutError,
   RpcTransportError,
   tcpTransport,
 } from "../../../src/oncrpc/index.ts";
@@ -117,7 +118,7 @@ test("calls without replies that wait for a connection fail with it, or with the
 
 test("before there is a connection, calls with and without replies wait in bounded memory, and later ones are free again", async () => {
   const script = new ScriptedServer();
-  const client = script.client({ unsentLimitBytes: 2500 });
+  const client = script.client({ unsentLimitBytes: 2500, writeTimeoutMs: 50 });
   const data = new Uint8Array(1000);
   const sends = Array.from({ length: 5 }, () => client.send(ECHO, data));
   const refused = await failureOfClass(RpcTransportError, client.call(ECHO, data));
@@ -130,7 +131,7 @@ test("before there is a connection, calls with and without replies wait in bound
   assert.equal(outcomes, ["fulfilled", "fulfilled", "fulfilled", "rejected", "rejected"]);
   await (await script.peer(0)).receive(3);
   await client.send(ECHO, data);
-  client.close();
+  await failureOfClass(RpcTimeoutError, client.close());
 });
 
 test("to a server that does not read, calls without replies wait in bounded memory", async () => {
@@ -153,7 +154,7 @@ test("to a server that does not read, calls without replies wait in bounded memo
   }
   assert.instance(error, RpcTransportError);
   assert.is((error as RpcTransportError).code, "SEND_BUFFER_FULL");
-  client.close();
+  await failureOfClass(RpcTimeoutError, client.close());
   await server.close();
 });
 

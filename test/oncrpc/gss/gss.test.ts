@@ -118,8 +118,7 @@ async function secured(
   try {
     await use({ caller: make(), rpc, contexts, wire, make, served });
   } finally {
-    rpc.close();
-    await server.close();
+    await rpc.close().finally(() => server.close());
   }
 }
 

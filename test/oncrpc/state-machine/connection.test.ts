@@ -174,7 +174,9 @@ class Scenario {
         onConnectionError: (error) => this.errors.push(error),
       });
       if (this.random() < 0.7) await client.connect();
-      return { caller: client, isUsable: () => client.state !== "closed", close: () => client.close() };
+      // Only a cut connection may lose one-way calls.
+      const close = (): void => void client.close().catch((error) => this.hasCuts || this.errors.push(error));
+      return { caller: client, isUsable: () => client.state !== "closed", close };
     }
     const connection = this.callbackServer.serve(await transport.connect(new AbortController().signal))!;
     let isFinished = false;

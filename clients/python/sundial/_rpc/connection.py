@@ -57,15 +57,44 @@ class Connection:
         # A batch is the one-way calls since the last normal call (RFC 5531 §8.4.1).
         self._is_in_batch = False
         self._batch_failure: RpcError | None = None
+        # The program and version of the latest one-way call, with which `close` confirms the batch.
+        self._batch_program = (0, 0)
+        self._is_transferring = False
 
     def __enter__(self) -> Connection:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if isinstance(error, KeyboardInterrupt):
+            self._is_in_batch = False
+        try:
+            self.close()
+        except RpcError as failure:
+            if not isinstance(error, Exception):
+                raise
+            error.add_note(f"Closing the connection also failed: {failure}")
 
     def close(self) -> None:
-        """Closes the connection. A call in progress on another thread fails."""
+        """Closes the connection. A call in progress on another thread fails.
+
+        If no normal call has followed the latest one-way call, this first calls procedure 0, and raises its error.
+        """
+        try:
+            # A call in progress reports the loss of the batch itself.
+            if self._is_in_batch and not self._is_transferring and self._pid == os.getpid():
+                self._confirm_batch()
+        finally:
+            self._is_in_batch = False
+            self._disconnect()
+
+    def _confirm_batch(self) -> None:
+        try:
+            self.call(*self._batch_program, 0, xdr.Writer(), xdr.Reader.void)
+        except RpcError as error:
+            detail = f"the one-way calls before the close may not all have been executed: {error.args[1]}"
+            raise RpcError(error.code, detail, True) from error
+
+    def _disconnect(self) -> None:
         if self._pid != os.getpid():
             # A shutdown would also disconnect the parent process.
             self._socket.close()
@@ -115,8 +144,8 @@ class Connection:
     def one_way(self) -> Caller:
         """Returns a caller that does not wait for replies. A client that uses it returns None from every method.
 
-        If the server replies to a one-way call with an error, the next normal call raises that error. Over UDP, a
-        one-way call is sent once, and nothing is confirmed.
+        If the server replies to a one-way call with an error, the next normal call or `close` raises that error. Over
+        UDP, a one-way call is sent once, and nothing is confirmed.
         """
         return _OneWayCaller(self)
 
@@ -206,16 +235,21 @@ class Connection:
 
     @contextlib.contextmanager
     def _closing_on_failure(self, deadline: float) -> Iterator[None]:
+        self._is_transferring = True
         try:
             yield
         except BaseException as error:
             # Also by KeyboardInterrupt: half a record may be on its way.
             self._socket.close()
+            # This error reports the loss of a batch, so `close` does not.
+            self._is_in_batch = False
             if isinstance(error, OSError) and not is_interruption(error, deadline):
                 failure = messages.socket_failure(error, "CONNECTION_LOST", True)
                 detail = "; ".join(filter(None, (str(error), self._records.describe_unfinished())))
                 raise RpcError(failure.code, detail, True) from error
             raise
+        finally:
+            self._is_transferring = False
 
     def _record(self, deadline: float) -> bytes:
         while (record := self._records.take()) is None:
@@ -254,6 +288,7 @@ class _OneWayCaller:
         read: Callable[[xdr.Reader], T],
         timeout: float | None = None,
     ) -> T:
+        self._connection._batch_program = (prog, vers)
         self._connection._run(prog, vers, proc, args, timeout, self._connection._send)
         return cast(T, None)
 

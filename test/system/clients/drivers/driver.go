@@ -229,6 +229,18 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return client.Delete(ctx, key, kv.IfRevision(number(w[0])))
 	case "update":
 		return client.Put(ctx, key, []byte(w[0]), kv.IfExists)
+	case "misuse":
+		_, leaseAndTTL := client.Put(ctx, key, nil, kv.LeaseID{1}, kv.TTL(time.Minute))
+		_, twoConditions := client.Put(ctx, key, nil, kv.IfExists, kv.IfRevision(1))
+		_, countByLevel := client.Count(ctx, kv.Prefix(key), kv.Levels('/'))
+		_, limitedGet := client.Get(ctx, key, kv.Limit(1))
+		rejected := 0
+		for _, err := range []error{leaseAndTTL, twoConditions, countByLevel, limitedGet} {
+			if errors.Is(err, kv.ErrInvalid) {
+				rejected++
+			}
+		}
+		return rejected, nil
 	case "add-existing":
 		return client.AddIfExists(ctx, key, 1)
 	case "add":

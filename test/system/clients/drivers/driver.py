@@ -163,6 +163,20 @@ class Driver:
                 return await call(kv.delete, key, if_revision=number(revision))
             case ["update", key, value]:
                 return await call(kv.put, key, value, if_exists=True)
+            case ["misuse", key]:
+                misuses: list[tuple[Dynamic, list[object], dict[str, object]]] = [
+                    (kv.put, [key, ""], {"lease": "0123456789abcdef", "ttl": 60}),
+                    (kv.put, [key, ""], {"if_exists": True, "if_revision": 1}),
+                    (kv.count, [Span.prefix(key)], {"separator": "/"}),
+                    (kv.get, [key], {"limit": 1}),
+                ]
+                rejected = 0
+                for method, args, options in misuses:
+                    try:
+                        await call(method, *args, **options)
+                    except TypeError, ValueError:
+                        rejected += 1
+                return rejected
             case ["add-existing", key]:
                 return await call(kv.add, key, 1, if_exists=True)
             case ["add", key]:

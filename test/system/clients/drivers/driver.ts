@@ -65,6 +65,16 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     (await scope().get(key, { ...limits, revision: Number(revision) }))?.value,
   delete: async (key, revision) => (await kv.delete(key, ifRevision(revision))) !== undefined,
   update: async (key, value) => (await kv.put(key, value, { ifExists: true })).revision,
+  async misuse(key) {
+    const outcomes = await Promise.allSettled([
+      kv.put(key, "", { lease: "0123456789abcdef", ttlMs: 60_000 }),
+      kv.put(key, "", { ifExists: true, ifRevision: 1 }),
+      kv.count({ prefix: key, separator: "/" } as object),
+      kv.get(key, { limit: 1 } as object),
+    ]);
+    const isInvalid = (error: unknown): boolean => error instanceof TypeError || error instanceof RangeError;
+    return outcomes.filter((outcome) => outcome.status === "rejected" && isInvalid(outcome.reason)).length;
+  },
   "add-existing": (key) => kv.add(key, 1, { ifExists: true }),
   add: (key) => kv.add(key, 1, limits),
   async race(key, count) {

@@ -64,6 +64,14 @@ export const RESULT_SCENARIOS: Scenarios = {
     assert.is(proxy.passed.length, 0);
   },
 
+  async "12.5: options that contradict each other or do not apply are rejected without a request"({
+    drive,
+    proxy,
+  }) {
+    await drive().says("misuse k → 4");
+    assert.is(proxy.passed.length, 0);
+  },
+
   async "12.3: history and entries continue beyond one page"({ drive, kv }) {
     const keys = Array.from({ length: 1_100 }, (_, at) => `e/${at}`).sort();
     await Promise.all(keys.flatMap((key) => [kv.put(key, "four"), kv.put("versions", "v")]));

@@ -1,9 +1,10 @@
 /** How a server decodes, runs and answers calls. */
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import * as assert from "uvu/assert";
 import { concat, hex, words } from "../../../support/bytes.ts";
 import { start } from "../../../support/child-programs.ts";
-import { eventually } from "../../../support/eventually.ts";
-import { succeed } from "../../../support/languages.ts";
+import { until } from "../../../support/until.ts";
 import {
   SPEC,
   SPEC_ADD,
@@ -226,14 +227,31 @@ export const CALL_SCENARIOS: Scenarios = {
       const server = await serve();
       const { port } = server.tcp;
       const program = start([...(await commandOf(sender)), "send", String(port), server.releasePath]);
-      const listClosed = ["ss", "-Htn", "state", "fin-wait-1", "state", "fin-wait-2", `dport = :${port}`];
-      // The other senders wait for the reply to a closing call.
-      if (sender === "typescript")
-        await eventually("the client closes", async () => (await succeed(listClosed)) || undefined);
+      await until(() => program.stdout().includes("closing"), "the client begins to close");
       server.release();
       const { code, stderr } = await program.ended;
       assert.equal([code, stderr], [0, ""]);
       await expectReply(await server.connect(), call(SPEC_ADD, words(0)), success(1000));
+
+      // A server that accepts all data and then disconnects has confirmed nothing.
+      const sockets: Socket[] = [];
+      const sink = createServer((socket) => sockets.push(socket.resume())).listen(0, "127.0.0.1");
+      await once(sink, "listening");
+      const losing = start([
+        ...(await commandOf(sender)),
+        "send",
+        String((sink.address() as AddressInfo).port),
+        "unused",
+      ]);
+      await until(
+        () => losing.stdout().includes("closing") && sockets.length > 0,
+        "the client begins to close",
+      );
+      sockets[0]!.destroy();
+      sink.close();
+      const failed = await losing.ended;
+      assert.is.not(failed.code, 0);
+      assert.match(failed.stderr, /CONNECTION_LOST|BATCH_FAILED/);
     }
   },
 };

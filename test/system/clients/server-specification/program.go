@@ -179,17 +179,16 @@ func send(ctx context.Context, port, path string) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
 	client := spec.SpecV1Client{RPC: conn.OneWay()}
 	_, err = client.Hold(ctx, path)
 	for count := 0; count < 1000 && err == nil; count++ {
 		_, err = client.Add(ctx, 1)
 	}
-	if err == nil {
-		client.RPC = conn
-		_, err = client.Add(ctx, 0)
+	if err != nil {
+		return err
 	}
-	return err
+	fmt.Println("closing")
+	return conn.Close()
 }
 
 func main() {

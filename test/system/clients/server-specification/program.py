@@ -115,7 +115,7 @@ def send(port: str, path: str) -> None:
         client.hold(path)
         for _ in range(1000):
             client.add(1)
-        spec.SpecV1Client(rpc).add(0)
+        print("closing", flush=True)
 
 
 match sys.argv[1:]:

@@ -147,7 +147,8 @@ async function send(port: number, path: string): Promise<void> {
   const rpc = new RpcClient(tcpTransport({ host, port }));
   await rpc.send(SPEC_HOLD, path);
   for (let count = 0; count < 1000; count++) await rpc.send(SPEC_ADD, 1);
-  rpc.close();
+  console.log("closing");
+  await rpc.close();
 }
 
 const [command, ...args] = process.argv.slice(2);
