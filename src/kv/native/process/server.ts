@@ -22,7 +22,6 @@ import {
   type RaftHelloArgs,
   type RaftHelloRes,
 } from "../../gen/raft.ts";
-import { sleep } from "../../platform/sleep.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { DEFAULT_ADMINS } from "../../protocol/model/first-rules.ts";
 import type { LevelHold } from "../../protocol/releases.ts";
@@ -36,7 +35,7 @@ import { Membership } from "../members/membership.ts";
 import { memberAt } from "../members/own-member.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
-import { DEFAULT_SEGMENT_BYTES, FORMER_CLUSTER_WAIT_MS, LOG_GROWTH } from "../policy.ts";
+import { DEFAULT_SEGMENT_BYTES, LOG_GROWTH } from "../policy.ts";
 import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
@@ -47,7 +46,7 @@ import {
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
 import { DiskWatchdog } from "./disk-watchdog.ts";
-import { formerClusterError, isCallToMember } from "./former-cluster.ts";
+import { reportingOtherCluster, requireNoFormerCluster } from "./former-cluster.ts";
 import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { leap } from "./leaping.ts";
 import { Member } from "./member.ts";
@@ -89,7 +88,6 @@ export class KvServer {
   private member: Member | null = null;
   /** The service that handles calls from other servers. It is replaced when this server joins its cluster. */
   private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
-  private hasReportedOtherCluster = false;
   /** The addresses of other servers that were started with this one's id. */
   private readonly sameIdAddresses = new Set<string>();
   private stopping: Promise<void> | null = null;
@@ -103,7 +101,10 @@ export class KvServer {
   static async start(options: KvServerOptions): Promise<KvServer> {
     const server = new KvServer(options);
     try {
-      if (options.checksForFormerCluster) await server.requireNoFormerCluster();
+      if (options.checksForFormerCluster)
+        await requireNoFormerCluster(server.port, options, (handlers) => {
+          server.raft = raftService(handlers);
+        });
       await server.open(options, () => server.requirePort());
       await server.begin();
     } catch (error) {
@@ -138,28 +139,6 @@ export class KvServer {
   stop(): Promise<void> {
     this.stopping ??= this.shutDown();
     return this.stopping;
-  }
-
-  /**
-   * Listens for the calls of a cluster that has a member at this address. Clients get KV_UNAVAILABLE meanwhile. The data
-   * directory is not open yet, so a refusal leaves nothing behind.
-   * @throws KvServerError `DISAGREEMENT`
-   */
-  private async requireNoFormerCluster(): Promise<void> {
-    const { options, port } = this;
-    const { id: server, advertise: address } = options;
-    const self = { server, incarnation: realRandom.identifier(), address };
-    let memberCall: RaftHelloArgs | undefined;
-    this.raft = raftService(
-      unformedRaftHandlers((args) => {
-        if (isCallToMember(args)) memberCall ??= args;
-        return introduce(self, []);
-      }),
-    );
-    port.serve({ kv: unformedKvHandlers(server, address, false, port.monitor), rights: null });
-    await port.bind();
-    await sleep(realClock, FORMER_CLUSTER_WAIT_MS);
-    if (memberCall !== undefined) throw formerClusterError(memberCall, options);
   }
 
   /** @throws RpcTransportError `LISTEN_FAILED` when the server will not be able to listen */
@@ -404,28 +383,8 @@ export class KvServer {
       policy: MEMBER_POLICY,
     });
     this.serve(this.member.kv);
-    const { raft } = this.member;
-    this.raft = raftService({
-      ...raft,
-      hello: (args, context) => {
-        this.reportOtherCluster(args, membership.cluster);
-        return raft.hello(args, context);
-      },
-    });
+    this.raft = raftService(reportingOtherCluster(this.member.raft, membership, options.onEvent));
     this.member.start();
-  }
-
-  /**
-   * Warns once if a single server is called by another cluster that has a member at its address. It keeps running,
-   * because it has accepted writes, and the caller may be what remains of an abandoned cluster.
-   */
-  private reportOtherCluster(hello: RaftHelloArgs, own: RaftCommittedConfiguration): void {
-    const isAlone = own.members.length === 1;
-    if (this.hasReportedOtherCluster || !isAlone || hello.cluster.id === own.id || !isCallToMember(hello))
-      return;
-    this.hasReportedOtherCluster = true;
-    const { server, address } = hello.self;
-    this.options.onEvent({ kind: "calledByOtherCluster", server, address, called: hello.called });
   }
 
   private save(cluster: RaftCommittedConfiguration, versions = this.identity.versions ?? {}): Promise<void> {
