@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { durationText } from "../../base/duration.ts";
 import { Endpoint } from "../../kv/client/calls/endpoint.ts";
 import type { OnOutage } from "../../kv/client/calls/outages.ts";
 import {
@@ -10,12 +11,16 @@ import {
 import { KvClient } from "../../kv/client/kv-client.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
-import { durationText, UNIX_ADDRESS } from "./arguments/option-values.ts";
+import { withClusterFlags } from "./advice.ts";
 import { type CommandIo, commandIo, type ProcessIo } from "./command-io.ts";
 import { DEFAULT_DEADLINE } from "./default-deadline.ts";
-import { withClusterFlags } from "./output/advice.ts";
-import type { OutputFormat } from "./output/output-format.ts";
-import { SilenceNote } from "./output/silence-note.ts";
+import { SilenceNote } from "./silence-note.ts";
+
+export const OUTPUT_FORMATS = ["simple", "json", "table"] as const;
+export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
+
+/** Matches the start of `unix:FILE`, a relay's socket. It does not match `unix:9001`, which is a host and a port. */
+export const UNIX_ADDRESS: RegExp = /^unix:(?!\d+(?:,|$))/;
 
 /** The options that every command has. */
 export interface GlobalOptions {

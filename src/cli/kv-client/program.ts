@@ -8,6 +8,7 @@ import { SOFTWARE } from "../../base/version.ts";
 import { KvDeniedError } from "../../kv/client/errors.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
+import { withClusterFlags } from "./advice.ts";
 import { rejectJoinedVersionFlag } from "./arguments/dashes.ts";
 import {
   addGlobalOptions,
@@ -62,7 +63,6 @@ import { addTtl } from "./definitions/ttl.ts";
 import { addTxn } from "./definitions/txn.ts";
 import { addWatch } from "./definitions/watch.ts";
 import { addWhoami } from "./definitions/whoami.ts";
-import { withClusterFlags } from "./output/advice.ts";
 import { paint } from "./output/paint.ts";
 
 /** The commands under their headings, in the order of the help. */

@@ -3,6 +3,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { OnEvent, ServerEvent } from "../../kv/events/events.ts";
 import { lineOf } from "../../kv/events/events.ts";
+import { Audit } from "../../kv/front/audit/audit.ts";
 import { newObservation, type Observation } from "../../kv/front/client-port.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { ProcessAccount } from "../../kv/front/process-account.ts";
@@ -21,7 +22,6 @@ import { RpcbindListing } from "../rpcbind-ts/listing.ts";
 import { onStop } from "../signals.ts";
 import type { Allocator } from "./allocator.ts";
 import { loadGlibc, tuneAllocator } from "./allocator.ts";
-import { Audit } from "./audit.ts";
 import type { ProcessHeap } from "./buffer-collection.ts";
 import { collectBuffersEarly, processHeap } from "./buffer-collection.ts";
 import { callLog, describeSlowCall } from "./call-log.ts";
@@ -168,7 +168,12 @@ function openAudit(path: string | undefined, log: ServerLog, { meters }: Observa
   try {
     return new Audit(
       path,
-      (text) => log.say({ text, severity: KvSeverity.KV_ERROR, event: "audit" }),
+      (problem) =>
+        log.say({
+          text: `--audit=${path} cannot be written: ${problem}`,
+          severity: KvSeverity.KV_ERROR,
+          event: "audit",
+        }),
       () => meters.droppedAuditLines++,
     );
   } catch (error) {

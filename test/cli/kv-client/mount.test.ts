@@ -433,6 +433,7 @@ test("where it cannot mount it prints the command for root; what cannot work end
   assert.is((await startMount(directory, "--revision=99999999").ended).code, 4);
   const program = startMount(directory);
   const [, port] = await eventually("it serves", () => /port=(\d+).*\n/.exec(program.stdout()) ?? undefined);
+  assert.is(Number(port) < 1024, process.getuid!() === 0, `only root gets a reserved port; got ${port}`);
   assert.match(
     program.stdout(),
     /^serving; to mount, run as root:\n {2}mount -t nfs -o \S+,ro 127.0.0.1:\/ '.*it'\\''s here'\n$/,

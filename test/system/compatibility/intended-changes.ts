@@ -129,6 +129,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: "",
   },
   {
+    changelog: "The job does not start, and the exit code is 2",
+    kind: "task",
+    at: `kv_client --server localhost:9005 lock locks/copy -- sh -c 'echo "$SUNDIAL_SERVERS"; kv_client get greeting'`,
+    released: "localhost:9001\nHello Sundial\n\n[exit 0]",
+    today: "\n[exit 2]",
+  },
+  {
     changelog: "It requires Node.js 26.15",
     kind: "task",
     at: "jq -c '{engines, bin}' node_modules/sundial-kv/package.json",

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { withClusterFlags } from "../../../src/cli/kv-client/output/advice.ts";
+import { withClusterFlags } from "../../../src/cli/kv-client/advice.ts";
 import { ROOT, run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { withCluster } from "../../support/real-cluster.ts";

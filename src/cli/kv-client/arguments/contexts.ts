@@ -3,8 +3,8 @@ import { resolve } from "node:path";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { decodeText } from "../../../base/text-encoding.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { OUTPUT_FORMATS, type OutputFormat } from "../output/output-format.ts";
-import { parseServersOrRelay, UNIX_ADDRESS } from "./option-values.ts";
+import { OUTPUT_FORMATS, type OutputFormat, UNIX_ADDRESS } from "../command-context.ts";
+import { parseServersOrRelay } from "./option-values.ts";
 
 /** A context: saved values for `--server`, `--certs` and `--output`. */
 export interface NamedContext {

@@ -6,8 +6,7 @@ import { type Command, Option } from "commander";
 import { TIMEOUT_MAX_MS } from "../../../kv/client/policy.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS } from "../../policy.ts";
-import type { GlobalOptions } from "../command-context.ts";
-import { OUTPUT_FORMATS } from "../output/output-format.ts";
+import { type GlobalOptions, OUTPUT_FORMATS } from "../command-context.ts";
 import type { NamedContext } from "./contexts.ts";
 import { durationParser, parseServersOrRelay } from "./option-values.ts";
 
@@ -55,7 +54,7 @@ export function addGlobalOptions(program: Command): void {
  */
 export async function completeOptions(program: Command, shell: Command | undefined): Promise<void> {
   const { context: typed } = program.opts<Partial<GlobalOptions>>();
-  const job = process.env["SUNDIAL_JOB_CLUSTER"] ? await import("../job/cluster-variables.ts") : undefined;
+  const job = process.env["SUNDIAL_JOB_CLUSTER"] ? await import("./cluster-variables.ts") : undefined;
   const usesContextVariable =
     shell === undefined && !isTyped(program, "server") && !job?.ignoresOuterContext();
   const named = typed ?? ((usesContextVariable && process.env["SUNDIAL_CONTEXT"]) || undefined);

@@ -1,6 +1,8 @@
 import { InvalidArgumentError } from "commander";
-import { parseDuration } from "../../../base/duration.ts";
+import { durationText, parseDuration } from "../../../base/duration.ts";
+import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
 import { parseAddress } from "../../../oncrpc/address.ts";
+import { UNIX_ADDRESS } from "../command-context.ts";
 
 export { integerParser } from "../../command-line.ts";
 
@@ -27,9 +29,6 @@ export function parseServers(text: string, before: readonly string[] | undefined
   }
   return [...(before ?? []), ...addresses];
 }
-
-/** Matches the start of `unix:FILE`, a relay's socket. It does not match `unix:9001`, which is a host and a port. */
-export const UNIX_ADDRESS: RegExp = /^unix:(?!\d+(?:,|$))/;
 
 /** Parses `--server`: a list of addresses, or a relay's socket as `unix:FILE`. */
 export function parseServersOrRelay(text: string, before: readonly string[] | undefined): string[] {
@@ -75,11 +74,7 @@ export function parseNumber(text: string): number {
   );
 }
 
-/** Formats a duration, such as `5s`, in the syntax that {@link durationParser} accepts. */
-export function durationText(ms: number): string {
-  if (ms >= 86_400_000 && ms % 86_400_000 === 0) return `${ms / 86_400_000}d`;
-  return ms % 1_000 === 0 && ms > 0 ? `${ms / 1_000}s` : `${ms}ms`;
-}
+export const parseTtl: (text: string) => number = durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
 
 /** Collects the values of a repeatable option into an array. */
 export function collectValues(value: string, before: readonly string[] = []): readonly string[] {

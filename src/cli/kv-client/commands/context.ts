@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { withFileLock } from "../../file-lock.ts";
 import { replaceFile } from "../../replace-file.ts";
+import { hasJobServers, hasOwnContextsFile } from "../arguments/cluster-variables.ts";
 import {
   absoluteServer,
   type Configuration,
@@ -13,7 +14,6 @@ import {
 } from "../arguments/contexts.ts";
 import { switchContext } from "../arguments/global-options.ts";
 import type { CommandContext } from "../command-context.ts";
-import { hasJobServers, hasOwnContextsFile } from "../job/cluster-variables.ts";
 import { render } from "../output/output-format.ts";
 
 export async function contextSet(

@@ -1,8 +1,8 @@
 import { type Compatibility, compatibilityText, oldestReleaseFor } from "../../../kv/protocol/releases.ts";
 import type { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { backupAt, verified } from "../backup/backup-file.ts";
-import type { CommandContext } from "../command-context.ts";
-import { type OutputFormat, render } from "../output/output-format.ts";
+import type { CommandContext, OutputFormat } from "../command-context.ts";
+import { render } from "../output/output-format.ts";
 import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
 
 export interface SnapshotStatusOptions {

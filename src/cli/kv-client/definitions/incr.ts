@@ -1,7 +1,6 @@
-import { parseNumber } from "../arguments/option-values.ts";
+import { parseNumber, parseTtl } from "../arguments/option-values.ts";
 import { Argument, type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { parseTtl } from "./shared-options.ts";
 
 export function addIncr(program: Command, run: Runner): void {
   program

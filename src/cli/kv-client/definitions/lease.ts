@@ -1,6 +1,6 @@
+import { parseTtl } from "../arguments/option-values.ts";
 import { Argument, type Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { parseTtl } from "./shared-options.ts";
 
 const code = () => import("../commands/lease.ts");
 

@@ -4,10 +4,10 @@
  */
 import { KV_WAIT_MAX_MS } from "../../../kv/gen/kv.ts";
 import { DEFAULT_REPLICAS_WAIT_MS } from "../../policy.ts";
-import { durationParser, parseLease } from "../arguments/option-values.ts";
+import { durationParser, parseLease, parseTtl } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { ifRevisionOption, parseTtl } from "./shared-options.ts";
+import { ifRevisionOption } from "./shared-options.ts";
 
 export function addPut(program: Command, run: Runner): void {
   program

@@ -1,7 +1,6 @@
 import { InvalidArgumentError } from "commander";
 import { DEFAULT_TTL_MS } from "../../../kv/client/policy.ts";
-import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
-import { durationParser } from "../arguments/option-values.ts";
+import { parseTtl } from "../arguments/option-values.ts";
 import { Option } from "../arguments/typed-commander.ts";
 import { type RevisionOrTime, revisionOrTimeParser } from "../time/time-text.ts";
 
@@ -69,8 +68,6 @@ export function ifRevisionOption(): Option<"--if-revision <revision>", RevisionO
     "compare-and-swap: write only if the key was last changed at this revision, or has not changed since this time; 0 means that the key must not exist";
   return new Option("--if-revision <revision>", text).argParser(revisionOrTimeParser(0));
 }
-
-export const parseTtl: (text: string) => number = durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
 
 export function ttlOption(text: string): Option<"--ttl <time>", number, number> {
   return new Option("--ttl <time>", text).argParser(parseTtl).default(DEFAULT_TTL_MS, "10s");

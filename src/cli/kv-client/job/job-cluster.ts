@@ -2,16 +2,16 @@
 
 import { resolve } from "node:path";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { absoluteServer, configurationFile, readConfiguration } from "../arguments/contexts.ts";
-import { parseServersOrRelay } from "../arguments/option-values.ts";
-import type { GlobalOptions } from "../command-context.ts";
 import {
   hasUserServers,
   ignoresOuterContext,
   type PassedCluster,
   userCerts,
   userServers,
-} from "./cluster-variables.ts";
+} from "../arguments/cluster-variables.ts";
+import { absoluteServer, configurationFile, readConfiguration } from "../arguments/contexts.ts";
+import { parseServersOrRelay } from "../arguments/option-values.ts";
+import type { GlobalOptions } from "../command-context.ts";
 
 /** Matches a loopback IP address at the start of `host:port`, so that it can be normalised to `localhost`. */
 const LOCALHOST_ADDRESS = /^(127\.0\.0\.1|\[::1\]):/;

@@ -2,10 +2,8 @@
  * This folder formats results as plain text, JSON or tables, and reports progress and errors. Start reading at
  * `render`, and at `listing.ts` for long lists.
  */
+import type { OutputFormat } from "../command-context.ts";
 import type { Table } from "./table.ts";
-
-export const OUTPUT_FORMATS = ["simple", "json", "table"] as const;
-export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 /**
  * The functions that render a command's result, one for each `--output` format. If `simple` or `table` is missing, the

@@ -1,4 +1,5 @@
-import { type OutputFormat, render } from "./output-format.ts";
+import type { OutputFormat } from "../command-context.ts";
+import { render } from "./output-format.ts";
 
 /** What is in a snapshot file. */
 export interface SnapshotSummary {

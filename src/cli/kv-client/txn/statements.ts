@@ -4,8 +4,7 @@
  */
 
 import type { KvSpanOptions, KvTransaction } from "../../../kv/client/keys/transaction.ts";
-import { OUTSIDE_COUNTER_RANGE, parseLease } from "../arguments/option-values.ts";
-import { parseTtl } from "../definitions/shared-options.ts";
+import { OUTSIDE_COUNTER_RANGE, parseLease, parseTtl } from "../arguments/option-values.ts";
 import { TextError, type TextPosition, type Word } from "./words.ts";
 
 /** A transaction that is built at run time, so that the compiler cannot know the types of its results. */

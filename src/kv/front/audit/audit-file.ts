@@ -1,6 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readSync, statSync, write, writeSync } from "node:fs";
 import { isatty } from "node:tty";
-import { describeSystemError, errnoOf } from "../../base/system-error.ts";
+import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 
 /** The mode of the audit log. Only the owner may read it, because key names are confidential. */
 const MODE = 0o600;

@@ -1,12 +1,12 @@
-import { failureOfError } from "../../../kv/client/calls/try-failure.ts";
-import type { ClientWorld, ServerLink } from "../../../kv/client/client-world.ts";
-import { KV_NULL, KV_STATUS, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
-import { FIRST_CALL_ROUND_TRIPS } from "../../../kv/platform/liveness/policy.ts";
-import { NOT_FORMED } from "../../../kv/protocol/frozen-texts.ts";
-import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
-import { RpcError } from "../../../oncrpc/errors.ts";
-import type { Procedure } from "../../../oncrpc/procedure.ts";
-import { SILENCE_NOTE_MS } from "../../policy.ts";
+import { failureOfError } from "../../kv/client/calls/try-failure.ts";
+import type { ClientWorld, ServerLink } from "../../kv/client/client-world.ts";
+import { KV_NULL, KV_STATUS, KV_WATCH, KvStatus } from "../../kv/gen/kv.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../../kv/platform/liveness/policy.ts";
+import { NOT_FORMED } from "../../kv/protocol/frozen-texts.ts";
+import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import { RpcError } from "../../oncrpc/errors.ts";
+import type { Procedure } from "../../oncrpc/procedure.ts";
+import { SILENCE_NOTE_MS } from "../policy.ts";
 
 /** The statuses that do not count as a response, because a retry may succeed. */
 const NO_ANSWER: readonly unknown[] = [KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERTAIN];

@@ -1,14 +1,9 @@
-/** Reads the cluster variables in a `kv_client` that may be part of a job. `job-cluster.ts` sets them. */
+/** Reads the cluster variables in a `kv_client` that may be part of a job. `job/job-cluster.ts` sets them. */
 
 import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import {
-  configurationFile,
-  contextNamed,
-  missingFileError,
-  readConfiguration,
-} from "../arguments/contexts.ts";
 import type { GlobalOptions } from "../command-context.ts";
+import { configurationFile, contextNamed, missingFileError, readConfiguration } from "./contexts.ts";
 
 /**
  * The content of SUNDIAL_JOB_CLUSTER. Lets a `kv_client` in the job distinguish the passed variables from variables

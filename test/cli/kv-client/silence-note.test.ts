@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { SilenceNote } from "../../../../src/cli/kv-client/output/silence-note.ts";
-import type { ClientWorld } from "../../../../src/kv/client/client-world.ts";
+import { SilenceNote } from "../../../src/cli/kv-client/silence-note.ts";
+import type { ClientWorld } from "../../../src/kv/client/client-world.ts";
 
 test("an observed link reports the current load of the real link, so that a busy one is not closed", () => {
   const real = { callsInFlight: 0, unconfirmedBytes: 0 };

@@ -11,20 +11,20 @@ import {
   type KvRight,
   type KvTxnArgs,
   type KvTxnOk,
-} from "../../kv/gen/kv.ts";
-import { withoutCondition } from "../../kv/protocol/access-condition.ts";
-import { toLatin1 } from "../../kv/protocol/model/latin1.ts";
+} from "../../gen/kv.ts";
+import { withoutCondition } from "../../protocol/access-condition.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
 import {
   type ArgsOf,
   type KvName,
   PROCEDURES,
   type ResOf,
   type WriteName,
-} from "../../kv/protocol/procedures.ts";
-import { rightText } from "../../kv/protocol/right-text.ts";
-import { spanText } from "../../kv/protocol/span-text.ts";
-import { ADDING, numberedKey } from "../../kv/protocol/transaction.ts";
-import { changesUriUsers, isUriUsers } from "../../kv/protocol/uri-users.ts";
+} from "../../protocol/procedures.ts";
+import { rightText } from "../../protocol/right-text.ts";
+import { spanText } from "../../protocol/span-text.ts";
+import { ADDING, numberedKey } from "../../protocol/transaction.ts";
+import { changesUriUsers, isUriUsers } from "../../protocol/uri-users.ts";
 
 /** The procedure-specific fields of an audit log line. `audit.ts` adds the caller and the outcome. */
 

@@ -1,6 +1,6 @@
 /** Makes the commands in a message select the user's cluster. Servers and libraries, which write much of the advice, do not know it. */
 
-import { shellCommand } from "../../../base/shell-command.ts";
+import { shellCommand } from "../../base/shell-command.ts";
 
 /** The commands that advice can name, and that call a server. */
 const CLUSTER_COMMANDS =

@@ -4,14 +4,14 @@ import { closeSync, constants, openSync, readFileSync, readSync, renameSync, wri
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Audit } from "../../../src/cli/kv-server/audit.ts";
-import { EFFECT_FIELDS } from "../../../src/cli/kv-server/audit-details.ts";
-import { AuditFile } from "../../../src/cli/kv-server/audit-file.ts";
-import { opOf } from "../../../src/kv/client/keys/transaction.ts";
-import { KV_MAY_READ, KV_MAY_WRITE, KvOpKind, KvStatus } from "../../../src/kv/gen/kv.ts";
-import { callContext } from "../../support/call-context.ts";
-import { eventually } from "../../support/eventually.ts";
-import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { opOf } from "../../../../src/kv/client/keys/transaction.ts";
+import { Audit } from "../../../../src/kv/front/audit/audit.ts";
+import { EFFECT_FIELDS } from "../../../../src/kv/front/audit/audit-details.ts";
+import { AuditFile } from "../../../../src/kv/front/audit/audit-file.ts";
+import { KV_MAY_READ, KV_MAY_WRITE, KvOpKind, KvStatus } from "../../../../src/kv/gen/kv.ts";
+import { callContext } from "../../../support/call-context.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
 
 const openReader = (path: string): number => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
 

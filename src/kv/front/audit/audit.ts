@@ -1,18 +1,20 @@
-import type { ExpiredLeases } from "../../kv/events/events.ts";
-import type { ClientPort } from "../../kv/front/client-port.ts";
-import type { CallEnd, Guard } from "../../kv/front/guard.ts";
-import type { HttpDenial } from "../../kv/front/http/server.ts";
-import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
-import { BY_COMMON_NAME, identityOf, type Naming } from "../../kv/platform/certs/identity.ts";
-import { Deadline } from "../../kv/platform/deadline.ts";
-import { processClock } from "../../kv/platform/process-clock.ts";
-import { sleep } from "../../kv/platform/sleep.ts";
-import type { Touched } from "../../kv/protocol/procedure-row.ts";
-import { isWrite, type KvName, PROCEDURES } from "../../kv/protocol/procedures.ts";
-import { spanText } from "../../kv/protocol/span-text.ts";
-import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
-import type { CallContext } from "../../oncrpc/procedure.ts";
-import { decodeXdr } from "../../xdr/codec.ts";
+/** This folder writes the audit log. Start reading at `Audit.begin`, which sees each call. */
+
+import { CallRefusal } from "../../../oncrpc/dispatch/call-refusal.ts";
+import type { CallContext } from "../../../oncrpc/procedure.ts";
+import { decodeXdr } from "../../../xdr/codec.ts";
+import type { ExpiredLeases } from "../../events/events.ts";
+import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../gen/kv.ts";
+import { BY_COMMON_NAME, identityOf, type Naming } from "../../platform/certs/identity.ts";
+import { Deadline } from "../../platform/deadline.ts";
+import { processClock } from "../../platform/process-clock.ts";
+import { sleep } from "../../platform/sleep.ts";
+import type { Touched } from "../../protocol/procedure-row.ts";
+import { isWrite, type KvName, PROCEDURES } from "../../protocol/procedures.ts";
+import { spanText } from "../../protocol/span-text.ts";
+import type { ClientPort } from "../client-port.ts";
+import type { CallEnd, Guard } from "../guard.ts";
+import type { HttpDenial } from "../http/server.ts";
 import {
   changeOf,
   deletionFields,
@@ -54,11 +56,7 @@ export class Audit implements Guard {
    * @throws the system's error when the file cannot be opened
    */
   constructor(path: string, onProblem: (problem: string) => void, onDropped?: () => void) {
-    this.file = new AuditFile(
-      path,
-      (problem) => onProblem(`--audit=${path} cannot be written: ${problem}`),
-      onDropped,
-    );
+    this.file = new AuditFile(path, onProblem, onDropped);
     process.on("exit", () => {
       for (const line of this.unfinished) this.file.add(JSON.stringify({ ...line, changes: null }));
       this.file.finish();
