@@ -55,14 +55,15 @@ test("du counts only the keys that the user may read, and reports that it left s
 });
 
 test("a denial names the keys that were typed, and those that the user may use", async () => {
-  for (const [line, typed, verb] of [
-    ["range b/", '"b/" to the end', "read"],
-    ["ls bob/", '"bob/"...', "read"],
-    ["put bob/x 1", '"bob/x"', "write"],
+  for (const [line, typed, verb, prefix] of [
+    ["range b/", '"b/" to the end', "read", "''"],
+    ["ls bob/", '"bob/"...', "read", "bob/"],
+    ["put bob/x 1", '"bob/x"', "write", "bob/x"],
   ] as const) {
     const { stderr } = await as("ann", line, 4);
     assert.match(stderr, `requires permission to ${verb} ${typed};`);
-    assert.match(stderr, `; you may ${verb} "ann/"...\n`);
+    assert.match(stderr, `; you may ${verb} "ann/"...; an administrator can allow this with: `);
+    assert.match(stderr, `: kv_client access grant user:ann ${verb} ${prefix}\n`);
   }
 });
 
