@@ -1,3 +1,4 @@
+import { Option } from "commander";
 import type { FirstAdmins } from "../../kv/front/client-port.ts";
 import { KV_WHO_MAX } from "../../kv/gen/kv.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
@@ -13,6 +14,13 @@ export interface AdminFlags {
 const ADMINS_MAX = 100;
 /** A name can contain a comma, so only a comma before the next name separates two. */
 const SEPARATOR = /,\s*(?=user:|group:)/;
+
+export function adminOption(): Option {
+  return new Option(
+    "--admin <list>",
+    "with --certs: the administrators of a new cluster, as user:NAME,group:NAME,… or anyone; a cluster that exists keeps its permissions (default: user:admin,group:admin)",
+  );
+}
 
 /**
  * Returns the administrators of a new cluster, or undefined if it starts without permissions.

@@ -12,6 +12,7 @@ import { integerParser, parseCommandLine } from "../command-line.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_LOG_RETAIN_MIB, DEFAULT_REQUEST_TIMEOUT_MS } from "../policy.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
+import { adminOption } from "./admin-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { examine } from "./examine.ts";
 import { exitWith } from "./exit.ts";
@@ -74,10 +75,7 @@ export function buildServerProgram(
       "allow a data directory on a network file system; see docs/reference/servers.md",
     )
     .addOption(certsOption())
-    .option(
-      "--admin <list>",
-      "with --certs: the administrators of a new cluster, as user:NAME,group:NAME,… or anyone; a cluster that exists keeps its permissions (default: user:admin,group:admin)",
-    )
+    .addOption(adminOption())
     .option(
       "--insecure",
       "allow unencrypted connections on a non-loopback address, or together with --certs while migrating to TLS",

@@ -1,4 +1,5 @@
 // test-limit-ms: 300000
+// test-budget-s: 35
 /** A new cluster with TLS serves only its administrators, and a stored one keeps its permissions (ADR 65). */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 // test-limit-ms: 300000
+// test-budget-s: 30
 /** A cluster with TLS serves the same users during and after its upgrade, with or without permissions. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
