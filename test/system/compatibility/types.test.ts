@@ -1,4 +1,5 @@
 // test-limit-ms: 300000
+// test-budget-s: 25
 /** A program that was written against the baseline's TypeScript types compiles with today's. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
