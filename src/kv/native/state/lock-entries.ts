@@ -14,13 +14,14 @@ export interface LockedState {
 
 /** Returns a test for lock entries among the records that are visible at `revision`. */
 export function lockEntriesAt(state: LockedState, revision: number): RecordFilter {
-  return (record, key) => {
+  return (record, keyOf) => {
     const { leases, leaseHistory, lockHistory } = state.sections;
     if (leases.isLockEntry(record) || lockHistory.has(record)) return true;
     if (revision >= lockHistory.completeFrom) return false;
     // For history from release 0.4.0, which recorded only that a replaced value had a lease, infer a lock entry from
     // the lease and the key's form.
     const { store } = state;
+    const key = keyOf();
     return (
       leaseHistory.has(record) &&
       looksLikePlace(key) &&
@@ -38,5 +39,5 @@ export function changesLockEntry(
   if (!looksLikePlace(key)) return false;
   const { store } = state;
   const visibleAt = kind === StoreRecordKind.STORE_PUT ? revision : revision - 1;
-  return lockEntriesAt(state, visibleAt)(store.recordAt(store.locate(key), visibleAt), key);
+  return lockEntriesAt(state, visibleAt)(store.recordAt(store.locate(key), visibleAt), () => key);
 }

@@ -24,8 +24,8 @@ export interface ListQuery {
   readonly isSkipped?: RecordFilter | undefined;
 }
 
-/** Tests a key, given the number of the record that holds its value. */
-export type RecordFilter = (record: number, key: Uint8Array) => boolean;
+/** Tests a key, given the number of the record that holds its value. Few tests need the key itself, which costs a view. */
+export type RecordFilter = (record: number, keyOf: () => Uint8Array) => boolean;
 
 /** A range of keys; an undefined `end` means no upper bound. */
 export interface KeysLeft {
