@@ -184,7 +184,7 @@ class SlowLinks(unittest.IsolatedAsyncioTestCase):
     async def test_a_fast_tcp_handshake_does_not_lower_the_round_trip_time(self) -> None:
         endpoint = Endpoint(ADDRESS, mock.Mock(Cluster))
         endpoint.record_rtt(0.6)
-        sock, _ = await endpoint.connect()
+        sock, _ = await endpoint.connect(None)
         sock.close()
         self.assertEqual(endpoint.rtt, 0.6)
 

@@ -101,8 +101,8 @@ class EndedLoops(unittest.TestCase):
         self.sockets: list[socket.socket] = []
         connect = Endpoint.connect
 
-        async def record(endpoint: Endpoint) -> tuple[socket.socket, Target]:
-            sock, target = await connect(endpoint)
+        async def record(endpoint: Endpoint, only: Target | None) -> tuple[socket.socket, Target]:
+            sock, target = await connect(endpoint, only)
             if endpoint.cluster is self.kv._cluster:
                 self.sockets.append(sock)
             return sock, target

@@ -47,7 +47,7 @@ class Names(unittest.IsolatedAsyncioTestCase):
         cluster = mock.Mock()
         endpoint = Endpoint("[fe80::1%eth0]:1", cluster)
         with (
-            mock.patch.object(endpoint, "_call_null", return_value=()),
+            mock.patch.object(endpoint, "exchange", return_value=()),
             mock.patch("sundial._rpc_messages.require_tls_offer"),
             mock.patch("sundial._core.tls.Tls.shake_hands"),
         ):
