@@ -171,9 +171,9 @@ class Driver:
                     (kv.get, [key], {"limit": 1}),
                 ]
                 rejected = 0
-                for method, args, options in misuses:
+                for method, args, keywords in misuses:
                     try:
-                        await call(method, *args, **options)
+                        await call(method, *args, **keywords)
                     except TypeError, ValueError:
                         rejected += 1
                 return rejected

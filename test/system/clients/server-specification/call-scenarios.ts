@@ -4,6 +4,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import * as assert from "uvu/assert";
 import { concat, hex, words } from "../../../support/bytes.ts";
 import { start } from "../../../support/child-programs.ts";
+import { eventually } from "../../../support/eventually.ts";
 import { until } from "../../../support/until.ts";
 import {
   SPEC,
