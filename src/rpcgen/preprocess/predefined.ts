@@ -31,19 +31,21 @@ const TYPES_BY_WIDTH: Readonly<Record<string, string>> = {
 };
 
 /**
- * The predefined macros.
+ * The macro that names a pass of the preprocessor.
  *
  * rpcgen preprocesses a file once for each output, with RPC_HDR for the header, RPC_XDR for codecs, RPC_CLNT for
  * clients and RPC_SVC for servers. No `.x` file expects two of them at once: a type under both `#ifdef RPC_HDR` and
- * `#ifdef RPC_XDR` would be declared twice. Only RPC_HDR is defined here, because the generated module, like a C
- * header, declares everything that its users see. The other passes add only `%` lines, which are not needed.
- *
- * The other macros are those of GNU C on x86-64 Linux, where nearly all `.x` files were written. They are the same on
+ * `#ifdef RPC_XDR` would be declared twice. Code is generated with RPC_HDR, because the generated module, like a C
+ * header, declares everything that its users see. `project/codec-pass.ts` checks that the codecs would be the same.
+ */
+export type Pass = "RPC_HDR" | "RPC_XDR";
+
+/**
+ * The predefined macros. They are those of GNU C on x86-64 Linux, where nearly all `.x` files were written. They are the same on
  * every machine, so that the output depends only on the input. C expands `linux` and `unix` to 1, even in a field's
  * name. Here they are defined, but expand to themselves.
  */
 export const PREDEFINED: Readonly<Record<string, string>> = {
-  RPC_HDR: "1",
   __STDC__: "1",
   __STDC_HOSTED__: "1",
   __STDC_VERSION__: "201710L",

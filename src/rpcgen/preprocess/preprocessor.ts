@@ -14,7 +14,7 @@ import type { IncludeHost } from "./includes.ts";
 import type { Limits } from "./limits.ts";
 import { CLines } from "./lines-for-c.ts";
 import { defineByOption, Macros } from "./macros.ts";
-import { locationMacros, PREDEFINED } from "./predefined.ts";
+import { locationMacros, type Pass, PREDEFINED } from "./predefined.ts";
 
 export interface Preprocessed {
   /**
@@ -40,8 +40,9 @@ export function preprocess(
   host: IncludeHost,
   limits: Limits,
   report: Report,
+  pass: Pass = "RPC_HDR",
 ): Preprocessed {
-  return new Preprocessor(defines, host, limits, report).run(source);
+  return new Preprocessor(defines, host, limits, report, pass).run(source);
 }
 
 class Preprocessor {
@@ -55,12 +56,18 @@ class Preprocessor {
   private comments: Comment[] = [];
   private defines: CDefine[] = [];
 
-  constructor(defines: Readonly<Record<string, string>>, host: IncludeHost, limits: Limits, report: Report) {
+  constructor(
+    defines: Readonly<Record<string, string>>,
+    host: IncludeHost,
+    limits: Limits,
+    report: Report,
+    pass: Pass,
+  ) {
     this.report = report;
     this.macros = new Macros(limits, report);
     this.cLines = new CLines(this.macros, report);
     for (const macro of locationMacros()) this.macros.define(macro);
-    for (const [name, value] of Object.entries(PREDEFINED)) {
+    for (const [name, value] of Object.entries({ [pass]: "1", ...PREDEFINED })) {
       defineByOption(name, value, this.macros, report, "<built-in>");
     }
     for (const [name, value] of Object.entries(defines)) defineByOption(name, value, this.macros, report);

@@ -15,6 +15,7 @@ import { RPC_HEADER } from "../resolve/rpc-header.ts";
 import type { Entry } from "../resolve/scope.ts";
 import { markStrings, type StringTypes } from "../resolve/strings.ts";
 import { Source, type Span } from "../source.ts";
+import { CodecPass } from "./codec-pass.ts";
 
 /** A dependency that is compiled to a separate module, with its import path. */
 export interface UsedUnit {
@@ -73,14 +74,17 @@ export class Unit {
     this.report = report;
     const limits = new Limits();
     const included: Unit[] = [];
+    const defines = options.defines ?? {};
+    const codecPass = new CodecPass(source, defines, host);
     const preprocessed = preprocess(
       source,
-      options.defines ?? {},
-      { find: (request) => host.find(request), imported: (file) => this.imported(file, included, limits) },
+      defines,
+      { find: codecPass.find, imported: (file) => this.imported(file, included, limits) },
       limits,
       report,
     );
     const parsed = parse(preprocessed, report);
+    codecPass.check(parsed, report);
     const adopted = adoptCDefinitions(parsed, declaredNames);
     const taken = included.flatMap((unit) => [...unit.names.keys()]);
     this.macros = preprocessed.macros;

@@ -134,7 +134,7 @@ testThatNeeds(LACK, "what is defined before a file begins has the same value the
       ([name, value]) =>
         `#if !defined(${name}) || ${name} != ${isVersion(name) ? name : value}\n${name}\n#endif\n`,
     );
-  assert.is(cpp(lines.join(""), "-P", "-DRPC_HDR")?.trim(), "");
+  assert.is(cpp(lines.join(""), "-P")?.trim(), "");
 });
 
 test.run();
