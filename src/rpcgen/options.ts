@@ -40,6 +40,11 @@ export interface CompileOptions {
    * renames no method. Default: the prefix that all procedures of a version share.
    */
   readonly methodPrefixes?: readonly string[] | undefined;
+  /**
+   * The extension in the imports between TypeScript modules that are compiled together. Node.js runs "ts" directly.
+   * "js" is for a project that `tsc` compiles without `rewriteRelativeImportExtensions`. Default: "ts".
+   */
+  readonly importExtension?: "ts" | "js" | undefined;
   /** The module path of the XDR runtime. Default: "sundial-kv/xdr", or the target's equivalent. */
   readonly importXdr?: string | undefined;
   /** The module path of the RPC runtime. Default: "sundial-kv/oncrpc", or the target's equivalent. */
@@ -88,6 +93,7 @@ export const COMPILE_NAMES: OptionNames<CompileOptions> = {
   client: "flag",
   server: "flag",
   methodPrefixes: "value",
+  importExtension: "value",
   importXdr: "value",
   importOncrpc: "value",
   strict: "flag",

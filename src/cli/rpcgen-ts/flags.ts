@@ -23,6 +23,7 @@ export interface RpcgenFlags {
   readonly sharedInclude?: readonly string[];
   readonly ignore?: readonly string[];
   readonly json?: true;
+  readonly importExtension?: "ts" | "js";
   readonly importXdr?: string;
   readonly importOncrpc?: string;
   readonly include?: readonly string[];
@@ -90,6 +91,7 @@ export function compileOptions(flags: RpcgenFlags): CompileOptions {
     target,
     hyper,
     anyBuffer,
+    importExtension: flags.importExtension,
     ...(importXdr === undefined ? {} : { importXdr }),
     ...(importOncrpc === undefined ? {} : { importOncrpc }),
     ...(flags.package === undefined ? {} : { package: flags.package }),

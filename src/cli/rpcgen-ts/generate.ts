@@ -68,6 +68,8 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
     command.error(`error: --hyper is for TypeScript, not for --target ${target}`);
   if (target !== "typescript" && flags.anyBuffer)
     command.error(`error: --any-buffer is for TypeScript, not for --target ${target}`);
+  if (target !== "typescript" && flags.importExtension !== undefined)
+    command.error(`error: --import-extension is for TypeScript, not for --target ${target}`);
   checkPackage(flags, command);
   if (output !== undefined && outDir !== undefined)
     command.error("error: --output and --out-dir cannot be used together");

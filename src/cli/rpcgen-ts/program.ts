@@ -43,7 +43,7 @@ Multiple files:
   Files that are compiled together can use each other's definitions, in any order. Each file becomes a module
   that imports from the others. #include copies definitions into the output, unless you use --import:
     --import other.x=./other.ts   import the definitions of one file, whether or not it is included
-    --import '*.x=./*.js'         import the definitions of every included file
+    --import '*.x=./*.ts'         import the definitions of every included file
     --import NAME=MODULE          import a type that no .x file defines
 
 Strings:
@@ -83,7 +83,7 @@ Examples:
   rpcgen-ts idl/*.x --compatible-with released/idl --ignore OP_MAX
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number --check
-  rpcgen-ts idl/*.x --out-dir src/gen --import '*.x=./*.js'
+  rpcgen-ts idl/*.x --out-dir src/gen --import '*.x=./*.ts'
   rpcgen-ts -I include -D WITH_LOCKS mount.x --import nfs.x=./nfs.ts -o src/mount.ts
 `;
 
@@ -94,6 +94,11 @@ const TARGET = new Option("--target <language>", "language to generate")
 const HYPER = new Option("--hyper <type>", "type for 64-bit integers; number rejects inexact values")
   .choices(["bigint", "number"])
   .default("bigint");
+
+const IMPORT_EXTENSION = new Option(
+  "--import-extension <ext>",
+  "extension in the imports between generated files; ts unless given, js for tsc without rewriteRelativeImportExtensions",
+).choices(["ts", "js"]);
 
 const STRING = new Option(
   "--string <type>",
@@ -165,6 +170,7 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
         "import a .x file's definitions, or one type, from a module; can be repeated",
       ).argParser(toImports),
     )
+    .addOption(IMPORT_EXTENSION)
     .option("--share-types", "import the types of the other .x files instead of copying them")
     .option("--package <path>", "with --share-types, the Python package or Go import path of --out-dir")
     .option("--check", "fail if the generated files are out of date, without writing them")

@@ -52,7 +52,7 @@ export function compileModule(source: Source | string, options: CompileOptions =
 
 /**
  * Compiles `.x` files that may use each other's definitions, in any order. Each file becomes one module. A
- * definition from `other.x` is imported from `./other.js`, unless the `imports` option gives another path.
+ * definition from `other.x` is imported from `./other.ts`, unless `importExtension` or `imports` gives another path.
  *
  * @returns for each source, in order, its compilation or the errors in it and its dependencies
  */

@@ -16,6 +16,6 @@ export function siblingModulePath(file: string, options: CompileOptions): string
     case "go":
       return parent === undefined ? name : `${parent}/${name}`;
     default:
-      return `./${name}.js`;
+      return `./${name}.${options.importExtension ?? "ts"}`;
   }
 }

@@ -25,33 +25,33 @@ test("a name that a file lacks comes from the one that defines it, in whatever o
   const files = { "a.x": "typedef opaque a<4>;", "b.x": "struct b { a x; };", "c.x": "struct c { b x; };" };
   const expected = {
     "a.x": "",
-    "b.x": 'type { A } from "./a.js";',
-    "c.x": '{ type B, bCodec } from "./b.js";',
+    "b.x": 'type { A } from "./a.ts";',
+    "c.x": '{ type B, bCodec } from "./b.ts";',
   };
   assert.equal(importsOf(files), expected);
   assert.equal(importsOf(Object.fromEntries(Object.entries(files).reverse())), expected);
-  const named = { "a.x": "./a.js", "b.x": "./b.js", "c.x": "./c.js" };
+  const named = { "a.x": "./a.ts", "b.x": "./b.ts", "c.x": "./c.ts" };
   assert.equal(importsOf(files, { imports: named }), expected);
-  assert.match(importsOf(files, { imports: { "*.x": "../gen/*.ts" } })["c.x"]!, '"../gen/b.ts"');
+  assert.match(importsOf(files, { imports: { "*.x": "../gen/*.js" } })["c.x"]!, '"../gen/b.js"');
 });
 
 test("without a word of an import, an included file still is a part of the one that includes it", () => {
   const files = { "a.x": "typedef opaque a<4>;", "b.x": '#include "a.x"\nstruct b { a x; };' };
   assert.is(importsOf(files)["b.x"], "");
-  assert.is(importsOf(files, { imports: { "*.x": "./*.js" } })["b.x"], 'type { A } from "./a.js";');
+  assert.is(importsOf(files, { imports: { "*.x": "./*.ts" } })["b.x"], 'type { A } from "./a.ts";');
 });
 
 test("a header that is included without a % and is not there is the file that it would be made of", () => {
   const files = { "a.x": "typedef opaque a<4>;", "b.x": '#include "a.h"\nstruct b { a x; };' };
   assert.is(importsOf(files)["b.x"], "");
-  assert.is(importsOf(files, { imports: { "*.x": "./*.js" } })["b.x"], 'type { A } from "./a.js";');
+  assert.is(importsOf(files, { imports: { "*.x": "./*.ts" } })["b.x"], 'type { A } from "./a.ts";');
 });
 
 test("the headers that a file includes into C say which of two files is meant, also through others", () => {
   const two = { "one.x": "struct s { int a; };", "two.x": "struct s { hyper a; };" };
   const user = '%#include "gen/via.h"\ntypedef s t;';
   const files = { ...two, "via.x": '%#include "two.h"', "user.x": user };
-  assert.is(importsOf(files)["user.x"], '{ type S, sCodec } from "./two.js";');
+  assert.is(importsOf(files)["user.x"], '{ type S, sCodec } from "./two.ts";');
   assert.is(
     importsOf({ ...two, "user.x": "typedef s t;" })["user.x"],
     lines`
@@ -64,17 +64,17 @@ test("the headers that a file includes into C say which of two files is meant, a
     `,
   );
   const files2 = { ...two, "user.x": "typedef s t;" };
-  assert.match(importsOf(files2, { imports: { "one.x": "./one.js" } })["user.x"]!, '"./one.js"');
+  assert.match(importsOf(files2, { imports: { "one.x": "./one.ts" } })["user.x"]!, '"./one.ts"');
 });
 
 test("a pattern takes files by their headers that are there and not compiled along", () => {
   const others = { "lib/types.x": "typedef hyper id; const MAX = 7;" };
   const text = '%#include "lib/types.h"\nstruct s { id a<MAX>; };';
-  const options = { readFile: (path: string) => ({ ...others })[path], imports: { "*.x": "./*.js" } };
-  assert.is(importsOf({ "s.x": text }, options)["s.x"], '{ type Id, MAX } from "./types.js";');
+  const options = { readFile: (path: string) => ({ ...others })[path], imports: { "*.x": "./*.ts" } };
+  assert.is(importsOf({ "s.x": text }, options)["s.x"], '{ type Id, MAX } from "./types.ts";');
   const [result] = compileModules([new Source(text, "s.x")], { ...options, imports: {} });
   assert.ok(result instanceof RpcgenError);
-  assert.equal([...result.flags], ["--import types.x=./types.js"]);
+  assert.equal([...result.flags], ["--import types.x=./types.ts"]);
 });
 
 test("only what a file needs must be without errors", () => {
@@ -85,7 +85,7 @@ test("only what a file needs must be without errors", () => {
   };
   const found = importsOf(files);
   assert.match(found["bad.x"]!, '"nope" is not defined');
-  assert.is(found["user.x"], '{ type Good, goodCodec } from "./good.js";');
+  assert.is(found["user.x"], '{ type Good, goodCodec } from "./good.ts";');
   const broken = importsOf({ "broken.x": "struct t { int };", "user.x": "typedef t u;" });
   assert.match(broken["user.x"]!, /^broken\.x:1:16: expected the name of a field/);
 });
@@ -108,7 +108,7 @@ test("members of enums may have one name; alone it means none of them, but in a 
 test("each file's undefined names are told at once, and of one that two files define, which to import", () => {
   const texts = ["struct a { c_type x; }; const N = 1;", "const N = 2;", "struct c { other y[N]; };"];
   const results = compileModules(texts.map((text, at) => new Source(text, `${"abc"[at]}.x`)));
-  assert.equal([...(results[2] as RpcgenError).flags].sort(), ["--import a.x=./a.js", "-D other=TYPE"]);
+  assert.equal([...(results[2] as RpcgenError).flags].sort(), ["--import a.x=./a.ts", "-D other=TYPE"]);
 });
 
 test.run();
