@@ -15,7 +15,7 @@ import { ownerOfUid } from "../rpcbind/owner.ts";
 import type { FileSystem } from "./file-system.ts";
 import { TRANSFER_BYTES } from "./reading.ts";
 import { servicesFor } from "./services.ts";
-import { type UserMappingOptions, userMappingFor } from "./users.ts";
+import { claimedUserOf, type UserMapping, type UserMappingOptions, userMappingFor } from "./users.ts";
 
 export interface NfsServerOptions extends UserMappingOptions {
   /** The address to listen on. A non-loopback address requires `admit`. Default: 127.0.0.1. */
@@ -24,7 +24,7 @@ export interface NfsServerOptions extends UserMappingOptions {
   readonly port?: number | undefined;
   /**
    * Decides whether to accept a connection. Loopback connections from root and from this process's user are
-   * always accepted. An accepted client can claim to be any user, including root.
+   * always accepted. An accepted client can claim to be any user, but see `squash` for root.
    */
   readonly admit?: ((client: HostPort) => boolean) | undefined;
   /**
@@ -67,7 +67,7 @@ export interface ServerSettings extends HostPort {
 export function settingsOf(options: NfsServerOptions): ServerSettings {
   const { host = "127.0.0.1", port = 0, admit, onError = warn, squash, anonymous, ...unknown } = options;
   refuseOptions(unknown);
-  userMappingFor({ squash, anonymous });
+  userMappingFor({ squash: squash ?? (admit === undefined ? "none" : "root"), anonymous });
   if (admit === undefined && !isLoopbackHost(host))
     throw new TypeError(`listening on host ${host} requires the admit option, which decides who may connect`);
   const admitsNow = (client: HostPort): boolean => {
@@ -83,24 +83,27 @@ export function settingsOf(options: NfsServerOptions): ServerSettings {
 
 export async function startServer(files: FileSystem, settings: ServerSettings): Promise<NfsServer> {
   const { host, port, users, admit, onError } = settings;
-  /** The decision for each connection. It is replaced with `true` once the connection is admitted. */
-  const admitted = new WeakMap<object, true | Promise<boolean>>();
+  const configured = userMappingFor({ ...users, squash: users.squash ?? "root" });
+  const mappings = { guest: configured, local: users.squash === undefined ? claimedUserOf : configured };
+  const decisions = new WeakMap<object, Promise<Admission | undefined>>();
+  /** The user mapping of each connection that has been admitted. */
+  const admitted = new WeakMap<object, UserMapping>();
   const admitFirst: Interceptor = async (call, next) => {
     const context = call.context!;
-    if (!admitted.has(context.caller!))
-      admitted.set(context.caller!, isAdmitted(context, server.address!.port, admit));
-    if (!(await admitted.get(context.caller!)))
+    const admission = await decisions.getOrInsertComputed(context.caller!, () =>
+      admissionOf(context, server.address!.port, admit),
+    );
+    if (admission === undefined)
       throw new CallRefusal(`${context.peer} is not admitted`, { authStat: AuthStat.AUTH_TOOWEAK });
-    admitted.set(context.caller!, true);
+    admitted.set(context.caller!, mappings[admission]);
     return next(call);
   };
   // File handles can be guessed, so every connection is checked, even if it never calls MOUNT.
   const guard: Interceptor = (call, next) =>
-    admitted.get(call.context!.caller!) === true ? next(call) : admitFirst(call, next);
+    admitted.has(call.context!.caller!) ? next(call) : admitFirst(call, next);
+  const userOf: UserMapping = (context) => admitted.get(context.caller!)!(context);
   const server: RpcServer = new RpcServer({
-    services: servicesFor(files, userMappingFor(users), onError).map((service) =>
-      interceptService(service, guard),
-    ),
+    services: servicesFor(files, userOf, onError).map((service) => interceptService(service, guard)),
     limits: LIMITS,
     xdr: { allowNonZeroPadding: true, allowTrailingBytes: true, views: true },
     // A client's malformed call is no failure of this server.
@@ -113,16 +116,19 @@ export async function startServer(files: FileSystem, settings: ServerSettings): 
   return { ...(await server.listen({ host, port })), close, [Symbol.asyncDispose]: close };
 }
 
-async function isAdmitted(
+/** A local connection comes from root or this process's user on this machine. Only `admit` accepts a guest. */
+type Admission = "local" | "guest";
+
+async function admissionOf(
   context: CallContext,
   port: number,
   admit: ServerSettings["admit"],
-): Promise<boolean> {
+): Promise<Admission | undefined> {
   const client = parseAddress(context.peer);
   const decision = admit?.(client) ?? false;
-  if (decision === true) return true;
+  if (isLoopbackHost(client.host) && (await isOwnUserOrRoot(context, port))) return "local";
   // Await the decision last, because the program that makes it may be waiting for its own mount.
-  return (isLoopbackHost(client.host) && (await isOwnUserOrRoot(context, port))) || decision;
+  return (await decision) ? "guest" : undefined;
 }
 
 async function isOwnUserOrRoot(context: CallContext, port: number): Promise<boolean> {

@@ -11,7 +11,8 @@ export interface User {
 export interface UserMappingOptions {
   /**
    * The callers that act as the `anonymous` user. `"root"` and `"all"` correspond to `root_squash` and
-   * `all_squash` in exports(5). Default: `"none"`.
+   * `all_squash` in exports(5). Default: `"root"` for the connections that only `admit` accepts, and `"none"` for
+   * loopback connections from root and from this process's user.
    */
   readonly squash?: "none" | "root" | "all" | undefined;
   /** The user for squashed callers. Default: the user of this process, or 65534 (nobody) if that is root. */

@@ -66,6 +66,42 @@ testThatNeeds(lack, "the files of a squashed caller belong to the --anonymous us
   assert.equal([uid, gid], [1234, 5678]);
 });
 
+for (const [flags, remoteUid] of [
+  [[], 65_534],
+  [["--anonymous=77:77"], 77],
+  [["--squash=none"], 0],
+] as const)
+  testThatNeeds(
+    lack,
+    `with [${flags}], a remote root is user ${remoteUid}, and the local root stays root`,
+    async () => {
+      const share = scratchDirectory();
+      chmodSync(share, 0o777);
+      const other = start([
+        ...[process.execPath, NFSD, share, "--host=0.0.0.0", `--port=${PORT + 1}`, "--writable"],
+        ...["--allow=0.0.0.0/0", "--insecure", ...flags],
+      ]);
+      try {
+        await until(() => other.stderr().includes("to mount it"), "nfsd-ts listens");
+        const owners: number[] = [];
+        for (const [host, uid] of [
+          ["10.0.0.1", 0],
+          ["10.0.0.1", 1000],
+          ["127.0.0.1", 0],
+        ] as const) {
+          const nfs = new NfsCaller(PORT + 1, uid, host);
+          const name = `${host}-${uid}`;
+          await nfs.file(await nfs.root(), name).finally(() => nfs.connection.close());
+          owners.push(statSync(join(share, name)).uid);
+        }
+        assert.equal(owners, [remoteUid, 1000, 0]);
+      } finally {
+        other.process.kill();
+        await other.ended;
+      }
+    },
+  );
+
 // This test ends the server, so it must be the last.
 testThatNeeds(lack, "a second signal ends a server that cannot finish its calls", async () => {
   const { pid, process: program } = server;

@@ -14,7 +14,8 @@ import { type FileSystem, type NfsServerOptions, serveNfs } from "../../src/nfs/
 import { authSys, RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
 
 /** Only on Linux can a server see that a local connection comes from its own user, and admit it by default. */
-export const ADMIT_TESTS: NfsServerOptions = process.platform === "linux" ? {} : { admit: () => true };
+export const ADMIT_TESTS: NfsServerOptions =
+  process.platform === "linux" ? {} : { admit: () => true, squash: "none" };
 
 const KEEP = { setIt: TimeHow.DONT_CHANGE };
 export const cookieverf: Uint8Array = new Uint8Array(8);
@@ -61,9 +62,9 @@ export async function withNfs(
 export class NfsCaller extends NfsV3Client {
   readonly connection: RpcClient;
 
-  constructor(port: number, uid: number = 0) {
+  constructor(port: number, uid: number = 0, host: string = "127.0.0.1") {
     const credential = authSys({ uid, gid: uid, gids: [] });
-    const connection = new RpcClient(tcpTransport({ host: "127.0.0.1", port }), {
+    const connection = new RpcClient(tcpTransport({ host, port }), {
       credential,
       timeoutMs: 60_000,
     });

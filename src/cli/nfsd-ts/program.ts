@@ -30,18 +30,19 @@ interface Flags {
   readonly port?: number;
   readonly allow?: BlockList;
   readonly insecure?: true;
-  readonly squash: "none" | "root" | "all";
+  readonly squash?: "none" | "root" | "all";
   readonly anonymous?: { readonly uid: number; readonly gid: number };
   readonly sync: boolean;
 }
 
 const HELP = `
 Loopback connections from root, which includes the kernel's NFS client, and from the user that runs the server are always
-accepted. Traffic is not encrypted, and an accepted client can claim to be any user.
+accepted. Traffic is not encrypted, and an accepted client can claim to be any user. Without --squash, root acts as the
+anonymous user on the connections that only --allow accepts.
 
 Examples:
   nfsd-ts dist
-  nfsd-ts /srv/share --writable --host 10.0.0.1 --allow 10.0.0.0/24 --squash root
+  nfsd-ts /srv/share --writable --host 10.0.0.1 --allow 10.0.0.0/24
 
 Exit codes:
   0  stopped by SIGTERM, SIGINT, SIGQUIT or SIGHUP
@@ -50,7 +51,10 @@ Exit codes:
   3  cannot listen`;
 
 function buildProgram(): Command {
-  const squash = new Option("--squash <users>", "callers that act as the anonymous user");
+  const squash = new Option(
+    "--squash <users>",
+    "callers that act as the anonymous user (default: root of the clients in --allow)",
+  );
   return new Command(NAME)
     .description("Serves a directory over NFS version 3, and prints the command that mounts it.")
     .version(SOFTWARE, "-V, --version", "print the version")
@@ -69,7 +73,7 @@ function buildProgram(): Command {
       addNetwork,
     )
     .option("--insecure", "with --allow, also accept source ports from 1024, which any user can use")
-    .addOption(squash.choices(["none", "root", "all"]).default("none"))
+    .addOption(squash.choices(["none", "root", "all"]))
     .option("--anonymous <uid:gid>", "the anonymous user (default: this user, or nobody for root)", parseUser)
     .option("--no-sync", "do not sync changes to disk; a power failure can then lose them")
     .addHelpText("after", HELP)
@@ -111,7 +115,7 @@ function conflictIn({ host, allow, insecure, squash, anonymous }: Flags): string
   if (allow === undefined && !isLoopbackHost(host))
     return `--host ${host} requires --allow, which decides who may connect`;
   if (allow === undefined && insecure) return "--insecure requires --allow";
-  if (anonymous !== undefined && squash === "none")
+  if (anonymous !== undefined && (squash === "none" || (squash === undefined && allow === undefined)))
     return "--anonymous requires --squash root or --squash all";
   return undefined;
 }
@@ -153,6 +157,8 @@ async function serve(directory: string, flags: Flags): Promise<void> {
     say(
       `port ${usualPortOf(name)} is in use, so mounts will not survive a restart; choose a port with --port`,
     );
+  if (!readOnly && allow !== undefined)
+    say("file locks apply only within one mount, so they do not exclude programs on other machines");
   onStop(async (signal) => {
     // A second signal does not wait for the calls in progress.
     onStop(() => process.exit(Exit.STOPPED));

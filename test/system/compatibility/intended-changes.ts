@@ -206,6 +206,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: "signal?: AbortSignal | undefined;",
   },
   {
+    changelog: "Root on another machine was root on an NFS export",
+    kind: "task",
+    at: "for program in kv_server kv_client rpcgen-ts rpcbind-ts rpcinfo-ts rpcjson-ts nfsd-ts; do",
+    released: String.raw`"--squash":"\"none\""`,
+    today: '"--squash":null',
+  },
+  {
     changelog: "`UnavailableError` had the attribute `is_unsupported`",
     kind: "python",
     name: "sundial._errors.UnavailableError.is_unsupported",
