@@ -26,7 +26,8 @@ function withMounts(
       args[0] === "/proc/self/mountinfo" ? table : readFileSync(...args),
     );
     mock.method(fs, "lstatSync", (...args: Parameters<typeof lstatSync>) => {
-      blockingPaths.push(String(args[0]));
+      // The server names a file through the descriptor of its directory.
+      blockingPaths.push(String(args[0]).replace(/^\/proc\/self\/fd\/\d+/, (link) => fs.readlinkSync(link)));
       return lstatSync(...args);
     });
   };

@@ -40,8 +40,12 @@ export function plainDirectoryOf(files: FileSystem): LocalDirectory | undefined 
   const { directory, fs, members } = local;
   const current = membersOf(files);
   const isUnchanged = current.length === members.length && current.every((one, at) => one === members[at]);
-  const isNodeFs = METHODS.every((name) => fs[name] === NODE_FS[name] || fs[name] === blockingFs[name]);
-  return isUnchanged && isNodeFs ? directory : undefined;
+  return isUnchanged && isNodeFs(fs) ? directory : undefined;
+}
+
+/** Checks that `fs` involves none of the program's code, which may depend on the paths that it gets. */
+export function isNodeFs(fs: PromisesFs): boolean {
+  return METHODS.every((name) => fs[name] === NODE_FS[name] || fs[name] === blockingFs[name]);
 }
 
 function membersOf(files: FileSystem): unknown[] {

@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { adapt } from "../adapter/adapter.ts";
 import { blockingFs } from "../adapter/blocking-fs.ts";
 import type { VolumeRecord } from "../adapter/export-volume.ts";
+import { BLOCKING, IN_THREAD, linkProof } from "../adapter/link-proof-fs.ts";
 import type { LocalDirectory } from "../adapter/local-exports.ts";
 import { contains } from "../adapter/path-locks.ts";
 import { type Path, type PromisesFs, textOf } from "../adapter/promises-fs.ts";
@@ -29,7 +30,7 @@ const MEMORY_TYPES = new Set(["tmpfs", "ramfs", "rootfs"]);
  */
 const MAX_AGE_MS = 100;
 
-const diskFs: PromisesFs = {
+const plainDiskFs: PromisesFs = {
   ...blockingFs,
   async open(path, flags, mode) {
     const fd = fs.openSync(path, flags, mode);
@@ -49,17 +50,18 @@ const diskFs: PromisesFs = {
 };
 
 /** Any change on overlayfs can copy a whole file from a lower layer. */
-const overlayFs: PromisesFs = {
+const plainOverlayFs: PromisesFs = {
   ...fs.promises,
   realpath: blockingFs.realpath,
   access: blockingFs.access!,
   lstat: blockingFs.lstat,
   readlink: blockingFs.readlink,
-  open: (path, flags, mode) => (flags & fs.constants.O_WRONLY ? fs.promises : diskFs).open(path, flags, mode),
+  open: (path, flags, mode) =>
+    (flags & fs.constants.O_WRONLY ? fs.promises : plainDiskFs).open(path, flags, mode),
 };
 
-const memoryFs: PromisesFs = {
-  ...diskFs,
+const plainMemoryFs: PromisesFs = {
+  ...plainDiskFs,
   async open(path, flags, mode) {
     const fd = fs.openSync(path, flags, mode);
     return {
@@ -72,6 +74,11 @@ const memoryFs: PromisesFs = {
     };
   },
 };
+
+const diskFs = linkProof(plainDiskFs, BLOCKING);
+const overlayFs = linkProof(plainOverlayFs, BLOCKING);
+const memoryFs = linkProof(plainMemoryFs, BLOCKING);
+const otherFs = linkProof(fs.promises, IN_THREAD);
 
 interface Mount {
   readonly path: string;
@@ -107,7 +114,7 @@ class LocalMounts {
     if (performance.now() - this.readAtMs > MAX_AGE_MS) this.read();
     const text = textOf(path);
     for (const mount of this.mounts) if (contains(mount.path, text)) return mount.fs;
-    return fs.promises;
+    return otherFs;
   }
 
   isVolatile(path: string): boolean {
@@ -151,5 +158,5 @@ function localFs(mounts: LocalMounts): PromisesFs {
 function fsFor(type: string): PromisesFs {
   if (MEMORY_TYPES.has(type)) return memoryFs;
   if (type === "overlay") return overlayFs;
-  return DISK_TYPES.has(type) ? diskFs : fs.promises;
+  return DISK_TYPES.has(type) ? diskFs : otherFs;
 }
