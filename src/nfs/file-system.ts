@@ -12,7 +12,10 @@ export interface FileInfo {
   readonly type: FileType;
   /** The permission bits, at most `0o7777`. The server enforces them. */
   readonly mode: number;
-  /** In the result of `create`, the permission bits that a default ACL has removed. The server leaves them unset. */
+  /**
+   * In the result of `create`, the permission bits that a default ACL has removed, or with `isModePending`, all that it would
+   * remove. The server leaves them unset.
+   */
   readonly withheldMode?: number | undefined;
   /** The number of hard links. */
   readonly links: number;
@@ -58,7 +61,12 @@ export interface FileChanges {
 }
 
 export type NewFile =
-  | { readonly type: "file" | "directory"; readonly mode: number }
+  | {
+      readonly type: "file" | "directory";
+      readonly mode: number;
+      /** Whether `mode` is provisional. After an exclusive create, the client sends the mode in a second call. */
+      readonly isModePending?: boolean | undefined;
+    }
   | { readonly type: "symlink"; readonly target: string };
 
 export interface Space {

@@ -24,6 +24,7 @@ import {
   type NewFile,
 } from "./file-system.ts";
 import * as nfs from "./gen/nfs.ts";
+import { PendingModes } from "./pending-modes.ts";
 import { ok } from "./reading.ts";
 import { ignoring, statusOf } from "./status.ts";
 import type { User, UserMapping } from "./users.ts";
@@ -46,6 +47,7 @@ export class WriteProcedures {
   private readonly files: FileSystem;
   private readonly writer: FileWriter;
   private readonly userOf: UserMapping;
+  private readonly pendingModes = new PendingModes();
   /** The write verifier. It changes at each restart and failed sync, so clients resend uncommitted writes. */
   private verf = randomBytes(nfs.NFS3_VERFSIZE);
 
@@ -71,12 +73,14 @@ export class WriteProcedures {
       "time" in newAttributes.atime || "time" in newAttributes.mtime,
     );
     let { mode } = changes;
-    if (mode !== undefined) mode = modeFor(user, mode, changes.gid ?? file.gid);
+    if (mode !== undefined)
+      mode = modeFor(user, mode & ~this.pendingModes.withheldFrom(file), changes.gid ?? file.gid);
     else if (changes.size !== undefined) mode = modeAfterWrite(user, file);
     const isTouch = [newAttributes.atime, newAttributes.mtime].every(
       ({ setIt }) => setIt === nfs.TimeHow.SET_TO_SERVER_TIME,
     );
     await this.checkSync(this.writer.change(file, { ...changes, mode, ...(isTouch && { isTouch }) }));
+    this.pendingModes.delete(file);
     return { status, wcc: await this.changed(file) };
   }
 
@@ -110,7 +114,11 @@ export class WriteProcedures {
   async create({ where, how }: nfs.Create3args, context: CallContext): Promise<nfs.Create3res> {
     const [user, directory] = await this.directoryAt(where, context, "EEXIST");
     const changes = "verf" in how ? verifierAsTimes(how.verf) : changesOf(how.attributes);
-    const what = { type: "file", mode: changes.mode ?? 0o600 } as const;
+    const what = {
+      type: "file",
+      mode: changes.mode ?? 0o600,
+      ...("verf" in how && { isModePending: true }),
+    } as const;
     const file = await this.make(user, directory, where.name, what, changes).catch(ignoring("EEXIST"));
     if (file !== undefined) return this.made(directory, file);
     const there = await this.files.lookup(directory, where.name);
@@ -242,6 +250,7 @@ export class WriteProcedures {
     });
     // Fail now if the caller cannot write the new file. Clients assume that they can, and do not call ACCESS first.
     if (file.type === "file") await requireData(this.files, user, file, WRITE);
+    if ("mode" in what && what.isModePending) this.pendingModes.add(file, withheldMode);
     return file;
   }
 

@@ -1,18 +1,25 @@
 /** Exports that contain files with POSIX ACLs. */
 import { spawnSync } from "node:child_process";
-import { chownSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { chownSync, existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ACL_PROGRAMS, AclReader } from "../../src/nfs/adapter/acl-reader.ts";
 import { HelperProcess } from "../../src/nfs/adapter/helper-process.ts";
-import { ACCESS3_EXECUTE, ACCESS3_LOOKUP, ACCESS3_MODIFY, ACCESS3_READ } from "../../src/nfs/gen/nfs.ts";
+import {
+  ACCESS3_EXECUTE,
+  ACCESS3_LOOKUP,
+  ACCESS3_MODIFY,
+  ACCESS3_READ,
+  Createmode3,
+  TimeHow,
+} from "../../src/nfs/gen/nfs.ts";
 import { blockingFs, fromPromises } from "../../src/nfs/index.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { lackOfOtherUser } from "../support/other-user.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { SERVER_UID, startExport } from "./exports.ts";
-import { cookieverf, NfsCaller, sattr, statusOf, withNfs } from "./support.ts";
+import { cookieverf, NfsCaller, resok, sattr, statusOf, withNfs } from "./support.ts";
 
 const CALLER = 2000;
 /** Sets `user::rwx,user:3000:rwx,group::RIGHTS,mask::rwx,other::---`. */
@@ -118,5 +125,37 @@ test("a killed helper makes the client retry, and is replaced at once", async ()
   assert.is(await helper.ask("again"), "again");
   assert.is(await new HelperProcess([join(scratchDirectory(), "missing"), []]).ask(""), undefined);
 });
+
+for (const kind of ["nfsd-ts", "serveNfs"] as const)
+  testThatNeeds(
+    lack,
+    `${kind}: a default ACL limits the mode that follows an exclusive create, but no chmod`,
+    async () => {
+      const { directory, port, stop } = await startExport("plain-root", kind);
+      const nfs = new NfsCaller(port);
+      try {
+        for (const name of ["plain", "private"]) mkdirSync(join(directory, name));
+        assert.ok(setAcl("default", 5, join(directory, "private")));
+        const now = { setIt: TimeHow.SET_TO_SERVER_TIME };
+        const modes: number[] = [];
+        for (const name of ["plain", "private"]) {
+          const how = { mode: Createmode3.EXCLUSIVE, verf: new Uint8Array(8).fill(7) };
+          const where = { dir: await nfs.at(name), name: "copy" };
+          const object = (await resok(nfs.create({ where, how }))).object!;
+          for (const newAttributes of [
+            sattr({ mode: 0o644, atime: now, mtime: now }),
+            sattr({ mode: 0o644 }),
+          ]) {
+            await nfs.setattr({ object, newAttributes, guard: null });
+            modes.push(statSync(join(directory, name, "copy")).mode & 0o777);
+          }
+        }
+        assert.equal(modes, [0o644, 0o644, 0o640, 0o644]);
+      } finally {
+        nfs.connection.close();
+        await stop();
+      }
+    },
+  );
 
 test.run();

@@ -55,6 +55,16 @@ export class Acls {
     return (await this.aclOf(directory, "default").catch(ignoring("EAGAIN")))?.length !== 0;
   }
 
+  /** Returns the permission bits that the directory's default ACL removes from a new file, as far as it can be read. */
+  async withheldModeIn(directory: PathFile): Promise<number> {
+    const acl = (await this.aclOf(directory, "default")) ?? [];
+    const rightsOf = (tag: number): number | undefined => acl.find((entry) => entry.tag === tag)?.rights;
+    const owner = rightsOf(AclTag.OWNER) ?? 7;
+    const group = rightsOf(AclTag.MASK) ?? rightsOf(AclTag.OWNING_GROUP) ?? 7;
+    const other = rightsOf(AclTag.OTHER) ?? 7;
+    return 0o777 & ~((owner << 6) | (group << 3) | other);
+  }
+
   private async askKernel(file: PathFile, user: User, rights: number): Promise<boolean | undefined> {
     if (process.geteuid!() !== 0) return undefined;
     const question = [rights, user.uid, user.gid, ...user.gids].join();

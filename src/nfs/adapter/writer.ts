@@ -132,14 +132,17 @@ async function create(
   what: NewFile,
   attributes: FileChanges,
 ): Promise<PathFile> {
-  const { inodes } = volume;
+  const { inodes, acls } = volume;
+  const isModePending = "mode" in what && what.isModePending;
+  const withheldLater = isModePending ? await acls?.withheldModeIn(directory) : undefined;
   const file = await (what.type === "directory"
     ? makeDirectory(volume, directory, name, what.mode)
     : makeEntry(volume, directory, name, (path) => makeFile(volume, path, what)));
   const { uid = file.uid, gid = file.gid, mode: wantedMode, ...others } = attributes;
   // The server restores the permissions that its umask has removed, but not those that a default ACL has removed.
   const removed = "mode" in what ? what.mode & ~file.mode & 0o777 : 0;
-  const withheldMode = removed !== 0 && (await volume.acls?.mayHaveDefaultAcl(directory)) ? removed : 0;
+  const withheldNow = removed !== 0 && (await acls?.mayHaveDefaultAcl(directory)) ? removed : 0;
+  const withheldMode = withheldNow | (withheldLater ?? 0);
   const mode = wantedMode === undefined ? undefined : wantedMode & ~withheldMode;
   const changes = { ...others, mode: mode === file.mode ? undefined : mode };
   const needsOwner = uid !== file.uid || gid !== file.gid;
