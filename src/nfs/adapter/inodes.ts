@@ -14,6 +14,7 @@ import type { ExportVolume } from "./export-volume.ts";
 import { type Identities, stampOf } from "./identities.ts";
 import { hasHardLinks, type Inode, modeOf, type PathFile, parentOf, pathIn } from "./inode.ts";
 import { decodeHandle, INODES_KEPT, type InodeTable } from "./inode-table.ts";
+import { KNOWN_FILE } from "./link-proof-fs.ts";
 import { isMemoryFile } from "./memfs.ts";
 import type { PathLocks } from "./path-locks.ts";
 import {
@@ -249,7 +250,7 @@ export class Inodes {
       const path = this.table.pathOf(place);
       const ignore = place === inode.places.at(-1) ? ifGone : ifUnreachable;
       try {
-        const stats = await this.fs.lstat(nativeOf(path), BIGINT);
+        const stats = await this.fs.lstat(nativeOf(path), KNOWN_FILE);
         if (this.table.isSame(inode, stats, true)) return this.fileOf(inode, path, stats, version);
       } catch (error) {
         ignore(error);

@@ -17,6 +17,12 @@ const { O_DIRECTORY, O_NOFOLLOW } = fs.constants;
 const DESCRIPTORS = "/proc/self/fd";
 const PATH_MAX = 4096;
 
+/**
+ * The options of an `lstat` whose result is accepted only if it is a file that the server knows. A link then leads to nothing new, so
+ * this most frequent call is spared the cost of the protection.
+ */
+export const KNOWN_FILE = { bigint: true, isKnownFile: true } as const;
+
 /** The calls with plain descriptors that can wait for a file system. */
 export interface DescriptorCalls {
   open(path: Path, flags: number): number | Promise<number>;
@@ -37,7 +43,10 @@ export function linkProof(plain: PromisesFs, calls: DescriptorCalls): PromisesFs
   return {
     realpath: (path) => plain.realpath(path),
     statfs: (path) => plain.statfs!(path),
-    lstat: (path, options) => paths.entry(path, (held) => plain.lstat(held, options)),
+    lstat: (path, options) =>
+      "isKnownFile" in options
+        ? plain.lstat(path, options)
+        : paths.entry(path, (held) => plain.lstat(held, options)),
     readlink: (path, options) => paths.entry(path, (held) => plain.readlink(held, options)),
     open: (path, flags, mode) => paths.entry(path, (held) => plain.open(held, flags | O_NOFOLLOW, mode)),
     mkdir: (path, mode) => paths.entry(path, (held) => plain.mkdir(held, mode)),
