@@ -125,7 +125,7 @@ export async function runNfsd(argv: readonly string[]): Promise<void> {
   // Keep serving if the reader of the output exits, as `nfsd-ts dist | head -1` does.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
   try {
-    await parseCommandLine(buildProgram(), argv.slice(2));
+    await parseCommandLine(buildProgram(), argv.slice(2), ["allow"]);
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     exitWith(Exit.USAGE, usageText(error, NAME));
