@@ -4,8 +4,8 @@ import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { KV_WHOAMI, KvConsistency, type KvHeader } from "../gen/kv.ts";
+import type { Findings } from "./findings.ts";
 import { spanAround } from "./key-prefix.ts";
-import type { Plan } from "./plan.ts";
 
 export interface EntryPage {
   readonly entries: readonly KvEntry[];
@@ -96,7 +96,7 @@ export class StoreReader {
    * @param entries  the current entry of each key
    */
   async markDeletedSince(
-    { revision, findings }: Plan,
+    { revision, findings }: { readonly revision: number; readonly findings: Findings },
     keys: readonly Buffer[],
     entries: readonly (KvEntry | undefined)[],
   ): Promise<readonly Target[]> {

@@ -20,11 +20,19 @@ function clusterWithStore(): FakeCluster {
   return cluster;
 }
 
+/** Writes the header of a backup that any snapshot of `clusterWithStore` may replace, and returns it. */
+async function writeOlderBackup(path: string): Promise<Buffer> {
+  const { stdoutBytes } = await runKvClient(clusterWithStore(), ["snapshot", "save", "-"]);
+  const about = decodeHeader(stdoutBytes.subarray(0, HEADER_BYTES));
+  writeFileSync(path, encodeHeader({ ...about, appliedIndex: about.appliedIndex - 1 }));
+  return readFileSync(path);
+}
+
 test("save replaces the file as a whole, for its owner alone; status checks it and says the same", async () => {
   const cluster = clusterWithStore();
   const directory = scratchDirectory();
   const path = join(directory, "backup");
-  writeFileSync(path, "what was there before");
+  await writeOlderBackup(path);
   const saved = await runKvClient(cluster, ["snapshot", "save", path]);
   const bytes = readFileSync(path);
   const hash = bytes.subarray(-32).toString("hex");
@@ -114,7 +122,7 @@ test("when no snapshot is to be had, the old file stays and nothing else is left
   const cluster = clusterWithStore();
   const directory = scratchDirectory();
   const path = join(directory, "backup");
-  writeFileSync(path, "old");
+  const old = await writeOlderBackup(path);
   const server = cluster.servers[0]!;
   server.faultOf.set("KV_SNAPSHOT_READ", { kind: "hang-up", isApplied: false });
   const args = ["snapshot", "save", path, "--timeout", "100ms"];
@@ -122,7 +130,7 @@ test("when no snapshot is to be had, the old file stays and nothing else is left
   assert.is(exitCode, 3, stderr);
   assert.match(stderr, /^kv_client: no answer within /);
   assert.equal(readdirSync(directory), ["backup"]);
-  assert.is(readFileSync(path, "utf8"), "old");
+  assert.equal(readFileSync(path), old);
 });
 
 test("a file that cannot be written, and one that cannot be read, are told apart from one that is damaged", async () => {
@@ -172,11 +180,11 @@ test("a pipe is not replaced by a file, and of a link only what it leads to", as
   );
   assert.ok(statSync(pipe).isFIFO());
   const [link, file] = [`${pipe}.link`, `${pipe}.file`];
-  writeFileSync(file, "old");
+  const old = await writeOlderBackup(file);
   symlinkSync(file, link);
   assert.is((await runKvClient(clusterWithStore(), ["snapshot", "save", link])).exitCode, 0);
   assert.ok(lstatSync(link).isSymbolicLink());
-  assert.ok(statSync(file).size > 3);
+  assert.ok(statSync(file).size > old.length);
 });
 
 test("snapshot wants to be told what to do", async () => {

@@ -127,7 +127,7 @@ export const IMPORT: CommandTests = {
     const partly = `import ${file(exported.replace(/web.([ac])/g, "x/$1"))} ${flags}`;
     assert.match((await exitsWith(2, site, partly)).stderr, '"i11/s/x/a", "i11/s/x/c"');
     await output(site, `${partly} --exclude x`);
-    const partial = await output(site, "export --prefix i11/p/ --exclude p/db");
+    const partial = await output(site, "export --prefix i11/p/ --exclude-optional p/db");
     await exitsWith(
       2,
       site,

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import * as assert from "uvu/assert";
 import type { Site } from "../site.ts";
 import {
+  beforeEachTransaction,
   type CommandTests,
   contents,
   directory,
@@ -14,13 +15,15 @@ import {
   output,
 } from "./support.ts";
 
-/** Runs a command that must exit with 2, name the problem, and leave the store as it was. */
+/** Runs a command that must exit with 2, name the problem, and send no transaction. */
 async function refused(site: Site, line: string, problem: string | RegExp): Promise<void> {
-  const revision = async (): Promise<number> => (await site.client().range({ prefix: "none" })).revision;
-  const before = await revision();
-  const { stderr } = await exitsWith(2, site, line);
+  let transactions = 0;
+  const { stderr } = await beforeEachTransaction(
+    async () => (transactions += 1),
+    () => exitsWith(2, site, line),
+  );
   assert.match(stderr, problem, `${line}: ${stderr}`);
-  assert.is(await revision(), before, line);
+  assert.is(transactions, 0, line);
 }
 
 const pair = (key: string, value: string, fields: object = {}): string =>
