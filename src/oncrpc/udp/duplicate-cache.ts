@@ -180,9 +180,10 @@ export class DuplicateCache {
   private endRunning(key: CallKey): void {
     if (this.running.size === 0) return;
     const calls = this.running.get(key.checksum) ?? NO_CALLS;
-    const others = calls.filter((call) => call !== key);
-    if (others.length === 0) this.running.delete(key.checksum);
-    else this.running.set(key.checksum, others);
+    const index = calls.indexOf(key);
+    if (index === -1) return;
+    if (calls.length === 1) this.running.delete(key.checksum);
+    else calls.splice(index, 1);
   }
 
   /** The number of the newest entry for a call. */

@@ -47,8 +47,8 @@ class DuplicateCache:
 
     def keep(self, key: int, reply: bytes) -> None:
         """Stores a reply, or renews it when it is sent again."""
-        if (replaced := self._newer.pop(key, None)) is not None:
-            self._newer_bytes -= len(replaced[0])
+        if key in self._newer:
+            self._newer_bytes -= len(self._newer.pop(key)[0])
         if len(self._newer) >= _GENERATION_ENTRIES or self._newer_bytes + len(reply) > _GENERATION_BYTES:
             self._older = self._newer
             self._newer = {}

@@ -35,8 +35,8 @@ class UdpListener:
                 sock.setsockopt(socket.IPPROTO_IP, socket.IP_PKTINFO, 1)
 
     def on_ready(self) -> None:
-        # If a datagram cannot be received or sent, the client sends its call again.
-        with contextlib.suppress(OSError, BadStream):
+        # `contextlib.suppress` would add measurably to the cost of a small call, here and in `_send`.
+        try:
             control: _Control = []
             if sys.platform == "linux":
                 call, control, _, sender = self._socket.recvmsg(65536, _CONTROL_BYTES)
@@ -44,6 +44,9 @@ class UdpListener:
                 call, sender = self._socket.recvfrom(65536)
             if reply := self._reply_to(call, peer_of(sender)):
                 self._send(reply, control, sender)
+        except OSError, BadStream:
+            # If a datagram cannot be received or sent, the client sends its call again.
+            pass
 
     def _reply_to(self, call: bytes, peer: Source) -> bytes:
         """Returns no bytes for a one-way call. A retransmission that arrives while its call runs is read afterwards."""
@@ -63,10 +66,12 @@ class UdpListener:
 
     def _send(self, reply: bytes, control: _Control, to: tuple[Any, ...]) -> None:
         if control:
-            # This fails if the call went to a broadcast address, which cannot be a source.
-            with contextlib.suppress(OSError):
+            try:
                 self._socket.sendmsg([reply], [_without_interface(*control[0])], 0, to)
                 return
+            except OSError:
+                # The call went to a broadcast address, which cannot be a source.
+                pass
         self._socket.sendto(reply, to)
 
 
