@@ -34,13 +34,6 @@ export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
-    changelog: "Generated TypeScript called `XdrWriter.discriminant()`",
-    kind: "typescript",
-    at: "xdr/writer.d.ts",
-    released: "discriminant(): this;",
-    today: "",
-  },
-  {
     changelog: "and so did `convertNumbers: true`",
     kind: "typescript",
     at: "oncrpc/server/server.d.ts",
