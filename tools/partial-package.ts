@@ -67,10 +67,15 @@ function closureOf(entries: readonly string[]): Closure {
     for (const [, name] of text.matchAll(IMPORT)) {
       // Declarations name the sources.
       if (name!.startsWith(".")) open.push(normalize(join(dirname(file), name!)).replace(/\.ts$/, ".js"));
-      else if (!name!.startsWith("node:") && !name!.startsWith(FULL_NAME)) packages.add(name!);
+      else if (!name!.startsWith("node:") && !name!.startsWith(FULL_NAME)) packages.add(packageOf(name!));
     }
   }
   return { files, packages };
+}
+
+/** Returns the package that an import names, without the path inside it. */
+function packageOf(specifier: string): string {
+  return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }
 
 function manifestOf(part: PartialPackage, packages: ReadonlySet<string>): object {

@@ -129,6 +129,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: "\n[exit 2]",
   },
   {
+    changelog: "The job does not start, and the exit code is 2",
+    kind: "task",
+    at: "kv_client --server localhost:9005 lock locks/nightly --wait 0 -- echo free in the copy",
+    released: "free in the copy\n\n[exit 0]",
+    today: "\n[exit 2]",
+  },
+  {
     changelog: "It requires Node.js 26.15",
     kind: "task",
     at: "jq -c '{engines, bin}' node_modules/sundial-kv/package.json",
