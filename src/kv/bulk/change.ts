@@ -11,7 +11,7 @@
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../gen/kv.ts";
 import { BulkError, requireNoRefusal } from "./errors.ts";
-import { Findings } from "./findings.ts";
+import type { Findings } from "./findings.ts";
 import { IsolatedWrite, type OwnedRanges } from "./isolated-write.ts";
 import { Plan, type WriteCounts } from "./plan.ts";
 import { isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
@@ -63,16 +63,17 @@ const ATTEMPTS = 10;
  * @throws BulkError, or the client's error if nothing was written
  */
 export async function applyChange(change: Change, observer: ChangeObserver = {}): Promise<ChangeResult> {
-  for (let attempt = 0; attempt < (change.isRetried ? ATTEMPTS : 1); attempt++) {
+  for (let attempt = 1; ; attempt++) {
     await using plan = await planChange(change, observer);
     checkPlan(plan);
     try {
       return await applyPlan(change, plan, observer);
     } catch (error) {
       if (!isConflict(error)) throw error;
+      if (!change.isRetried || attempt === ATTEMPTS)
+        throw new BulkError({ code: "conflict", findings: plan.findings });
     }
   }
-  throw new BulkError({ code: "conflict", findings: new Findings() });
 }
 
 /** Plans a change without writing anything. The caller must dispose of the plan. */

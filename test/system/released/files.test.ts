@@ -61,6 +61,8 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
           "--timeout=60s",
           "import",
           "--with-expiring",
+          // A plain export does not mark an expiring numbered key as data.
+          "--assume-no-locks",
           file,
         ]);
         assert.is(exitCode, 0, stderr);
