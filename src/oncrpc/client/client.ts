@@ -74,8 +74,7 @@ interface OneWayCall {
  * resent on it. Calls made in one turn of the event loop share one write, and replies may arrive in any order.
  *
  * A call fails with `RpcTransportError`, `RpcTimeoutError`, `RpcCancelledError`, `RpcProtocolError`,
- * `RpcDeniedError` or `RpcAcceptedError`, or with `XdrError` if its arguments cannot be encoded. Opaque values in
- * results are views of a larger buffer, so copy any that you keep for long.
+ * `RpcDeniedError` or `RpcAcceptedError`, or with `XdrError` if its arguments cannot be encoded.
  */
 export class RpcClient implements RpcCaller, RpcSender {
   /** The name of the server in messages, for example `localhost:9001`. */

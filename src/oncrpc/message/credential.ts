@@ -52,11 +52,10 @@ export class CredentialReader {
   ): Credential | typeof AuthStat.AUTH_BADCRED {
     // Ignore the body of an AUTH_NONE credential, because RFC 5531 §10.1 leaves it undefined.
     if (flavor === AuthFlavor.AUTH_NONE) return NONE;
-    if (flavor === AuthFlavor.AUTH_SHORT) return { flavor: "short", body: message.subarray(start, end) };
-    if (flavor !== AuthFlavor.AUTH_SYS)
-      return { flavor: "other", number: flavor, body: message.subarray(start, end) };
-    if (this.isLast(message, start, end)) return this.last;
+    if (flavor === AuthFlavor.AUTH_SYS && this.isLast(message, start, end)) return this.last;
     const body = new Uint8Array(message.subarray(start, end));
+    if (flavor === AuthFlavor.AUTH_SHORT) return { flavor: "short", body };
+    if (flavor !== AuthFlavor.AUTH_SYS) return { flavor: "other", number: flavor, body };
     const credential = readAuthSys(body);
     if (typeof credential === "object") {
       this.last = credential;

@@ -192,9 +192,7 @@ export interface RpcServerStats {
  * Serves RPC programs, on TCP ports (`listen`), UDP ports (`listenUdp`), Unix-domain sockets (`listenUnix`),
  * and any other stream that it is handed (`serve`).
  *
- * Replies follow RFC 5531; a handler's exception becomes SYSTEM_ERR. Opaque data in arguments are views of
- * receive buffers, which are never reused. A handler may keep them, but should copy a small view that would
- * pin a large buffer.
+ * Replies follow RFC 5531; a handler's exception becomes SYSTEM_ERR. A handler may keep its arguments.
  */
 export class RpcServer {
   private readonly options: RpcServerOptions;
