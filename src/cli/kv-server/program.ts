@@ -21,6 +21,9 @@ import { type EngineOptions, type ServerRun, serve } from "./serve.ts";
 import { LOG_FORMATS } from "./server-log.ts";
 import { gatewayOptions, type ServerFlags, serverOptions } from "./server-options.ts";
 
+/** The options whose last value counts, because the systemd unit and the container set defaults for them. */
+const OVERRIDABLE = ["data-dir", "port"];
+
 const CONNECTIONS_MAX = 65_535;
 const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
@@ -231,7 +234,7 @@ export async function runServer(argv: readonly string[]): Promise<void> {
   endWithHelpReader();
   const program = buildServerProgram(serve).exitOverride();
   try {
-    await parseCommandLine(program, argv.slice(2));
+    await parseCommandLine(program, argv.slice(2), OVERRIDABLE);
   } catch (error) {
     exitWith(
       error instanceof CommanderError ? usageError(program, error) : toServerError(error, "kv_server"),

@@ -213,6 +213,17 @@ test("refused: a data directory with a path too long for its lock", async () => 
   );
 });
 
+test("a later --data-dir or --port overrides that of a unit or an image, but another repeated flag is refused", async () => {
+  const start = (...flags: string[]) =>
+    run([process.execPath, KV_SERVER, "--id=1", ...flags], { cwd: tmpdir() });
+  const directory = `/tmp/${"long/".repeat(19)}`;
+  const overridden = await start("--data-dir=first", "--port=1", "--port=9001", `--data-dir=${directory}`);
+  assert.match(overridden.stderr, `--data-dir=${directory} is too long`);
+  const repeated = await start("--port=9001", "--id=2");
+  assert.is(repeated.code, 2);
+  assert.match(repeated.stderr, "--id takes one value, but is given twice");
+});
+
 test("--help names every flag and exit code; --version says which program this is; both end well", async () => {
   const help = await kvServer(["--help"], tmpdir());
   assert.is(help.code, 0);
