@@ -6,9 +6,11 @@
  * earlier use of the same file, or at another place in the sequence is never taken for the one that belongs
  * there. A copy of the directory has the same id, so a value can contain valid frames: see `frame-search.ts`.
  */
+
 import { crc32 } from "node:zlib";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
 import { type Codec, decodeXdr, encodeXdr, uhyperNumberCodec, XdrError } from "../../../xdr/index.ts";
+import { AS_VIEWS } from "../../../xdr/reader.ts";
 import { LOG_FORMAT, LOG_MAGIC_SIZE, logFrameHeaderCodec, logSegmentHeaderCodec } from "../../gen/log.ts";
 import { LogDamagedError } from "./errors.ts";
 
@@ -111,7 +113,7 @@ export function decodeChecked<T>(
   damaged: (problem: string) => LogDamagedError,
 ): T {
   try {
-    return decodeXdr(codec, bytes);
+    return decodeXdr(codec, bytes, AS_VIEWS);
   } catch (error) {
     if (error instanceof XdrError) throw damaged(`the content is malformed (${error.message})`);
     throw error;
