@@ -371,8 +371,8 @@ func TestOnlyTheSentWritesOfABurstAreUncertain(t *testing.T) {
 		}
 	}()
 	client := connect(t, proxy.Addr().String())
-	errs := concurrently(3*limit, func(int) error {
-		_, err := client.Put(cancelled, "burst", nil)
+	errs := concurrently(3*limit, func(index int) error {
+		_, err := client.Put(cancelled, fmt.Sprint("burst/", index), nil)
 		return err
 	})
 	if uncertain := slices.DeleteFunc(errs, func(err error) bool { return err == context.Canceled }); len(uncertain) != limit {

@@ -278,7 +278,8 @@ testOnSmallDisks(
 testOnSmallDisks("a new server on a full disk says so and ends with exit code 7", async (disks) => {
   const { cluster } = disks;
   const [server] = cluster.servers;
-  await server!.kill("SIGTERM");
+  // The other members would call the new server, which then refuses to start for that reason.
+  await Promise.all(cluster.servers.map((member) => member.kill("SIGTERM")));
   await disks.diskOf(server!).fill(0);
   const late = cluster.variant(server!, { dataDir: join(server!.dataDir, "new"), flags: [] });
   late.start();

@@ -78,7 +78,7 @@ simulated("the option is checked before anything is sent, and an election has no
         kv.lead("pool", async () => {}, { limit: 2 } as never),
       )
     ).message,
-    "one leader",
+    "unknown option limit",
   );
 });
 

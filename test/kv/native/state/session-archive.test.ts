@@ -54,7 +54,9 @@ class Bench {
   /** Goes on with what the disk holds. */
   restart(): void {
     this.checkpoint();
-    const items = [...this.disk].map(([id, state]) => [id, decodeXdr(itemCodec, state)] as const);
+    const items = [...this.disk].map(
+      ([id, state]) => [id, decodeXdr(itemCodec, state, { views: true })] as const,
+    );
     this.sections = this.sections.successor();
     this.sections.featureLevel.raise(ARCHIVE_LEVEL);
     this.sections.restore(items.reverse());
