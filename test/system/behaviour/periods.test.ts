@@ -150,7 +150,8 @@ test("candidates show a key, and a cut list names the log that has them all", as
 
 test("a time that several versions of a key share causes a warning", async () => {
   const [newer, older] = await eventually("two puts share a millisecond", async () => {
-    await Promise.all([kv.put("shared", "good"), kv.put("shared", "bad")]);
+    // Unlike puts, transactions on one key do not wait for each other.
+    await Promise.all(["good", "bad"].map((value) => kv.txn().put("shared", value).commit()));
     const { entries } = await json("log shared --limit 2");
     return entries[0].time === entries[1].time ? entries : undefined;
   });
