@@ -7,6 +7,7 @@ const REASONS = {
     "unmatchedPattern",
     "pathPattern",
     "sibling",
+    "siblingOfExport",
     "joinedName",
     "wouldOverwriteLock",
     "wouldOverwriteLease",

@@ -48,11 +48,16 @@ export class SiblingCheck {
       this.changed.set(follower, Buffer.from(key));
   }
 
-  report(findings: Findings): void {
+  /** Examples of the changed keys that are siblings. */
+  get reached(): Buffer[] {
     const separator = SEPARATORS.find((byte) => this.followers.has(byte));
-    for (const [follower, key] of this.changed)
-      if (separator === undefined ? this.isInLevel(key) : follower !== separator)
-        findings.add("sibling", key);
+    return [...this.changed]
+      .filter(([follower, key]) => (separator === undefined ? this.isInLevel(key) : follower !== separator))
+      .map(([, key]) => key);
+  }
+
+  report(findings: Findings, reason: "sibling" | "siblingOfExport" = "sibling"): void {
+    for (const key of this.reached) findings.add(reason, key);
   }
 
   private isInLevel(key: Buffer): boolean {

@@ -49,6 +49,16 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
       assert.match(await a.outcome(`GET log?${query}`), /^400 /, query);
   },
 
+  async "an undo refuses a prefix without a separator only if it reaches a sibling"(a, _b, kv) {
+    const both = await kv.txn().put("beside/cfg/a", "1").put("beside/cfg-dev/a", "1").commit();
+    for (const method of ["GET", "POST"])
+      assert.is(await a.outcome(`${method} undo?revision=${both.revision}&prefix=beside/cfg`), "400 INVALID");
+    const one = await kv.txn().put("beside/cfg/b", "1").commit();
+    await a.ask(`POST undo?revision=${one.revision}&prefix=beside/cfg`);
+    await a.ask(`POST undo?revision=${both.revision}&prefix=beside/cfg/`);
+    assert.equal(await stored(kv, "beside/"), ["beside/cfg-dev/a=1"]);
+  },
+
   async "an undo reverses one revision, and its retry returns the same result"(a, b, kv) {
     await kv.txn().put("undo/changed", "old").put("undo/deleted", "old").commit();
     const txn = kv.txn().put("undo/changed", "new").put("undo/created", "new").delete("undo/deleted");

@@ -16,8 +16,12 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "write %s instead",
   ],
   sibling: [
-    "the prefix does not end with a separator, and the change reaches keys beside it, such as",
+    "the prefix does not end with a separator, and the command reaches keys beside it, such as",
     "end the prefix with its separator, and run the command once for each prefix that you mean",
+  ],
+  siblingOfExport: [
+    "the prefix of the export does not end with a separator, and --delete-others reaches keys beside it, such as",
+    "add --prefix with the separator, and run the command once for each prefix that you mean",
   ],
   joinedName: [
     "the new prefix does not end with a separator, so it would run into the names",

@@ -60,7 +60,10 @@ export async function exportPairs(
   const keys = new Export(await sourceOf(context, selection, options), selection);
   const output = new ExportOutput(context, keys, plain);
   try {
-    await keys.check({ needsData: replacesExport || options.strict === true });
+    await keys.check({
+      needsData: replacesExport || options.strict === true,
+      hasBinaryKeys: context.options.hex,
+    });
     if (dir !== undefined) {
       await output.writeTree(dir);
     } else if (file === undefined) {

@@ -5,6 +5,7 @@ import { requireNoRefusal } from "../errors.ts";
 import type { Exclusions } from "../exclusions.ts";
 import { Findings } from "../findings.ts";
 import { pagesOfRanges } from "../included-ranges.ts";
+import { endsInName, SiblingCheck } from "../separators.ts";
 import { type EntryPage, StoreReader } from "../store-reader.ts";
 import { readAhead } from "../streams.ts";
 
@@ -20,6 +21,12 @@ export interface ExportSelection {
 interface ReadOptions {
   readonly revision?: number;
   readonly serializable?: boolean;
+}
+
+interface CheckOptions {
+  readonly needsData: boolean;
+  /** Binary keys have no separators, so their prefix is not checked. */
+  readonly hasBinaryKeys: boolean;
 }
 
 const PAGE_KEYS = 1_000;
@@ -40,11 +47,12 @@ export class Export {
     this.range = { prefix, exclude: exclusions.texts };
   }
 
-  /** @throws BulkError if a pattern matches no key, or if the export must have data and has none */
-  async check({ needsData }: { readonly needsData: boolean }): Promise<void> {
+  /** @throws BulkError if a pattern matches no key, if the prefix reaches a sibling, or if required data is missing */
+  async check({ needsData, hasBinaryKeys }: CheckOptions): Promise<void> {
     const { exclusions, findings } = this;
     await exclusions.tryOn(this.source({ values: false }));
     exclusions.reportUnmatched(findings);
+    if (!hasBinaryKeys && endsInName(this.range.prefix)) await this.checkSiblings();
     if (needsData && !(await this.hasData())) findings.add("emptyExport");
     requireNoRefusal(findings);
   }
@@ -59,6 +67,13 @@ export class Export {
       this.revision = revision;
       yield included;
     }
+  }
+
+  private async checkSiblings(): Promise<void> {
+    const siblings = new SiblingCheck(this.range.prefix);
+    for await (const { entries } of this.source({ values: false }))
+      for (const { key } of entries) siblings.add(key, !this.exclusions.has(key));
+    siblings.report(this.findings);
   }
 
   private async hasData(): Promise<boolean> {

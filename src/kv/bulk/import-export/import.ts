@@ -11,8 +11,9 @@ import { BulkError, refusal } from "../errors.ts";
 import { Findings, type Reason } from "../findings.ts";
 import { includedRanges, pagesOfRanges } from "../included-ranges.ts";
 import type { OwnedRanges } from "../isolated-write.ts";
+import { startsWith, withPrefixChanged } from "../key-prefix.ts";
 import type { Plan } from "../plan.ts";
-import { continuesName, joinsNames, SiblingCheck } from "../separators.ts";
+import { continuesName, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
 import { hasValue, type StoreReader, type Target } from "../store-reader.ts";
 import { mapAhead } from "../streams.ts";
 import { obstacleToChange } from "../write-rules.ts";
@@ -75,12 +76,11 @@ export class Import implements Change {
   async *describe(plan: Plan): AsyncGenerator<number> {
     const { source, request } = this;
     const { findings } = plan;
-    const { deletesOthers, assumesComplete, prefix, rename } = request;
+    const { deletesOthers, assumesComplete } = request;
     if (deletesOthers && source.isPiped) throw refusal("pipedInput");
     const input = new ImportInput(source, request);
     this.input = input;
-    const selecting = prefix.length > rename.to.length ? prefix : rename.to;
-    const siblings = new SiblingCheck(request.hasBinaryKeys ? undefined : selecting);
+    const siblings = new SiblingCheck(request.hasBinaryKeys ? undefined : this.givenPrefix);
     yield* this.planPuts(plan, siblings);
     if (input.total === 0 && findings.total("refused") === 0) {
       if (deletesOthers || findings.total("skipped") > 0) throw new BulkError({ code: "noKeys", findings });
@@ -92,6 +92,12 @@ export class Import implements Change {
     input.checkPathPatterns(findings);
     siblings.report(findings);
     request.exclusions.reportUnmatched(findings);
+  }
+
+  /** The prefix to which the options limit the import. */
+  private get givenPrefix(): Buffer {
+    const { prefix, rename } = this.request;
+    return prefix.length > rename.to.length ? prefix : rename.to;
   }
 
   private async *planPuts(plan: Plan, siblings: SiblingCheck): AsyncGenerator<number> {
@@ -160,6 +166,7 @@ export class Import implements Change {
     await input.checkRecordedRanges(findings);
     const ranges = await this.rangesToClean(reader.kv, findings);
     this.owned = { ranges, wouldDelete: (entry) => input.provesAbsent(entry, new Findings()) };
+    const recorded = await this.checksOfRecordedPrefixes();
     const misreading = request.isConfigFile ? new PrefixMisreading(input, request) : undefined;
     for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
       for (const entry of entries) {
@@ -171,6 +178,7 @@ export class Import implements Change {
         const isDeleted = isAbsent && obstacle === undefined;
         if (isAbsent && obstacle !== undefined) findings.add(obstacle, key);
         siblings.add(key, isDeleted);
+        for (const check of recorded) check.add(key, isDeleted);
         misreading?.add(key, isDeleted);
         if (!isDeleted) continue;
         if (!request.assumesComplete && input.isBelowEmptyDirectory(key))
@@ -179,7 +187,23 @@ export class Import implements Change {
       }
       yield entries.length;
     }
+    for (const check of recorded) check.report(findings, "siblingOfExport");
     misreading?.report(findings, input.total + findings.countOf("outsidePrefix"));
+  }
+
+  /** Returns a check for each prefix without a separator that an export has recorded. Each knows the keys of the input. */
+  private async checksOfRecordedPrefixes(): Promise<SiblingCheck[]> {
+    const { rename, prefix, hasBinaryKeys } = this.request;
+    const checks = this.input.coverage
+      .prefixes(rename, prefix)
+      .filter((covered) => endsInName(covered) && !covered.equals(this.givenPrefix))
+      .map((covered) => new SiblingCheck(covered));
+    if (hasBinaryKeys || checks.length === 0) return [];
+    for await (const pairs of this.source.read())
+      for (const { key } of pairs)
+        if (startsWith(key, rename.from))
+          for (const check of checks) check.add(withPrefixChanged(key, rename), false);
+    return checks;
   }
 
   /** Returns the key ranges that the input covers, and in which its absent keys are deleted. */

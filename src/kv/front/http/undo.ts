@@ -1,5 +1,6 @@
 import { jsonData } from "../../../base/json-data.ts";
 import { AtomicUndo } from "../../bulk/atomic-undo.ts";
+import { SiblingCheck } from "../../bulk/separators.ts";
 import { isTooLarge } from "../../bulk/step-writer.ts";
 import type { RestoreObstacle } from "../../bulk/write-rules.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
@@ -95,8 +96,22 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
   const reversal = await AtomicUndo.plan(kv, revision, keys);
   if (reversal === undefined) throw tooLarge(revision);
+  requireNoSibling(prefix, reversal);
   const mayHaveHiddenKeys = (await denialOf(kv, ALL_KEYS)) !== undefined;
   return { reversal, otherKeys: changed.length - keys.length, mayHaveHiddenKeys };
+}
+
+function requireNoSibling(prefix: Buffer, { restored, deleted, skipped }: AtomicUndo): void {
+  const siblings = new SiblingCheck(prefix);
+  for (const { key } of [...restored, ...deleted]) siblings.add(key, true);
+  for (const { key } of skipped) siblings.add(key, false);
+  const [key] = siblings.reached;
+  if (key === undefined) return;
+  throw new Problem(
+    "INVALID",
+    `the prefix does not end with a separator, and the undo reaches ${JSON.stringify(key.toString())} beside it; end the prefix with its separator`,
+    { fields: jsonData("key", key) },
+  );
 }
 
 /** Returns the store's refusal if the caller may not read every key with a prefix. */

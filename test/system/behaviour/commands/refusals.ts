@@ -80,6 +80,24 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(site.client(), "join/to"), ["-port=1", "/port=1"]);
   },
 
+  async "neither an export nor the prefix that it records reaches a sibling"(site) {
+    const kv = site.client();
+    await fill(kv, "rec/", { "cfg/a": "1", "cfg/b": "1" });
+    const sync = `import ${file(await output(site, "export --prefix rec/cfg"))} --delete-others`;
+    await kv.put("rec/cfg/extra", "1");
+    assert.is(await output(site, sync), "OK 0 written, 2 unchanged, 1 deleted\n");
+    await kv.put("rec/cfg-dev/a", "1");
+    for (const line of [sync, "export --prefix rec/cfg", `export --prefix rec/cfg --dir ${directory({})}`])
+      await refused(site, line, /separator.*"rec\/cfg-dev\/a"/);
+    await output(site, "export --prefix rec/cfg --exclude cfg-dev");
+    await output(site, `${sync} --prefix rec/cfg/`);
+    assert.equal(await contents(kv, "rec/"), ["cfg-dev/a=1", "cfg/a=1", "cfg/b=1"]);
+    // Only the input shows that the prefix is a level.
+    await output(site, "del --prefix rec/");
+    await kv.put("rec/cfg2", "1");
+    await refused(site, sync, '"rec/cfg2"');
+  },
+
   async "an empty prefix is taken for an unset variable"(site) {
     const kv = site.client();
     const command = `import ${directory({ "unset/a": "1" })}`;
