@@ -1,3 +1,4 @@
+import { hasCode, isForbidden } from "../client/calls/try-failure.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
@@ -24,11 +25,13 @@ export interface CopyRequest extends PrefixChange {
   readonly hasBinaryKeys: boolean;
 }
 
-/** A source key, the name of its target, and the target's entry if it was read. */
+/** A source key, the name of its target, and the target's entry if the write depends on it. */
 interface Pairing {
   readonly source: KvEntry;
   readonly key: Buffer;
   readonly target: Target | "unread";
+  /** The entry that the target would replace, if the user may read it. The write need not depend on it. */
+  readonly replaced: KvEntry | undefined;
 }
 
 /** Whether a copied key would land under the source prefix, where a second run would copy it again. */
@@ -86,7 +89,7 @@ export class Copy implements Change {
   }
 
   /** Returns whether the target is written. */
-  private planKey(plan: Plan, { source, key, target }: Pairing): boolean {
+  private planKey(plan: Plan, { source, key, target, replaced }: Pairing): boolean {
     const { isMove, ifAbsent } = this.request;
     const current = typeof target === "string" ? undefined : target;
     if (source.isLock) plan.findings.add("lock", source.key);
@@ -95,10 +98,21 @@ export class Copy implements Change {
     else if (target === "deleted") plan.findings.add("changed", key);
     else if (!isMove && current !== undefined && isCopy(source, current)) plan.unchanged += 1;
     else if (plan.mayOverwrite(current)) {
+      if (replaced !== undefined) this.checkExpiry(plan, source, replaced);
       this.addStep(plan, source, key, target === "unread" ? undefined : (current?.modRevision ?? 0));
       return true;
     }
     return false;
+  }
+
+  private checkExpiry({ findings }: Plan, source: KvEntry, replaced: KvEntry): void {
+    const { isMove, isPrefix, from } = this.request;
+    // A target that is itself moved keeps its expiry under its new name.
+    if (isMove && isPrefix && startsWith(replaced.key, from)) return;
+    const before = expiryOf(replaced);
+    const after = expiryOf(source);
+    if (before === "expiring" && after === "permanent") findings.add("targetLosesLease", replaced.key);
+    if (before === "permanent" && after === "expiring") findings.add("targetGainsLease", replaced.key);
   }
 
   private addStep(plan: Plan, source: KvEntry, key: Buffer, modRevision: number | undefined): void {
@@ -126,19 +140,30 @@ export class Copy implements Change {
     // Copy nothing at revision 0, when the store was empty. A read at revision 0 would return the latest keys.
     if (revision === 0) return;
     const { reader, allowsBatches, request } = this;
-    // A single transaction overwrites its targets without reading them, so write permission is enough for them.
+    // A single transaction does not depend on its targets, so write permission is enough for them.
     const mustRead = (key: Buffer): boolean => allowsBatches || request.ifAbsent || looksLikePlace(key);
     for await (const { entries } of reader.pages({ ...this.span, revision, values: true })) {
       const keys = entries.map(({ key }) => this.targetOf(key));
       const values = allowsBatches && !request.isMove;
       const found = await reader.lookUp(keys.filter(mustRead), { values }, entries);
       const targets = allowsBatches ? await reader.markDeletedSince(plan, keys, found) : found;
+      const others = await this.lookUpIfReadable(keys.filter((key) => !mustRead(key)));
       let next = 0;
-      yield keys.map((key, at) => ({
-        source: entries[at]!,
-        key,
-        target: mustRead(key) ? targets[next++] : "unread",
-      }));
+      yield keys.map((key, at): Pairing => {
+        const source = entries[at]!;
+        if (!mustRead(key)) return { source, key, target: "unread", replaced: others[at - next] };
+        const index = next++;
+        return { source, key, target: targets[index], replaced: found[index] };
+      });
+    }
+  }
+
+  private async lookUpIfReadable(keys: readonly Buffer[]): Promise<(KvEntry | undefined)[]> {
+    try {
+      return await this.reader.lookUp(keys);
+    } catch (error) {
+      if (isForbidden(error) || hasCode(error, "TOO_LARGE")) return [];
+      throw error;
     }
   }
 

@@ -18,6 +18,8 @@ const REASONS = {
     "unmarkedLock",
     "unrecordedExpiry",
     "removesLease",
+    "targetLosesLease",
+    "targetGainsLease",
     "invalidKey",
     "valueTooLarge",
     "notAFile",

@@ -57,6 +57,11 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "the import would replace keys that have a lease, and a rollback could not restore their values",
     "delete them first, or keep them with --exclude",
   ],
+  targetLosesLease: [
+    "targets that have a lease would become permanent, and a rollback could not restore their values",
+    "delete them first",
+  ],
+  targetGainsLease: ["permanent targets would expire with their sources", "delete them first"],
   invalidKey: [`keys would be empty or longer than ${KV_KEY_MAX} bytes`, "rename them, or use --exclude"],
   valueTooLarge: [`values are larger than ${KV_VALUE_MAX} bytes`, "leave them out with --exclude"],
   notAFile: ["the input has symbolic links or special files", "replace them with files, or use --exclude"],

@@ -56,15 +56,19 @@ function expectedAfter(command: Command, current: Model, past: Model): Model {
   return result;
 }
 
-/** Returns the keys for which a command is refused, because it would remove a lease or cannot restore one. */
+/** Returns the keys for which a command is refused, because it would add or remove a lease, or cannot restore one. */
 function obstaclesTo(command: Command, current: Model, past: Model): string[] {
   return [...current].flatMap(([key, now]) => {
+    if (!key.startsWith("a/") || now.startsWith("lock")) return [];
+    if (command === "cp" || command === "mv") {
+      const target = current.get(targetOf(key));
+      return target !== undefined && isPermanent(target) !== isPermanent(now) ? [targetOf(key)] : [];
+    }
     const then = past.get(key);
-    if (!key.startsWith("a/") || then === undefined || now.startsWith("lock")) return [];
+    if (then === undefined) return [];
     const removesLease = isPermanent(then) && !isPermanent(now);
     const replacesLease = !isPermanent(then) && isPermanent(now);
-    const isObstacle =
-      command === "rollback" ? removesLease || replacesLease : command === "import" && removesLease;
+    const isObstacle = removesLease || (command === "rollback" && replacesLease);
     return isObstacle ? [key] : [];
   });
 }
@@ -165,11 +169,13 @@ async function check(site: Site, command: Command, seed: number, names: number):
     },
     () => run(site, line),
   );
-  assert.ok([0, 1, 4, 6].includes(exitCode), `${root}: exit code ${exitCode}`);
 
   const after = await scenario.read();
+  // A concurrent write can create an obstacle, which the next attempt of an atomic change then finds.
+  const isRefused = exitCode === 2 && !isLarge && obstaclesTo(command, after, past).length > 0;
+  assert.ok(isRefused || [0, 1, 4, 6].includes(exitCode), `${root}: exit code ${exitCode}`);
   const goal = expectedAfter(command, before, past);
-  const changedNothing = !isLarge && (exitCode === 1 || exitCode === 4);
+  const changedNothing = !isLarge && (isRefused || exitCode === 1 || exitCode === 4);
   for (const key of new Set([...before.keys(), ...after.keys(), ...goal.keys(), ...concurrent.keys()])) {
     let allowed = [before.get(key), goal.get(key)];
     if (concurrent.has(key)) allowed = [concurrent.get(key)];

@@ -98,6 +98,28 @@ export const REFUSALS: CommandTests = {
     await refused(site, sync, '"rec/cfg2"');
   },
 
+  async "cp and mv make no expiring target permanent, and no permanent target expire"(site) {
+    const kv = site.client();
+    await fill(kv, "expiry/", { "a/k": "a", "b/k": "b" });
+    for (const name of ["c", "d"]) await kv.put(`expiry/${name}/k`, name, EXPIRING);
+    for (const name of ["cp", "mv"])
+      for (const [options, rest] of [
+        ["", "k"],
+        [" --prefix", ""],
+        [" --prefix --batches", ""],
+      ]) {
+        const line = (from: string, to: string): string =>
+          `${name}${options} expiry/${from}/${rest} expiry/${to}/${rest}`;
+        await refused(site, line("a", "c"), /become permanent.*"expiry\/c\/k"/);
+        await refused(site, line("c", "a"), /would expire.*"expiry\/a\/k"/);
+      }
+    await output(site, "cp --prefix expiry/a/ expiry/b/");
+    await output(site, "cp --prefix expiry/c/ expiry/d/");
+    await kv.put("expiry/a/old/k", "old", EXPIRING);
+    await output(site, "mv --prefix expiry/a/ expiry/a/old/");
+    assert.equal(await contents(kv, "expiry/"), ["a/old/k=a", "a/old/old/k=old", "b/k=a", "c/k=c", "d/k=c"]);
+  },
+
   async "an empty prefix is taken for an unset variable"(site) {
     const kv = site.client();
     const command = `import ${directory({ "unset/a": "1" })}`;
