@@ -10,7 +10,7 @@ import type { Change } from "./change.ts";
 import { BulkError } from "./errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
-import { continuesName, joinsNames, SiblingCheck } from "./separators.ts";
+import { continuesName, doublesSeparator, joinsNames, SiblingCheck } from "./separators.ts";
 import { hasValue, StoreReader, type Target } from "./store-reader.ts";
 import { readAhead } from "./streams.ts";
 
@@ -74,6 +74,8 @@ export class Copy implements Change {
         siblings.add(source.key, isWritten);
         if (isWritten && mayJoin && continuesName(key, request.to.length))
           plan.findings.add("joinedName", key);
+        if (isWritten && checksNames && doublesSeparator(request, key))
+          plan.findings.add("doubledSeparator", key);
       }
       yield page.length;
     }

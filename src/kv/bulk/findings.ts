@@ -9,6 +9,7 @@ const REASONS = {
     "sibling",
     "siblingOfExport",
     "joinedName",
+    "doubledSeparator",
     "wouldOverwriteLock",
     "wouldOverwriteLease",
     "replacedPermanently",

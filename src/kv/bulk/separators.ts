@@ -15,6 +15,12 @@ export function joinsNames({ from, to }: PrefixChange): boolean {
   return endsInName(to) && (from.length === 0 || from.at(-1) === SLASH);
 }
 
+/** Whether a renamed key has its separator twice, as replacing `stg` with `prod/` turns `stg/port` into `prod//port`. */
+export function doublesSeparator({ from, to }: PrefixChange, renamed: Buffer): boolean {
+  const last = to.at(-1);
+  return last !== undefined && renamed[to.length] === last && SEPARATORS.includes(last) && endsInName(from);
+}
+
 /** Whether a key continues with a name after a prefix of `length` bytes. */
 export function continuesName(key: Buffer, length: number): boolean {
   return /^[\p{L}\p{N}]/u.test(key.toString("utf8", length));

@@ -27,6 +27,10 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "the new prefix does not end with a separator, so it would run into the names",
     "end the prefix with a separator such as /",
   ],
+  doubledSeparator: [
+    "only the new prefix ends with a separator, so keys would have it twice",
+    "end the old prefix with the separator too",
+  ],
   wouldOverwriteLock: ["the change would overwrite lock keys", "leave them out, or wait for their release"],
   wouldOverwriteLease: [
     "the rollback would overwrite keys that now have a lease",

@@ -13,7 +13,7 @@ import { includedRanges, pagesOfRanges } from "../included-ranges.ts";
 import type { OwnedRanges } from "../isolated-write.ts";
 import { startsWith, withPrefixChanged } from "../key-prefix.ts";
 import type { Plan } from "../plan.ts";
-import { continuesName, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
+import { continuesName, doublesSeparator, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
 import { hasValue, type StoreReader, type Target } from "../store-reader.ts";
 import { mapAhead } from "../streams.ts";
 import { obstacleToChange } from "../write-rules.ts";
@@ -103,6 +103,7 @@ export class Import implements Change {
   private async *planPuts(plan: Plan, siblings: SiblingCheck): AsyncGenerator<number> {
     const { reader, input } = this;
     const { findings } = plan;
+    const { rename, hasBinaryKeys } = this.request;
     const joinedAt = this.joinedPrefix()?.length;
     const marked: [Reason, Buffer][] = [];
     const batches = mapAhead(input.batches(findings), CONCURRENT_LOOKUPS, async (pairs) => {
@@ -117,6 +118,7 @@ export class Import implements Change {
         siblings.add(key, isWritten);
         if (!isWritten) continue;
         if (joinedAt !== undefined && continuesName(key, joinedAt)) findings.add("joinedName", key);
+        if (!hasBinaryKeys && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
         if (marker !== undefined)
           marked.push([targets[at] ? "overwritesMarkedKey" : "createsMarkedKey", key]);
       }

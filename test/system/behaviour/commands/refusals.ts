@@ -120,6 +120,22 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "expiry/"), ["a/old/k=a", "a/old/old/k=old", "b/k=a", "c/k=c", "d/k=c"]);
   },
 
+  async "a new prefix must not double the separator that the old one lacks"(site) {
+    await fill(site.client(), "twice/", { "stg/port": "1", job1: "1" });
+    const strip = `import ${file(pair("twice/stg/port", "1"))} --strip-prefix`;
+    for (const line of [
+      (from: string, to: string) => `${strip} ${from} --add-prefix ${to}`,
+      (from: string, to: string) => `cp --prefix ${from} ${to}`,
+      (from: string, to: string) => `mv --prefix ${from} ${to}`,
+    ]) {
+      await refused(site, line("twice/stg", "twice/prod/"), '"twice/prod//port"');
+      await output(site, `${line("twice/stg", "twice/prod")} --dry-run`);
+      await output(site, line("twice/stg/", "twice/prod/"));
+    }
+    await output(site, "mv --prefix twice/job twice/jobs/");
+    assert.equal(await contents(site.client(), "twice/"), ["jobs/1=1", "prod/port=1"]);
+  },
+
   async "an empty prefix is taken for an unset variable"(site) {
     const kv = site.client();
     const command = `import ${directory({ "unset/a": "1" })}`;
