@@ -36,6 +36,7 @@ const REASONS = {
     "wholeStore",
     "outsideExport",
     "prefixAsFilter",
+    "otherLevel",
     "missingFiles",
     "belowEmptyDirectory",
     "nowADirectory",

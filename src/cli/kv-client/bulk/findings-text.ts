@@ -113,6 +113,10 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "the store has skipped keys of the input behind the prefix",
     "--prefix only selects keys of a file; to put the whole file below the prefix, replace --prefix with --add-prefix; to import only that section, give the prefix to both --strip-prefix and --add-prefix instead",
   ],
+  otherLevel: [
+    "the directory seems to be above or below the one that the prefix stands for, so keys would move to another level",
+    "correct the directory or the prefix; if the keys should move, first import without --delete-others",
+  ],
   missingFiles: [
     "the input has empty directories, which may be missing submodules or unmounted volumes",
     "supply the files, remove the directories, or add --assume-complete",

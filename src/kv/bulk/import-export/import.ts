@@ -19,7 +19,7 @@ import { mapAhead } from "../streams.ts";
 import { obstacleToChange } from "../write-rules.ts";
 import { ImportInput, type Selection } from "./import-input.ts";
 import type { ImportSource } from "./import-source.ts";
-import { PrefixMisreading } from "./misreading.ts";
+import { LevelMisreading, PrefixMisreading } from "./misreading.ts";
 
 export interface ImportRequest extends Selection {
   /** Whether to delete the permanent keys that the input shows to be absent. */
@@ -169,7 +169,10 @@ export class Import implements Change {
     const ranges = await this.rangesToClean(reader.kv, findings);
     this.owned = { ranges, wouldDelete: (entry) => input.provesAbsent(entry, new Findings()) };
     const recorded = await this.checksOfRecordedPrefixes();
-    const misreading = request.isConfigFile ? new PrefixMisreading(input, request) : undefined;
+    const { tree } = this.source;
+    const misreading = request.isConfigFile
+      ? new PrefixMisreading(input, request)
+      : tree && new LevelMisreading(input, tree.directory);
     for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
       for (const entry of entries) {
         const { key, modRevision } = entry;

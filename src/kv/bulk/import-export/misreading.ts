@@ -1,6 +1,9 @@
+import { basename, resolve } from "node:path";
 import type { Findings } from "../findings.ts";
 import { startsWith } from "../key-prefix.ts";
 import type { ImportInput, Selection } from "./import-input.ts";
+
+const SLASH = 0x2f;
 
 /**
  * Detects a prefix that selects a section of a configuration file, although it was meant to be added to the file's names.
@@ -39,5 +42,48 @@ export class PrefixMisreading {
     if (this.hasSection && !this.hasSectionBehindPrefix) return;
     if (2 * this.keysBehindPrefix <= fileKeys) return;
     for (const key of this.endangered) findings.add("prefixAsFilter", key);
+  }
+}
+
+/**
+ * Detects a directory above or below the one that the prefix stands for. The import would then delete the keys, and write
+ * them again at another level.
+ *
+ * A directory is too high if its paths repeat the end of the prefix, and too low if the keys have its name behind the prefix.
+ * The sign is that more keys would move in this way than stay.
+ */
+export class LevelMisreading {
+  private readonly input: ImportInput;
+  private readonly prefix: Buffer;
+  /** The prefix, followed by the name of the directory as a level. */
+  private readonly lower: Buffer;
+  /** The position of each level in the prefix. */
+  private readonly levels: number[];
+  private readonly isNamedAfterPrefix: boolean;
+  private readonly moved: Buffer[] = [];
+  private kept = 0;
+
+  constructor(input: ImportInput, directory: string) {
+    const prefix = input.scope;
+    const name = Buffer.from(`${basename(resolve(directory))}/`);
+    this.input = input;
+    this.prefix = prefix;
+    this.lower = Buffer.concat([prefix, name]);
+    this.levels = [...prefix.keys()].filter((at) => at === 0 || prefix[at - 1] === SLASH);
+    this.isNamedAfterPrefix = prefix.subarray(this.levels.at(-1)).equals(name);
+  }
+
+  /** Records a key of the store that has the prefix. */
+  add(key: Buffer, isDeleted: boolean): void {
+    if (this.isNamedAfterPrefix) return;
+    const { input, prefix, lower, levels } = this;
+    const isInInput = (from: number): boolean => input.has(Buffer.concat([prefix, key.subarray(from)]));
+    if (input.has(key)) this.kept += 1;
+    else if (isDeleted && (levels.some(isInInput) || (startsWith(key, lower) && isInInput(lower.length))))
+      this.moved.push(Buffer.from(key));
+  }
+
+  report(findings: Findings): void {
+    if (this.moved.length > this.kept) for (const key of this.moved) findings.add("otherLevel", key);
   }
 }

@@ -136,6 +136,22 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(site.client(), "twice/"), ["jobs/1=1", "prod/port=1"]);
   },
 
+  async "--delete-others refuses a directory above or below the one that the prefix stands for"(site) {
+    const kv = site.client();
+    const tree = directory({ "level/cfg/port": "1", "level/cfg/db/host": "1" });
+    const sync = (path: string): string => `import ${tree}/${path} --prefix level/cfg/ --delete-others`;
+    await output(site, sync("level/cfg"));
+    for (const path of [".", "level", "level/cfg/db"])
+      await refused(site, sync(path), /another level.*"level\/cfg\/db\/host"/);
+    const renamed = directory({ "new/port": "1", "new/db/host": "1" });
+    await output(site, `import ${renamed} --prefix level/cfg/ --delete-others --dry-run`);
+    await output(site, `import ${tree}/level --prefix level/cfg/`);
+    await output(site, sync("level"));
+    assert.equal(await contents(kv, "level/cfg/"), ["cfg/db/host=1", "cfg/port=1"]);
+    await output(site, sync("level/cfg"));
+    assert.equal(await contents(kv, "level/cfg/"), ["db/host=1", "port=1"]);
+  },
+
   async "an empty prefix is taken for an unset variable"(site) {
     const kv = site.client();
     const command = `import ${directory({ "unset/a": "1" })}`;
