@@ -14,6 +14,7 @@ const REASONS = {
     "wouldOverwriteLease",
     "replacedPermanently",
     "movedWithLease",
+    "halfOfMove",
     "unknownExpiry",
     "possibleLock",
     "unmarkedLock",

@@ -8,7 +8,6 @@ import type { Change } from "./change.ts";
 import { changesOfKeys, joinByKey, keysChangedAt } from "./differences.ts";
 import { BulkError } from "./errors.ts";
 import type { Exclusions } from "./exclusions.ts";
-import type { Findings } from "./findings.ts";
 import { pagesOfRanges } from "./included-ranges.ts";
 import type { OwnedRanges } from "./isolated-write.ts";
 import { KeySet } from "./key-set.ts";
@@ -65,11 +64,11 @@ export class Rollback implements Change {
     if (revision > current) throw new BulkError({ code: "futureRevision", revision, current });
     if (isUndo) {
       try {
-        yield* this.restore(plan, await this.versionsToUndo(current));
+        const versions = await this.versionsToUndo(current);
+        yield* this.restore(plan, versions, await this.checkOtherKeys(plan));
       } catch (error) {
         throw hasCode(error, "COMPACTED") ? new BulkError({ code: "undoCompacted", revision }) : error;
       }
-      await this.reportOtherKeys(plan.findings);
       // An undo has tried the patterns only on the keys of its revision.
       await exclusions.tryOn(pagesOfRanges(this.reader, ranges, { revision: current }));
     } else {
@@ -80,7 +79,8 @@ export class Rollback implements Change {
     exclusions.reportUnmatched(plan.findings);
   }
 
-  private async *restore(plan: Plan, versions: Versions): AsyncGenerator<number> {
+  /** @param movedIn  values that the revision to undo has deleted outside the selection */
+  private async *restore(plan: Plan, versions: Versions, movedIn?: KeySet): AsyncGenerator<number> {
     const { exclusions, prefix } = this.request;
     const { findings } = plan;
     const policy = { ...this.request.policy, replacesUnknown: true };
@@ -102,6 +102,8 @@ export class Rollback implements Change {
         else if (isWritten)
           plan.add({ key: key!, value: past?.value, modRevision: current?.modRevision ?? 0 });
         else findings.add(action, key);
+        if (isWritten && current !== undefined && movedIn?.has(current.value))
+          findings.add("halfOfMove", key);
         if (key !== undefined) siblings.add(key, isWritten);
       }
       yield page.length;
@@ -124,27 +126,41 @@ export class Rollback implements Change {
     const changed = await Promise.all(ranges.map((range) => keysChangedAt(reader, range, revision)));
     const keys = changed.flat().filter((key) => !exclusions.has(key));
     if (keys.length === 0) throw new BulkError({ code: "nothingToUndo", revision });
-    const history: UndoHistory = {
-      lookUp: (some, at) => reader.lookUp(some, { revision: at, values: true }),
-      changesOf: (some, first, last) => changesOfKeys(reader, some, first, last),
-    };
-    const undo = new Undo(history, revision, keys);
+    const undo = this.undoOf(keys);
     const later = await undo.findConflict(current, allowsBatches);
     if (later !== undefined) throw new BulkError({ code: "changedAgain", revision, ...later });
     return () => undo.versions(current);
   }
 
-  /** Reports that the revision to undo also changed keys outside the selection. */
-  private async reportOtherKeys(findings: Findings): Promise<void> {
+  private undoOf(keys: readonly Buffer[]): Undo {
+    const { reader } = this;
+    const history: UndoHistory = {
+      lookUp: (some, at) => reader.lookUp(some, { revision: at, values: true }),
+      changesOf: (some, first, last) => changesOfKeys(reader, some, first, last),
+    };
+    return new Undo(history, this.request.revision, keys);
+  }
+
+  /** Reports that the revision to undo also changed keys outside the selection. Returns the old values of those that are gone. */
+  private async checkOtherKeys({ findings, revision: now }: Plan): Promise<KeySet | undefined> {
     const { span, revision } = this.request;
-    if (span === undefined) return;
+    if (span === undefined) return undefined;
     try {
       const all = await keysChangedAt(this.reader, {}, revision);
-      const others = all.length - (await keysChangedAt(this.reader, span, revision)).length;
-      if (others > 0) findings.add("partialUndo", undefined, String(others));
+      const selected = new KeySet();
+      for (const key of await keysChangedAt(this.reader, span, revision)) selected.add(key);
+      const others = all.filter((key) => !selected.has(key));
+      if (others.length === 0) return undefined;
+      findings.add("partialUndo", undefined, String(others.length));
+      const values = new KeySet();
+      for await (const page of this.undoOf(others).versions(now))
+        for (const { past, current } of page)
+          if (past !== undefined && current === undefined) values.add(past.value);
+      return values;
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      findings.add("possiblyPartialUndo");
+      if (!findings.has("partialUndo")) findings.add("possiblyPartialUndo");
+      return undefined;
     }
   }
 }

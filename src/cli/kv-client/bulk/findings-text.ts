@@ -44,6 +44,10 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "expiring keys seem to have been moved here, and hold the only copy of their values",
     "move them back with mv, or delete them with del",
   ],
+  halfOfMove: [
+    "keys seem to have been moved here from outside the selection, and hold the only copy of their values",
+    "undo the whole revision, or undo their sources first",
+  ],
   unknownExpiry: [
     "keys may have had a lease, which older servers did not record",
     "add --assume-permanent if they had none",

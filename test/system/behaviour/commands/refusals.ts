@@ -152,6 +152,19 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "level/cfg/"), ["db/host=1", "port=1"]);
   },
 
+  async "an undo of a move's targets is refused until its sources are back"(site) {
+    const kv = site.client();
+    await kv.put("half/stg/a", "1");
+    const { revision } = JSON.parse(await output(site, "mv --prefix half/stg/ half/prod/ -o json"));
+    const undo = `rollback --undo ${revision}`;
+    for (const selection of ["--prefix half/prod/", "half/prod/a"])
+      await refused(site, `${undo} ${selection}`, /only copy.*"half\/prod\/a"/);
+    await output(site, `${undo} --prefix half/ --dry-run`);
+    await output(site, `${undo} --prefix half/stg/`);
+    await output(site, `${undo} --prefix half/prod/`);
+    assert.equal(await contents(kv, "half/"), ["stg/a=1"]);
+  },
+
   async "an empty prefix is taken for an unset variable"(site) {
     const kv = site.client();
     const command = `import ${directory({ "unset/a": "1" })}`;

@@ -119,7 +119,7 @@ export const ROLLBACK: CommandTests = {
     const good = await fill(kv, "r7/a/", { port: "80" });
     const { revision } = JSON.parse(await output(site, "mv --prefix r7/a/ r7/b/ -o json"));
     assert.match(
-      (await exitsWith(0, site, `rollback --undo ${revision} --prefix r7/b/ --dry-run`)).stderr,
+      (await exitsWith(0, site, `rollback --undo ${revision} --prefix r7/a/ --dry-run`)).stderr,
       /partial undo.*2 in all/,
     );
     for (const args of [`--undo ${revision}`, `--prefix r7/ --to ${good}`]) {
