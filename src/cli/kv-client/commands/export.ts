@@ -37,7 +37,7 @@ export interface ExportOptions extends ExcludeOptions {
 }
 
 /** The names of files that other programs would read in a format that an export does not have. */
-const CONFIG_FILE_NAME = /\.(ya?ml|env|toml|properties|ini)$/i;
+const CONFIG_FILE_NAME = /\.(ya?ml|env|toml|properties|ini|env\.(?!json)\w+)$/i;
 
 export async function exportPairs(
   context: CommandContext,

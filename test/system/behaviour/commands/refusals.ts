@@ -165,6 +165,12 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "half/"), ["stg/a=1"]);
   },
 
+  async "an export is not written to a variant of .env"(site) {
+    const command = `export --prefix variant/ ${directory({})}/.env`;
+    await refused(site, `${command}.production`, ".jsonl");
+    for (const ending of [".jsonl", ".production.jsonl"]) await output(site, command + ending);
+  },
+
   async "an empty prefix is taken for an unset variable"(site) {
     const kv = site.client();
     const command = `import ${directory({ "unset/a": "1" })}`;
