@@ -2,6 +2,7 @@ package kv
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"slices"
 	"testing"
@@ -81,5 +82,30 @@ func TestJSONNamesOnlyTheFieldsThatATypeIgnores(t *testing.T) {
 		if got := codec.DroppedFields([]byte(stored)); !slices.Equal(got, want) {
 			t.Errorf("%s drops %q, not %q", stored, got, want)
 		}
+	}
+}
+
+// countedBook counts how often it is decoded.
+type countedBook map[string]struct {
+	Frozen bool `json:"frozen,omitempty"`
+}
+
+var bookDecodings int
+
+func (b *countedBook) UnmarshalJSON(data []byte) error {
+	type plain countedBook
+	bookDecodings++
+	return json.Unmarshal(data, (*plain)(b))
+}
+
+func TestALargeMapNeedsFewProbes(t *testing.T) {
+	stored := "{"
+	for index := range 500 {
+		stored += fmt.Sprintf(`"u%d":{"frozen":false},`, index)
+	}
+	bookDecodings = 0
+	got := JSON[countedBook]().DroppedFields([]byte(stored + `"z":{"extra":1}}`))
+	if !slices.Equal(got, []string{"z.extra"}) || bookDecodings != maxProbesPerName+2 {
+		t.Errorf("found %q with %d decodings", got, bookDecodings)
 	}
 }

@@ -12,6 +12,10 @@ const (
 	// fieldProbe is the text that replaces a field, to find out whether a type reads that field.
 	fieldProbe       = "#7305928146#"
 	maxDroppedFields = 10
+	// Each probe recodes the whole value, and each entry of a map has paths of its own. So the probes that find no loss
+	// are limited at each depth.
+	maxProbesPerName  = 8
+	maxProbesPerDepth = 100
 )
 
 // droppedJSONFields returns the paths of at most ten fields that data loses when it is decoded into a T and encoded
@@ -31,8 +35,11 @@ func droppedJSONFields[T any](data []byte) []string {
 	if err != nil || bytes.Equal(data, kept) {
 		return nil
 	}
-	search := fieldSearch{stored: parseJSON(data), rewrite: rewrite, isIgnoredByPath: map[string]bool{}}
-	search.visit(search.stored, parseJSON(kept), "")
+	search := fieldSearch{
+		stored: parseJSON(data), rewrite: rewrite,
+		isIgnoredByPath: map[string]bool{}, probesByName: map[fieldName]int{}, probesByDepth: map[int]int{},
+	}
+	search.visit(search.stored, parseJSON(kept), "", 0)
 	return search.dropped
 }
 
@@ -41,40 +48,52 @@ type fieldSearch struct {
 	rewrite func([]byte) ([]byte, error)
 	// The elements of an array share a path, so that a long array needs only one probe for each field.
 	isIgnoredByPath map[string]bool
-	dropped         []string
+	// These count the probes that have found no loss.
+	probesByName  map[fieldName]int
+	probesByDepth map[int]int
+	dropped       []string
+}
+
+// fieldName is the last part of a path. An array's element has no name.
+type fieldName struct {
+	name  string
+	depth int
 }
 
 // visit compares a part of the stored value with the same part of the rewritten value, which is nil if it is missing.
-func (s *fieldSearch) visit(stored, kept any, path string) {
+func (s *fieldSearch) visit(stored, kept any, path string, depth int) {
 	switch stored := stored.(type) {
 	case map[string]any:
 		keptFields, _ := kept.(map[string]any)
 		for _, name := range slices.Sorted(maps.Keys(stored)) {
 			fieldPath := strings.TrimPrefix(path+"."+name, ".")
 			keptField, isKept := keptFields[name]
-			if isKept || !s.isDropped(fieldPath, stored[name], func(value any) { stored[name] = value }) {
-				s.visit(stored[name], keptField, fieldPath)
+			if isKept || !s.isDropped(fieldPath, fieldName{name, depth}, stored[name], func(value any) { stored[name] = value }) {
+				s.visit(stored[name], keptField, fieldPath, depth+1)
 			}
 		}
 	case []any:
 		keptElements, _ := kept.([]any)
 		for index, element := range stored {
 			if index < len(keptElements) {
-				s.visit(element, keptElements[index], path+"[]")
-			} else if !s.isDropped(path+"[]", element, func(value any) { stored[index] = value }) {
-				s.visit(element, nil, path+"[]")
+				s.visit(element, keptElements[index], path+"[]", depth+1)
+			} else if !s.isDropped(path+"[]", fieldName{"", depth}, element, func(value any) { stored[index] = value }) {
+				s.visit(element, nil, path+"[]", depth+1)
 			}
 		}
 	}
 }
 
 // isDropped probes a field that the rewritten value lacks, and records its path if the type ignores it.
-func (s *fieldSearch) isDropped(path string, value any, set func(any)) bool {
+func (s *fieldSearch) isDropped(path string, field fieldName, value any, set func(any)) bool {
 	if len(s.dropped) == maxDroppedFields {
 		return true
 	}
 	if isIgnored, isKnown := s.isIgnoredByPath[path]; isKnown {
 		return isIgnored
+	}
+	if s.probesByName[field] == maxProbesPerName || s.probesByDepth[field.depth] == maxProbesPerDepth {
+		return false
 	}
 	set(fieldProbe)
 	// The value was parsed from JSON, so it can be encoded.
@@ -85,6 +104,9 @@ func (s *fieldSearch) isDropped(path string, value any, set func(any)) bool {
 	s.isIgnoredByPath[path] = isIgnored
 	if isIgnored {
 		s.dropped = append(s.dropped, path)
+	} else {
+		s.probesByName[field]++
+		s.probesByDepth[field.depth]++
 	}
 	return isIgnored
 }

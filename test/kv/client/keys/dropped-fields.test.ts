@@ -54,4 +54,26 @@ test("a long array needs one probe for each field, and at most ten fields are na
   assert.is(dropped({ ...Array.from({ length: 50 }, () => 0) }, () => ({})).length, 10);
 });
 
+test("a large map needs a limited number of probes, which still find an unknown field", () => {
+  const book: Fields = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`u${at}`, { note: "" }]));
+  book["last"] = { note: "", extra: 1 };
+  for (const [name, expectedRuns] of [
+    ["book", 10],
+    ["renamed", 111],
+  ] as const) {
+    let runs = 0;
+    const schema = (stored: Fields): unknown => {
+      runs += 1;
+      const entries = Object.entries(objectOf(stored["book"]));
+      return {
+        [name]: Object.fromEntries(
+          entries.map(([id, entry]) => [id, { note: objectOf(entry)["note"] || undefined }]),
+        ),
+      };
+    };
+    assert.equal(dropped({ book }, schema), ["book.last.extra"]);
+    assert.is(runs, expectedRuns);
+  }
+});
+
 test.run();
