@@ -67,10 +67,7 @@ func (n *Namespace[T]) Decode(pair Pair) (T, error) {
 
 // requireAllFields returns an error if the codec ignores fields of a stored value, which writing it back would drop.
 func (n *Namespace[T]) requireAllFields(key string, stored []byte) error {
-	if n.codec.DroppedFields == nil {
-		return nil
-	}
-	if fields := n.codec.DroppedFields(stored); len(fields) > 0 {
+	if fields := n.codec.droppedFields(stored); len(fields) > 0 {
 		return fmt.Errorf("%w: the value of %q cannot be decoded: the update would drop the fields %s; add them to the type, or use the codec's DropUnknown",
 			ErrUndecodable, n.prefix.key(key), strings.Join(fields, ", "))
 	}

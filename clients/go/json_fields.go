@@ -3,6 +3,8 @@ package kv
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -23,13 +25,49 @@ const (
 // a field is recognized by a probe in its place, which T either rejects or passes on. Unlike the decoder's own check for
 // unknown fields, this also sees through an UnmarshalJSON method.
 func droppedJSONFields[T any](data []byte) []string {
-	rewrite := func(data []byte) ([]byte, error) {
-		value, err := decodeJSON[T](data)
+	return fieldsDroppedBy(recoder(func(value T) ([]byte, error) { return json.Marshal(&value) }, decodeJSON[T]), data)
+}
+
+// droppedFields names the fields of a stored value that the codec ignores.
+func (c Codec[T]) droppedFields(data []byte) []string {
+	if c.DroppedFields != nil {
+		return c.DroppedFields(data)
+	}
+	if !isJSONContainer(data) {
+		return nil
+	}
+	rewrite := recoder(c.Encode, c.Decode)
+	if kept, err := rewrite(data); err != nil || !isJSONContainer(kept) {
+		return nil
+	}
+	return fieldsDroppedBy(rewrite, data)
+}
+
+func noFields([]byte) []string { return nil }
+
+func isJSONContainer(data []byte) bool {
+	kind := jsontext.Value(data).Kind()
+	return (kind == '{' || kind == '[') && json.Valid(data)
+}
+
+// recoder returns a function that decodes a value and encodes the result.
+func recoder[T any](encode func(T) ([]byte, error), decode func([]byte) (T, error)) func([]byte) ([]byte, error) {
+	return func(data []byte) (_ []byte, err error) {
+		// A decoder may assert the type of a field, and then rejects a probe with a panic.
+		defer func() {
+			if cause := recover(); cause != nil {
+				err = fmt.Errorf("the codec panicked: %v", cause)
+			}
+		}()
+		value, err := decode(slices.Clone(data))
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(&value)
+		return encode(value)
 	}
+}
+
+func fieldsDroppedBy(rewrite func([]byte) ([]byte, error), data []byte) []string {
 	kept, err := rewrite(data)
 	// A caller that could not decode the value replaces it on purpose.
 	if err != nil || bytes.Equal(data, kept) {

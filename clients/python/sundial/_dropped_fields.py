@@ -1,4 +1,4 @@
-"""Finds the fields of stored JSON that a validator ignores, and that an update would therefore drop (rule 17.3)."""
+"""Finds the fields of stored JSON that a codec ignores, and that an update would therefore drop (rule 17.3)."""
 
 import json
 from collections.abc import Callable, Iterable, Iterator
@@ -66,6 +66,18 @@ def dropped_fields(validate: Callable[[Any], object], data: bytes) -> list[str]:
                 yield from visit(value, None, path, depth + 1)
 
     return list(islice(visit(stored, json.loads(rewrite()), "", 0), _NAMES_MAX))
+
+
+def fields_dropped_by[V](encode: Callable[[V], bytes], decode: Callable[[bytes], V], data: bytes) -> list[str]:
+    """Like `dropped_fields`, for any codec. Raises an exception if the value or its new encoding is not JSON."""
+
+    def recode(value: object) -> object:
+        return json.loads(encode(decode(json.dumps(value, ensure_ascii=False).encode(errors="backslashreplace"))))
+
+    stored = json.loads(data)
+    if isinstance(stored, (dict, list)) and isinstance(recode(stored), (dict, list)):
+        return dropped_fields(recode, data)
+    return []
 
 
 def _fields_of(value: object) -> Iterable[tuple[str | int, object]]:

@@ -4,7 +4,7 @@ import json as _json
 import math
 import reprlib
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, overload
 
@@ -23,12 +23,15 @@ class Codec[V]:
     encode: Callable[[V], bytes]
     decode: Callable[[bytes], V]
     #: Names the fields of a stored value that `decode` ignores. An update that has read it cannot write it back.
+    #: By default, they are found by decoding and encoding, if both forms are JSON objects or arrays.
     dropped_fields: Callable[[bytes], Sequence[str]] | None = None
+    #: Lets an update remove those fields.
+    drop_unknown: bool = field(default=False, kw_only=True)
 
 
-BYTES: Codec[bytes] = Codec(to_bytes, bytes)
+BYTES: Codec[bytes] = Codec(to_bytes, bytes, drop_unknown=True)
 #: Text in UTF-8.
-TEXT: Codec[str] = Codec(str.encode, bytes.decode)
+TEXT: Codec[str] = Codec(str.encode, bytes.decode, drop_unknown=True)
 
 
 @overload
@@ -41,8 +44,10 @@ def json(validate: Callable[[Any], Any] | None = None, *, drop_unknown: bool = F
     Writing a value that would be read back as a different value raises ValueError. An update raises DecodeError if it
     would drop stored fields that `validate` ignores, unless `drop_unknown` is set.
     """
-    dropped = None if validate is None or drop_unknown else partial(dropped_fields, validate)
-    return Codec(partial(_encode_json, validate), partial(_decode_json, validate), dropped)
+    encode, decode = partial(_encode_json, validate), partial(_decode_json, validate)
+    if validate is None or drop_unknown:
+        return Codec(encode, decode, drop_unknown=True)
+    return Codec(encode, decode, partial(dropped_fields, validate))
 
 
 def xdr[V](write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V]) -> Codec[V]:

@@ -1,8 +1,9 @@
 import { checkOptions, kindOf, type OptionNames } from "../../../base/options.ts";
 import { type Codec, decodeXdr, encodeXdr } from "../../../xdr/codec.ts";
-import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import { type KvBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import { droppedFields } from "./dropped-fields.ts";
 import { requireExactNumbers } from "./json-numbers.ts";
+import { ownBytes } from "./results.ts";
 
 /** Converts the values of a namespace to and from bytes. Both functions throw if their argument is invalid. */
 export interface KvCodec<Value> {
@@ -10,7 +11,8 @@ export interface KvCodec<Value> {
   fromBytes(bytes: Buffer<ArrayBuffer>): Value;
   /**
    * Names the fields of a stored value that `fromBytes` ignores. If there are any, an update that has read the value
-   * cannot write it back. Default: none.
+   * cannot write it back. By default, they are found by decoding and encoding, if both forms are JSON objects or arrays.
+   * `() => []` lets an update drop them.
    */
   droppedFields?(bytes: Buffer<ArrayBuffer>): readonly string[];
 }
@@ -37,12 +39,16 @@ type Validation<Value> =
 
 const JSON_NAMES: OptionNames<KvJsonOptions> = { dropUnknown: "flag" };
 
+const NO_FIELDS = (): readonly string[] => [];
+
+const JSON_CONTAINER = /^\s*[{[]/;
+
 const JSON_TYPES = new Set(["Null", "Boolean", "String", "Array", "Object"]);
 
 /** Returns a codec for UTF-8 text. */
 export function text(): KvCodec<string> {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  return { toBytes: (value) => value, fromBytes: (bytes) => decoder.decode(bytes) };
+  return { toBytes: (value) => value, fromBytes: (bytes) => decoder.decode(bytes), droppedFields: NO_FIELDS };
 }
 
 /**
@@ -71,9 +77,25 @@ export function json<Value = unknown>(schema?: KvSchema<Value>, options: KvJsonO
       return schema === undefined ? value : validate(schema, value);
     },
   };
-  if (schema === undefined || options.dropUnknown === true) return codec;
+  if (schema === undefined || options.dropUnknown === true) return { ...codec, droppedFields: NO_FIELDS };
   const rewrite = (encoded: string): string => JSON.stringify(validate(schema, JSON.parse(encoded)));
   return { ...codec, droppedFields: (bytes) => droppedFields(utf8.fromBytes(bytes), rewrite) };
+}
+
+/**
+ * Names the fields of a stored value that a codec ignores.
+ * @throws if the codec rejects the value, or if the default check finds that it is not JSON
+ */
+export function fieldsDroppedBy<Value>(codec: KvCodec<Value>, stored: Uint8Array): readonly string[] {
+  if (codec.droppedFields !== undefined) return codec.droppedFields(ownBytes(stored));
+  const utf8 = text();
+  const rewrite = (encoded: string): string => {
+    const value = codec.fromBytes(ownBytes(Buffer.from(encoded)));
+    return utf8.fromBytes(ownBytes(valueBytes(codec.toBytes(value))));
+  };
+  const encoded = utf8.fromBytes(ownBytes(stored));
+  const isJsonCodec = JSON_CONTAINER.test(encoded) && JSON_CONTAINER.test(rewrite(encoded));
+  return isJsonCodec ? droppedFields(encoded, rewrite) : [];
 }
 
 /** A replacer for `JSON.stringify`. It receives `value` after `toJSON` has converted it. */

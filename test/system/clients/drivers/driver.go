@@ -745,7 +745,10 @@ type guest struct {
 // visit counts a visit in a guest's record, and removes its name. It returns the fields if the update would drop any.
 func visit(ctx context.Context, key, read, option string) (string, error) {
 	codec := kv.JSON[guest]()
-	if option == "drop-unknown" {
+	if option == "own-codec" || option == "own-dropping-codec" {
+		codec = kv.Codec[guest]{Encode: codec.Encode, Decode: codec.Decode}
+	}
+	if option == "drop-unknown" || option == "own-dropping-codec" {
 		codec = codec.DropUnknown()
 	}
 	err := kv.WithCodec(scope(), codec).Update(ctx, func(tx *kv.Tx[guest]) (err error) {

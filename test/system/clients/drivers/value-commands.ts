@@ -1,5 +1,5 @@
 /** The driver's commands for text and for typed records. */
-import { json, type KvClient, type KvSchema, text } from "../../../../src/kv/index.ts";
+import { json, type KvClient, type KvCodec, type KvSchema, text } from "../../../../src/kv/index.ts";
 
 type Commands = Record<string, (...words: string[]) => Promise<unknown>>;
 
@@ -21,6 +21,14 @@ const GUEST: KvSchema<Guest> = {
   },
 };
 
+function guestCodec(option: string | undefined): KvCodec<Guest> {
+  const codec = json(GUEST, { dropUnknown: option === "drop-unknown" });
+  if (option === "own-codec") return { toBytes: JSON.stringify, fromBytes: codec.fromBytes };
+  if (option === "own-dropping-codec")
+    return { toBytes: JSON.stringify, fromBytes: codec.fromBytes, droppedFields: () => [] };
+  return codec;
+}
+
 export const valueCommands = (kv: () => KvClient): Commands => ({
   async "put-invalid-text"(key) {
     try {
@@ -33,7 +41,7 @@ export const valueCommands = (kv: () => KvClient): Commands => ({
   "get-text": async (key) => (await kv().namespace("", { codec: text() }).get(key))?.value,
   /** Counts a visit in a guest's record, and removes its name. Returns the fields if the update would drop any. */
   async visit(key, read, option) {
-    const guests = kv().namespace("", { codec: json(GUEST, { dropUnknown: option === "drop-unknown" }) });
+    const guests = kv().namespace("", { codec: guestCodec(option) });
     try {
       return await guests.update(async (tx) => {
         const pair = read === "range" ? (await tx.range({ prefix: key }))[0] : await tx.get(key);

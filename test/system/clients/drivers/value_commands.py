@@ -1,5 +1,6 @@
 """The driver's commands for text and for typed records."""
 
+import json
 import re
 
 from either_client import IS_BLOCKING, Dynamic, call
@@ -12,6 +13,16 @@ def guest_of(stored: Dynamic) -> dict[str, object]:
     """Fills in `visits`, omits empty fields and strips unknown fields."""
     optional = {"name": stored.get("name"), "tags": [{"id": tag["id"]} for tag in stored.get("tags", [])]}
     return {"visits": stored.get("visits", 0)} | {name: value for name, value in optional.items() if value}
+
+
+def guest_codec(options: list[str]) -> codec.Codec[dict[str, object]]:
+    if "own-codec" in options or "own-dropping-codec" in options:
+        return codec.Codec(
+            lambda guest: json.dumps(guest).encode(),
+            lambda data: guest_of(json.loads(data)),
+            drop_unknown="own-dropping-codec" in options,
+        )
+    return codec.json(guest_of, drop_unknown="drop-unknown" in options)
 
 
 async def put_invalid_text(kv: Dynamic, key: str) -> object:
@@ -27,7 +38,7 @@ async def get_text(kv: Dynamic, key: str) -> object:
 
 async def visit(kv: Dynamic, key: str, options: list[str]) -> str | None:
     """Counts a visit in a guest's record, and removes its name. Returns the fields if the update would drop any."""
-    guests = kv.namespace("", codec.json(guest_of, drop_unknown="drop-unknown" in options))
+    guests = kv.namespace("", guest_codec(options))
 
     def count(tx: Dynamic, guest: Dynamic) -> None:
         guest.pop("name", None)

@@ -81,4 +81,13 @@ export const VALUE_SCENARIOS: Scenarios = {
       await client.says("visit guest/known → -", 'get guest/known → {"visits":1}');
     }
   },
+
+  async "17.3: an application's own JSON codec is checked too, unless it opts out"({ drive, kv }) {
+    const stored = '{"name":"","visits":1,"vip":true}';
+    await kv.put("guest/own", stored);
+    const client = drive();
+    await client.says("visit guest/own get own-codec → drops vip", `get guest/own → ${stored}`);
+    await client.says("visit guest/own get own-dropping-codec → -", "visit guest/own get own-codec → -");
+    assert.equal(JSON.parse(await client.ask("get guest/own")), { visits: 3 });
+  },
 };
