@@ -334,14 +334,20 @@ func (tx *Tx[T]) Range(span Span) (items []Item[T], err error) {
 }
 
 // Put sets a key when the update commits. The key keeps its expiry, unless the update has deleted it. Put returns
-// ErrUndecodable if the update has read the key, and the codec has ignored fields of its value.
+// ErrUndecodable if the update has read this key or a key that it deletes, and the codec has ignored fields of that value.
 func (tx *Tx[T]) Put(key string, value T) error {
 	return tx.attempt.step(func() error {
 		if stored := tx.attempt.replacedPair(tx.namespace.prefix.key(key)); stored != nil {
-			if err := tx.namespace.requireAllFields(key, stored.Value); err != nil {
+			if err := tx.namespace.requireAllFields(stored); err != nil {
 				return err
 			}
 		}
+		for _, deleted := range tx.attempt.uncheckedDeletions {
+			if err := tx.namespace.requireAllFields(deleted); err != nil {
+				return err
+			}
+		}
+		tx.attempt.uncheckedDeletions, tx.attempt.hasPut = nil, true
 		data, err := tx.namespace.Encode(value)
 		if err != nil {
 			return err
@@ -350,7 +356,17 @@ func (tx *Tx[T]) Put(key string, value T) error {
 	})
 }
 
-// Delete deletes a key when the update commits.
+// Delete deletes a key when the update commits. It returns ErrUndecodable if the update has read the key and has put
+// any key, and the codec has ignored fields.
 func (tx *Tx[T]) Delete(key string) error {
-	return tx.attempt.step(func() error { return tx.attempt.delete(tx.namespace.prefix.key(key)) })
+	return tx.attempt.step(func() error {
+		if stored := tx.attempt.replacedPair(tx.namespace.prefix.key(key)); stored != nil {
+			if !tx.attempt.hasPut {
+				tx.attempt.uncheckedDeletions = append(tx.attempt.uncheckedDeletions, stored)
+			} else if err := tx.namespace.requireAllFields(stored); err != nil {
+				return err
+			}
+		}
+		return tx.attempt.delete(tx.namespace.prefix.key(key))
+	})
 }

@@ -49,6 +49,9 @@ type updateAttempt struct {
 	ranges        []rangeRead
 	// deleted has the keys that were deleted at any point. They lose their leases, even if they were then put again.
 	deleted map[string]bool
+	// uncheckedDeletions were read and deleted before the first put, which may move one of them.
+	uncheckedDeletions []*Pair
+	hasPut             bool
 	// err is the first failure, which all later steps return.
 	err error
 }
@@ -161,7 +164,7 @@ func (a *updateAttempt) read(request func(ReadOption) (revision uint64, _ error)
 	return err
 }
 
-// replacedPair returns the stored pair that a put of key would replace. It returns nil if the attempt has not read that
+// replacedPair returns the stored pair that a write of key would replace. It returns nil if the attempt has not read that
 // pair, or has already written the key.
 func (a *updateAttempt) replacedPair(key string) *Pair {
 	if _, isWritten := a.writes[key]; isWritten {

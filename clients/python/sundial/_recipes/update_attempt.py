@@ -54,6 +54,9 @@ class UpdateAttempt:
         self.reads: dict[bytes, State] = {}
         #: The stored values that the callback has read.
         self.stored_values: dict[bytes, bytes | None] = {}
+        #: The values that were read and deleted before the first put, which may move one of them.
+        self.unchecked_deletions: dict[bytes, bytes] = {}
+        self.has_put = False
         #: The new values. A deletion is None.
         self.writes: dict[bytes, bytes | None] = {}
         #: Whether the revision could not be read. The callback must then run again, even if it has caught the error.
@@ -87,6 +90,12 @@ class UpdateAttempt:
         self.writes[key] = value
         if value is None:
             self._deleted.add(key)
+        else:
+            self.has_put = True
+
+    def replaced_value(self, key: bytes) -> bytes | None:
+        """Returns the stored value of a key that the callback has read, and has not written yet."""
+        return None if key in self.writes else self.stored_values.get(key)
 
     async def get(self, key: bytes) -> bytes | None:
         self._require_running()
@@ -229,16 +238,29 @@ class UpdateHandle[V]:
     def put(self, key: Bytes, value: Any) -> None:
         """Sets a key to a value when the update commits. The key keeps its expiry, unless the update has deleted it.
 
-        Raises DecodeError if the update has read the key, and the codec has ignored fields of its value.
+        Raises DecodeError if the update has read this key or a key that it deletes, and the codec has ignored fields
+        of that value.
         """
         key = self._scope.key(key)
-        if key not in self._attempt.writes and (stored := self._attempt.stored_values.get(key)) is not None:
+        if (stored := self._attempt.replaced_value(key)) is not None:
             self._scope.require_all_fields(key, stored)
+        for source, deleted in self._attempt.unchecked_deletions.items():
+            self._scope.require_all_fields(source, deleted)
         self._attempt.write(key, self._scope.encode(value))
+        self._attempt.unchecked_deletions.clear()
 
     def delete(self, key: Bytes) -> None:
-        """Deletes a key when the update commits."""
-        self._attempt.write(self._scope.key(key), None)
+        """Deletes a key when the update commits.
+
+        Raises DecodeError if the update has read the key and has put any key, and the codec has ignored fields.
+        """
+        key = self._scope.key(key)
+        if (stored := self._attempt.replaced_value(key)) is not None:
+            if self._attempt.has_put:
+                self._scope.require_all_fields(key, stored)
+            else:
+                self._attempt.unchecked_deletions[key] = stored
+        self._attempt.write(key, None)
 
     async def _get(self, key: Bytes) -> KeyValue[V] | None:
         key = self._scope.key(key)

@@ -762,7 +762,16 @@ func visit(ctx context.Context, key, read, option string) (string, error) {
 		if err != nil {
 			return err
 		}
-		return tx.Put(key, guest{Visits: record.Visits + 1, Tags: record.Tags})
+		record = guest{Visits: record.Visits + 1, Tags: record.Tags}
+		switch option {
+		case "delete":
+			return tx.Delete(key)
+		case "delete-put":
+			return errors.Join(tx.Delete(key), tx.Put(key, record))
+		case "move":
+			return errors.Join(tx.Put(key+"-moved", record), tx.Delete(key))
+		}
+		return tx.Put(key, record)
 	})
 	if _, rest, ok := strings.Cut(fmt.Sprint(err), "drop the fields "); ok && errors.Is(err, kv.ErrUndecodable) {
 		fields, _, _ := strings.Cut(rest, ";")

@@ -46,7 +46,10 @@ export const valueCommands = (kv: () => KvClient): Commands => ({
       return await guests.update(async (tx) => {
         const pair = read === "range" ? (await tx.range({ prefix: key }))[0] : await tx.get(key);
         const { visits, tags } = pair!.value;
-        tx.put(key, { visits: visits + 1, tags });
+        if (option === "delete" || option === "delete-put") tx.delete(key);
+        if (option !== "delete")
+          tx.put(option === "move" ? `${key}-moved` : key, { visits: visits + 1, tags });
+        if (option === "move") tx.delete(key);
       });
     } catch (error) {
       const fields = /drop the fields (.*);/.exec((error as Error).message)?.[1];

@@ -42,7 +42,12 @@ async def visit(kv: Dynamic, key: str, options: list[str]) -> str | None:
 
     def count(tx: Dynamic, guest: Dynamic) -> None:
         guest.pop("name", None)
-        tx.put(key, guest | {"visits": guest["visits"] + 1})
+        if "delete" in options or "delete-put" in options:
+            tx.delete(key)
+        if "delete" not in options:
+            tx.put(f"{key}-moved" if "move" in options else key, guest | {"visits": guest["visits"] + 1})
+        if "move" in options:
+            tx.delete(key)
 
     def blocking_work(tx: Dynamic) -> None:
         count(tx, (tx.scan(Span.key(key))[0] if "range" in options else tx.get(key)).value)

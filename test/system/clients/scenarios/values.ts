@@ -90,4 +90,16 @@ export const VALUE_SCENARIOS: Scenarios = {
     await client.says("visit guest/own get own-dropping-codec → -", "visit guest/own get own-codec → -");
     assert.equal(JSON.parse(await client.ask("get guest/own")), { visits: 3 });
   },
+
+  async "17.3: an update cannot drop fields by moving a value, but can delete it"({ drive, kv }) {
+    const stored = '{"visits":1,"vip":true}';
+    await kv.put("guest/old", stored);
+    const client = drive();
+    for (const steps of ["get move", "range move", "get delete-put"])
+      await client.says(`visit guest/old ${steps} → drops vip`);
+    await client.says(`get guest/old → ${stored}`, "get guest/old-moved → -");
+    await client.says("visit guest/old get delete → -", "get guest/old → -");
+    await kv.put("guest/old", '{"visits":1}');
+    await client.says("visit guest/old get move → -", 'get guest/old-moved → {"visits":2}');
+  },
 };
