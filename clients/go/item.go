@@ -68,7 +68,8 @@ func (n *Namespace[T]) Decode(pair Pair) (T, error) {
 // requireAllFields returns an error if the codec ignores fields of a stored value, which writing it back would drop.
 func (n *Namespace[T]) requireAllFields(stored *Pair) error {
 	if fields := n.codec.droppedFields(stored.Value); len(fields) > 0 {
-		return fmt.Errorf("%w: the value of %q cannot be decoded: the update would drop the fields %s; add them to the type, or use the codec's DropUnknown",
+		return fmt.Errorf("%w: the value of %q cannot be decoded: the update would drop the fields %s; add them to the type. "+
+			"If it converts them, or they should be removed, use the codec's DropUnknown",
 			ErrUndecodable, stored.Key, strings.Join(fields, ", "))
 	}
 	return nil

@@ -1,6 +1,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { json } from "../../../../src/kv/client/keys/codecs.ts";
 import { droppedFields } from "../../../../src/kv/client/keys/dropped-fields.ts";
+import { Scope } from "../../../../src/kv/client/keys/scope.ts";
 
 type Fields = Record<string, unknown>;
 
@@ -74,6 +76,19 @@ test("a large map needs a limited number of probes, which still find an unknown 
     assert.equal(dropped({ book }, schema), ["book.last.extra"]);
     assert.is(runs, expectedRuns);
   }
+});
+
+test("the error for a field that a migration only compares names the option that allows the update", () => {
+  const validate = (stored: unknown): { value: Fields } => ({
+    value: { frozen: objectOf(stored)["state"] === "frozen" },
+  });
+  const check = (dropUnknown: boolean): void =>
+    new Scope(new Uint8Array(0), json({ "~standard": { validate } }, { dropUnknown })).requireAllFields(
+      Buffer.from("k"),
+      Buffer.from('{"state":"open"}'),
+    );
+  assert.throws(() => check(false), /fields state;.* If it converts them.*dropUnknown: true/);
+  assert.not.throws(() => check(true));
 });
 
 test.run();
