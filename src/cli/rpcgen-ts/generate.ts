@@ -29,6 +29,16 @@ interface Compiled extends Compilation {
 
 const STANDARD_OUTPUT = "-";
 
+/** The standard modules that Python loads for generated code and its runtime. */
+const PYTHON_MODULES = (
+  "abc annotationlib ast atexit base64 binascii bisect builtins codecs codeop collections concurrent " +
+  "contextlib copyreg dataclasses dis encodings enum errno fcntl functools genericpath grp importlib " +
+  "inspect io ipaddress itertools keyword linecache logging marshal math mmap ntpath opcode operator os" +
+  " pathlib posix posixpath pwd random re reprlib resource select selectors signal socket ssl stat " +
+  "string struct sys textwrap threading time token tokenize traceback types typing warnings weakref " +
+  "zipimport"
+).split(" ");
+
 /** Where the code of NAME.x goes in `--out-dir`. */
 export const OUTPUT_PATHS: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> = {
   typescript: (name) => `${name}.ts`,
@@ -71,6 +81,7 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
   if (target !== "typescript" && flags.importExtension !== undefined)
     command.error(`error: --import-extension is for TypeScript, not for --target ${target}`);
   checkPackage(flags, command);
+  checkTopLevelModules(files, flags, command);
   if (output !== undefined && outDir !== undefined)
     command.error("error: --output and --out-dir cannot be used together");
   if (check === true && (output ?? STANDARD_OUTPUT) === STANDARD_OUTPUT && outDir === undefined) {
@@ -103,6 +114,25 @@ function checkPackage({ package: path, shareTypes, target, outDir }: RpcgenFlags
     command.error(`error: --package must be a Python package such as app.gen, or "."; got ${path}`);
   if (target === "go" && !/^\w[\w.~/+-]*$/.test(path))
     command.error(`error: --package must be a Go import path such as example.com/app/gen; got ${path}`);
+}
+
+/** Shared Python modules without a package import each other by their bare names, which must therefore be free. */
+function checkTopLevelModules(files: readonly string[], flags: RpcgenFlags, command: Command): void {
+  if (
+    flags.target !== "python" ||
+    !flags.shareTypes ||
+    flags.package !== undefined ||
+    flags.outDir === undefined
+  )
+    return;
+  for (const file of files) {
+    const name = pythonModuleName(basename(file, ".x"));
+    if (PYTHON_MODULES.includes(name))
+      command.error(
+        `error: the module of ${file} would clash with Python's standard module ${name}; ` +
+          "generate into a package and name it with --package, or rename the file",
+      );
+  }
 }
 
 /** Fails if `output` is one of the source files, which writing would destroy. Call it before writing anything. */
