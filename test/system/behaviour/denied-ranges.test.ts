@@ -63,7 +63,10 @@ test("a denial names the keys that were typed, and those that the user may use",
     const { stderr } = await as("ann", line, 4);
     assert.match(stderr, `requires permission to ${verb} ${typed};`);
     assert.match(stderr, `; you may ${verb} "ann/"...; an administrator can allow this with: `);
-    assert.match(stderr, `: kv_client access grant user:ann ${verb} ${prefix}\n`);
+    assert.match(
+      stderr,
+      new RegExp(`: kv_client (--server=\\S+ )?access grant user:ann ${verb} ${prefix}\n`),
+    );
   }
 });
 

@@ -60,6 +60,14 @@ test("the summary of status repeats --server in its advice", () =>
     assert.match(stderr, `(kv_client ${flag} member remove)`);
   }));
 
+test("advice for an administrator names the servers, but not the denied user's certificate", () => {
+  const advice = "an administrator can allow this with: kv_client";
+  assert.is(
+    withClusterFlags(`${advice} access grant user:ann admin`, ["--server=db1:9001", "--certs=ann"]),
+    `${advice} --server=db1:9001 access grant user:ann admin`,
+  );
+});
+
 test("a key that looks like advice stays as it is", () => {
   const message = 'the key "a \\" kv_client status" has changed';
   assert.is(withClusterFlags(message, ["--context=prod"]), message);

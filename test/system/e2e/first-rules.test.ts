@@ -94,7 +94,11 @@ test("a denial prints the grant that allows the call, and a restart does not bri
       ["access list", "user:guest admin"],
     ] as const) {
       const denial = await as("guest", addresses, line, 4);
-      assert.is(/can allow this with: kv_client access grant (.*)/.exec(denial)?.[1], grant, denial);
+      assert.is(
+        /can allow this with: kv_client (?:--server=\S+ )?access grant (.*)/.exec(denial)?.[1],
+        grant,
+        denial,
+      );
       await as("admin", addresses, `access grant ${grant}`);
       await as("guest", addresses, line);
     }
@@ -136,7 +140,7 @@ test("an open cluster and its backup stay open, and status prints the command th
     for (const line of ["status", "status --check"])
       assert.match(
         await as("guest", addresses, line),
-        "close it with kv_client access grant user:guest admin",
+        /close it with kv_client (?:--\S+ )*access grant user:guest admin/,
       );
     await as("guest", addresses, "access grant user:guest admin");
     assert.not.match(await as("guest", addresses, "status --check"), "close it");

@@ -4,6 +4,7 @@ import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { endOfPrefix } from "../../../kv/protocol/key-prefix.ts";
 import { Allowance, isBefore } from "../../../kv/protocol/model/allowance.ts";
 import type { Touched } from "../../../kv/protocol/procedure-row.ts";
+import { FOR_ANOTHER_USER } from "../advice.ts";
 import { escapeControls } from "../data-text.ts";
 
 interface Grant {
@@ -34,7 +35,7 @@ export function grantAdvice({ names, rights }: KvWhoamiOk, needed: Touched): str
   const command = shellCommand(["kv_client", "access", "grant", ...(isHex ? ["--hex"] : []), ...words]);
   const who =
     rights.length === 0 ? "an administrator (in a new cluster, the user admin)" : "an administrator";
-  return `${who} can allow this with: ${escapeControls(command)}`;
+  return `${who} ${FOR_ANOTHER_USER}${escapeControls(command)}`;
 }
 
 function missingGrants(allowance: Allowance, needed: Touched): Grant[] {
