@@ -4,10 +4,9 @@ import { KvServerError } from "../platform/server-error.ts";
 import { Access } from "../protocol/model/access.ts";
 import { DEFAULT_ADMINS, firstRules } from "../protocol/model/first-rules.ts";
 import { isAt } from "./compares.ts";
-import { hasCode, Refused } from "./errors.ts";
+import { Refused } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { ACCESS_KEY, RESERVED_KEYS } from "./keys.ts";
-import { pairsIn } from "./pair.ts";
+import { ACCESS_KEY } from "./keys.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import { storedForm } from "./stored-rights.ts";
@@ -19,17 +18,13 @@ const UNDECIDED =
   "etcd has been used, but holds no permissions of Sundial, so every certificate could read and write all its keys; name the administrators, as in --admin=user:admin, or add --admin=anyone to serve every certificate as before";
 
 /**
- * Stores the first permissions in an etcd that has none (ADR 65). An earlier release need not have left any record in
- * etcd, so the gateway does not guess whether an etcd with other data is new to Sundial.
+ * Stores the first permissions in an etcd that has none (ADR 65). The gateways' other records do not show that a store
+ * is meant to be open: a trial without TLS leaves them too, and so does a store whose permissions were deleted.
  */
 export class GatewayFirstRules {
   private readonly parts: EtcdParts;
   private readonly admins: FirstAdmins | undefined;
   private readonly onEvent: OnEvent;
-  /** Set if etcd was too full to record that it stays open. */
-  private isOpenWithoutRecord = false;
-  /** Set once the gateway has seen permissions. Their loss must not open the store. */
-  private wasClosed = false;
 
   /** @param admins  undefined if the gateway serves whatever permissions it finds */
   constructor(parts: EtcdParts, admins: FirstAdmins | undefined, onEvent: OnEvent) {
@@ -40,7 +35,7 @@ export class GatewayFirstRules {
 
   /** Whether etcd may lack a record of permissions. That is true again if the record is deleted. */
   get areDue(): boolean {
-    return this.admins !== undefined && this.parts.rights.access.version === 0 && !this.isOpenWithoutRecord;
+    return this.admins !== undefined && this.parts.rights.access.version === 0;
   }
 
   /**
@@ -54,16 +49,14 @@ export class GatewayFirstRules {
       // The next health check or request tries again.
       if (!(error instanceof Refused)) throw error;
     }
-    this.wasClosed ||= !this.parts.rights.access.isOpen;
     return !this.areDue;
   }
 
   private async decide(call: EtcdCall): Promise<void> {
     const reader = new EtcdReader(this.parts, call);
-    const [records] = await reader.read([{ ...RESERVED_KEYS, limit: 1, keysOnly: true }]);
+    await reader.read();
     if (!this.areDue) return;
     if (this.admins !== "default") return this.close(call, this.admins!);
-    if (pairsIn(records).length > 0 && !this.wasClosed) return this.keepOpen(call);
     if (reader.revision === UNUSED_REVISION) return this.close(call, DEFAULT_ADMINS);
     throw new KvServerError("USAGE", UNDECIDED);
   }
@@ -71,16 +64,6 @@ export class GatewayFirstRules {
   private async close(call: EtcdCall, admins: readonly string[]): Promise<void> {
     if (await this.store(call, new Access(firstRules(admins).granted)))
       this.onEvent({ kind: "closed", admins });
-  }
-
-  /** Stores an empty list of permissions, because the records that show earlier use of Sundial can expire. */
-  private async keepOpen(call: EtcdCall): Promise<void> {
-    try {
-      await this.store(call, new Access());
-    } catch (error) {
-      if (!hasCode(error, "NO_SPACE")) throw error;
-      this.isOpenWithoutRecord = true;
-    }
   }
 
   /** Resolves with false if another gateway has stored permissions first. */

@@ -29,9 +29,6 @@ export interface EtcdRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The range of all the gateways' records. */
-export const RESERVED_KEYS: EtcdRange = { key: RESERVED.start, rangeEnd: RESERVED.end };
-
 /**
  * Returns a range that contains every valid key, and differs from all other ranges. etcd's gRPC proxy merges watches
  * of equal ranges even if one is still catching up, and that watch then loses the rest of its history.

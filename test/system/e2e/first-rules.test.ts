@@ -184,6 +184,8 @@ testWithEtcd(
     await as("admin", [gateways[0].address], "put a 1");
     await etcd.ctl("del", "__sundial/access");
     for (const { program } of gateways) assert.is((await program.ended).code, 2);
+    const restarted = await tlsGateway(etcd);
+    assert.is(restarted.program.process.exitCode, 2);
   },
 );
 
@@ -200,20 +202,21 @@ testWithEtcd("a gateway does not guess whether a used etcd is new to Sundial", {
   await as("admin", [address], "get secret");
 });
 
-testWithEtcd(
-  "an etcd that gateways have served stays open after their records have expired",
-  {},
-  async (etcd) => {
-    await (await etcd.gateway()).kv.put("a", "1");
-    await as("guest", [(await tlsGateway(etcd)).address], "get a");
-    await etcd.ctl("del", "__sundial/b", "__sundial0");
-    const { address } = await tlsGateway(etcd);
-    await as("guest", [address], "put a 2");
-    await eventually(
-      "status warns",
-      async () => /close it with/.exec(await as("guest", [address], "status")) ?? undefined,
-    );
-  },
-);
+testWithEtcd("the records of a gateway without TLS do not keep an etcd open", {}, async (etcd) => {
+  await (await etcd.gateway()).kv.put("a", "1");
+  assert.match(await etcd.ctl("get", "--prefix", "--keys-only", "__sundial/"), "__sundial/session/");
+  assert.is((await tlsGateway(etcd)).program.process.exitCode, 2);
+
+  const open = await tlsGateway(etcd, "--admin=anyone");
+  await as("guest", [open.address], "put a 2");
+  await eventually(
+    "status warns",
+    async () => /close it with/.exec(await as("guest", [open.address], "status")) ?? undefined,
+  );
+
+  await as("guest", [(await tlsGateway(etcd, "--admin=user:admin")).address], "get a", 4);
+  const { address } = await tlsGateway(etcd);
+  assert.equal(await holders([address]), ["user:admin"]);
+});
 
 test.run();
