@@ -7,6 +7,7 @@
 import type { X509Certificate } from "node:crypto";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import type { TlsMismatch } from "../../oncrpc/dispatch/dispatcher.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
@@ -135,6 +136,8 @@ export class ClientPort implements Naming {
   readonly watcherSlots: WatcherSlots;
   readonly resources: ResourceWatch = new ResourceWatch(realClock, (resource) => this.reportLimit(resource));
   readonly options: PortOptions;
+  /** Receives the calls that are denied because only one side uses TLS. */
+  onTlsMismatch: ((call: TlsMismatch) => void) | undefined;
   private readonly rpc: RpcServer;
   private readonly portMemory: PortMemory;
   private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
@@ -374,6 +377,7 @@ export class ClientPort implements Naming {
       awaitsDelivery: false,
       // A client's malformed call is no failure of this server.
       onDroppedCall: () => {},
+      onTlsMismatch: (call) => this.onTlsMismatch?.(call),
       onConnectionError: this.onConnectionError,
       onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
     });

@@ -49,6 +49,12 @@ export interface FailedCall {
   readonly xid: number;
 }
 
+/** A call that was denied because only one side uses TLS. */
+export interface TlsMismatch {
+  readonly prog: number;
+  readonly peer: string;
+}
+
 export interface DispatcherOptions {
   /** Options for decoding arguments. */
   readonly xdr?: XdrReaderOptions | undefined;
@@ -72,6 +78,8 @@ export interface DispatcherOptions {
    * encrypted stream that is passed to `RpcServer.serve`.
    */
   readonly requireCertificate?: boolean | undefined;
+  /** Receives the AUTH_TLS probes that find no TLS, and the plaintext calls that `requireTls` denies. It must not throw. */
+  readonly onTlsMismatch?: ((call: TlsMismatch) => void) | undefined;
   /** Receives the exceptions that `onHandlerError` throws. */
   readonly onError: OnConnectionError;
   /** Receives every call that has invalid arguments or no handler, or can no longer start. It must not throw. */
@@ -186,6 +194,7 @@ export class Dispatcher {
       // Deny a call that lacks the required TLS or client certificate. RFC 9289 §4.1 leaves that to the server's
       // policy, and RFC 5531 §9 defines the status.
       denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
+      if (origin.tls === undefined) this.options.onTlsMismatch?.({ prog: header.prog, peer: origin.peer });
       return true;
     }
     if (header.credFlavor === AuthFlavor.RPCSEC_GSS && this.gss !== undefined) {
@@ -232,6 +241,7 @@ export class Dispatcher {
     const { xid, prog, vers, proc, credStart, credEnd, argsStart } = this.header;
     if (origin.tls === undefined && origin.startTls === undefined) {
       denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
+      this.options.onTlsMismatch?.({ prog, peer: origin.peer });
     } else if (origin.tls !== undefined || proc !== 0 || credStart !== credEnd) {
       denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
     } else if (!hasEmptyVerifier(message)) {

@@ -16,7 +16,7 @@ import type { HostPort } from "../address.ts";
 import { contain, type OnConnectionError, reporter, synchronous } from "../contain.ts";
 import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
-import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
+import { Dispatcher, type DispatcherOptions, type FailedCall } from "../dispatch/dispatcher.ts";
 import { GSS_SERVER_NAMES, type GssServerOptions } from "../dispatch/gss-gate.ts";
 import { warnOfUnmatchedHandlers } from "../dispatch/missing-handlers.ts";
 import { type DroppedCall, droppedCallReporter, unfinishedCall } from "../dropped-calls.ts";
@@ -145,6 +145,11 @@ export interface RpcServerOptions extends TcpOptions {
    * @internal
    */
   readonly newConnectionMs?: number | undefined;
+  /**
+   * Called when a call is denied because only one side uses TLS. It must not throw.
+   * @internal
+   */
+  readonly onTlsMismatch?: DispatcherOptions["onTlsMismatch"];
 }
 
 export const RPC_SERVER_NAMES: OptionNames<RpcServerOptions> = {
@@ -164,6 +169,7 @@ export const RPC_SERVER_NAMES: OptionNames<RpcServerOptions> = {
   awaitsAbandonedCalls: "internal",
   awaitsDelivery: "internal",
   newConnectionMs: "internal",
+  onTlsMismatch: "internal",
 };
 
 /** Counters since the server was created. */

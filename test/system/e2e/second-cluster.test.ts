@@ -57,11 +57,17 @@ test("a member with another directory exits, and then starts with its own", () =
     assert.match(member.stderr, `data directory: ${member.dataDir} (existing store)`);
   }));
 
-test("with TLS, one follower without a quorum is enough to stop it", () =>
+/** Creates a CA, with the certificates `localhost` and `admin` in subdirectories, and returns its directory. */
+async function newCertificates(cluster: RealCluster): Promise<string> {
+  const home = scratchDirectory();
+  for (const args of [["ca"], ["server", "localhost", "127.0.0.1"], ["client", "admin"]])
+    await runKvClient(cluster, ["cert", ...args, `--certs=${home}`]);
+  return home;
+}
+
+test("with TLS, one follower without a quorum is enough to stop it, even if it lacks its certificates", () =>
   withServers({ size: 2 }, async (cluster) => {
-    const home = scratchDirectory();
-    for (const args of [["ca"], ["server", "localhost", "127.0.0.1"], ["client", "admin"]])
-      await runKvClient(cluster, ["cert", ...args, `--certs=${home}`]);
+    const home = await newCertificates(cluster);
     const certs = `--certs=${join(home, "localhost")}`;
     for (const server of cluster.servers) {
       server.certs = join(home, "admin");
@@ -70,7 +76,32 @@ test("with TLS, one follower without a quorum is enough to stop it", () =>
     const member = await cluster.leader();
     await member.kill("SIGKILL");
     await assertRefuses(cluster, member, [certs]);
+    await assertRefuses(cluster, member);
   }));
+
+test("the members of a cluster without TLS stop a server that has certificates", () =>
+  withCluster({ size: 2 }, async (cluster) => {
+    const home = await newCertificates(cluster);
+    const member = await cluster.leader();
+    await member.kill("SIGKILL");
+    await assertRefuses(cluster, member, [`--certs=${join(home, "localhost")}`]);
+  }));
+
+test("a new server starts although a client calls it with the other TLS setting", async () => {
+  for (const hasTls of [false, true])
+    await withServers({ size: 1 }, async (cluster) => {
+      const home = await newCertificates(cluster);
+      const server = cluster.variant(cluster.server(1), {
+        flags: hasTls ? [`--certs=${join(home, "localhost")}`] : [],
+      });
+      const flags = hasTls ? [] : [`--certs=${join(home, "admin")}`];
+      server.start();
+      await eventually("the server forms its cluster", async () => {
+        await runKvClient({ addresses: [server.address] }, [...flags, "--timeout=200ms", "get", "a"]);
+        return /cluster formed/.exec(server.stderr) ?? undefined;
+      });
+    });
+});
 
 test("a server that was added exits without --join, and then joins with the same directory", () =>
   withCluster({ size: 1 }, async (cluster) => {

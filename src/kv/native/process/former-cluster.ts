@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import type { OnEvent } from "../../events/events.ts";
 import type { ClientPort } from "../../front/client-port.ts";
 import { realClock, realRandom } from "../../front/real-ports.ts";
-import type { RaftHelloArgs } from "../../gen/raft.ts";
+import { RAFT_NULL, type RaftHelloArgs } from "../../gen/raft.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../handlers/unformed.ts";
@@ -38,10 +38,18 @@ export async function requireNoFormerCluster(
       return introduce(self, []);
     }),
   );
+  // If only one side uses TLS, no RAFT_HELLO arrives. But only servers address the Raft program, even in an AUTH_TLS probe.
+  let deniedServer: string | undefined;
+  port.onTlsMismatch = ({ prog, peer }) => {
+    if (prog === RAFT_NULL.prog) deniedServer ??= peer;
+  };
   port.serve({ kv: unformedKvHandlers(server, address, false, port.monitor), rights: null });
   await port.bind();
   await sleep(realClock, FORMER_CLUSTER_WAIT_MS);
+  port.onTlsMismatch = undefined;
   if (memberCall !== undefined) throw formerClusterError(memberCall, options);
+  if (deniedServer !== undefined)
+    throw tlsMismatchError(deniedServer, port.certificates !== undefined, options);
 }
 
 /**
@@ -89,6 +97,20 @@ function formerClusterError(
     "If it was just added, start it with the --join that member add printed",
     `If its data is lost, replace it: "kv_client --server=${caller.address} member remove ID" and then "member add ${called}", which prints the command to start it`,
     `To ${restore === undefined ? "start a new cluster" : "restore"} at this address, first stop all servers of the old cluster`,
+  ];
+  return new KvServerError("DISAGREEMENT", [problem, ...advice].join(". "));
+}
+
+/** Builds the error with which a new single server exits after it has denied the call of a server at `peer`. */
+function tlsMismatchError(
+  peer: string,
+  hasTls: boolean,
+  { dataDir, advertise }: Pick<DataDirectoryOptions, "dataDir" | "advertise">,
+): KvServerError {
+  const problem = `${resolve(dataDir)} has no cluster's data, but a server ${hasTls ? "without" : "with"} TLS calls ${advertise} as a member of its cluster (from ${peer}), so this server will not form a second one`;
+  const advice = [
+    `If this server is a member, start it with its --data-dir and ${hasTls ? "without --certs" : "its --certs"}`,
+    "To start a new cluster at this address, first stop all servers of the old cluster",
   ];
   return new KvServerError("DISAGREEMENT", [problem, ...advice].join(". "));
 }
