@@ -44,7 +44,9 @@ test("every command that a message names exists, and gets the flags of the clust
       // These need arguments that the user must choose, or run for a long time.
       const isComplete =
         !/^(?:member (?!list)|access(?! list)|cert|snapshot|rollback|bench|compact|range)/.test(command);
-      const { code, stderr } = await paste(isComplete ? line : `${line} --help`);
+      // In `bench put`, put is an argument, and --help is rejected after an argument.
+      const help = `${line.replace(/ bench put$/, " bench")} --help`;
+      const { code, stderr } = await paste(isComplete ? line : help);
       assert.is(code, 0, `${line}: ${stderr}`);
     }
   }));
