@@ -111,6 +111,18 @@ test("a denial prints the grant that allows the call, and a restart does not bri
     assert.not((await holders(addresses)).includes("group:admin"));
   }));
 
+test("an administrator leaves the cluster to a group only with --force", () =>
+  withTls(1, async ({ addresses, servers: [server] }) => {
+    server!.start();
+    for (const line of ["access revoke user:admin", "access deny user:admin admin"])
+      assert.match(await as("admin", addresses, line, 2), "or add --force");
+    await as("admin", addresses, "access grant user:guest admin");
+    await as("admin", addresses, "access revoke user:admin");
+    await as("guest", addresses, "access revoke user:guest", 2);
+    await as("guest", addresses, "access revoke user:guest --force");
+    await as("guest", addresses, "access list", 4);
+  }));
+
 test("a founder that stopped before the first rules were stored adds them, unless the cluster is in use", async () => {
   for (const isUsed of [false, true])
     await withTls(1, async (cluster) => {

@@ -1,4 +1,3 @@
-import type { Command } from "commander";
 import { shellCommand } from "../../../base/shell-command.ts";
 import { askIdentity } from "../../../kv/client/admin/identity.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
@@ -15,6 +14,7 @@ import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
 import { rightsJson, rightsTable } from "../output/right-views.ts";
+import { requireSuccessor } from "./own-administration.ts";
 
 const ALL = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const NO_KEY = new Uint8Array(0);
@@ -24,7 +24,11 @@ export interface AccessTestOptions {
   readonly commonName?: string;
 }
 
-export interface AccessRevokeOptions {
+export interface AccessChangeOptions {
+  readonly force?: boolean;
+}
+
+export interface AccessRevokeOptions extends AccessChangeOptions {
   readonly denial?: boolean;
 }
 
@@ -37,22 +41,44 @@ interface Rule {
   readonly prefix: string | undefined;
 }
 
-/** Runs `access grant` and `access deny`. All rules take effect together, so nobody is denied between two grants. */
-export async function accessAdd(
+export async function accessGrant(
   context: CommandContext,
   who: string,
   rights: string,
   prefix: string | undefined,
   more: readonly string[],
-  _options: object,
-  command: Command,
 ): Promise<void> {
-  const denied = command.name() === "deny";
-  const rules = parseRules(prefix === undefined ? [who, rights] : [who, rights, prefix, ...more]);
+  await addRules(context, [who, rights, ...(prefix === undefined ? [] : [prefix]), ...more], {
+    denied: false,
+  });
+}
+
+export async function accessDeny(
+  context: CommandContext,
+  who: string,
+  rights: string,
+  prefix: string | undefined,
+  more: readonly string[],
+  { force = false }: AccessChangeOptions,
+): Promise<void> {
+  await addRules(context, [who, rights, ...(prefix === undefined ? [] : [prefix]), ...more], {
+    denied: true,
+    force,
+  });
+}
+
+/** Adds grants or denials. All rules take effect together, so nobody is denied between two grants. */
+async function addRules(
+  context: CommandContext,
+  words: readonly string[],
+  { denied, force }: AccessChangeOptions & { readonly denied: boolean },
+): Promise<void> {
+  const rules = parseRules(words);
   for (const rule of rules) rejectWildcard(context, rule);
   const added = rules.map((rule) => rightsOf(context, { ...rule, denied }));
   const kv = context.connect();
   const isUriIgnored = rules.some(isForUri) && !(await askIdentity(kv)).uriUsers;
+  if (denied && !force) await requireSuccessor(kv, { granted: added.flat(), revoked: [] });
   await kv.access.change({ granted: added.flat() });
   if (isUriIgnored)
     await context.note(
@@ -122,7 +148,7 @@ export async function accessRevoke(
   whoText: string,
   rights: string | undefined,
   prefix: string | undefined,
-  { denial: removesDenials = false }: AccessRevokeOptions,
+  { denial: removesDenials = false, force = false }: AccessRevokeOptions,
 ): Promise<void> {
   if (isRevocation({ who: whoText }))
     throw new CommandFailure(
@@ -142,6 +168,7 @@ export async function accessRevoke(
     .map((right) => ({ ...right, may: right.may & may }));
   const removed = matching.filter(({ denied }) => denied === removesDenials);
   if (removed.length > 0) {
+    if (!force) await requireSuccessor(client, { granted: [], revoked: removed });
     await client.access.change(removesDenials ? { revokedDenials: removed } : { revoked: removed });
     await printResult(context, removed.map((right) => `revoked: ${ruleText(right)}`).join("\n"));
   }

@@ -4,6 +4,9 @@ import type { Runner } from "../command-context.ts";
 
 const code = () => import("../commands/access.ts");
 
+const REPEAT_TEXT = "Repeat WHO RIGHTS [PREFIX] to apply several at once.";
+const FORCE_TEXT = "give up your own admin permission even if only groups keep it";
+
 export function addAccess(program: Command, run: Runner): void {
   const access = program
     .command("access")
@@ -11,14 +14,15 @@ export function addAccess(program: Command, run: Runner): void {
     .description(
       "Show or change permissions. WHO is user:NAME or group:NAME, as named in certificates; RIGHTS is a comma-separated list of read, write and admin; PREFIX is a key prefix, or '' for all keys. Names and prefixes have no wildcards. A new cluster with TLS allows access only to the user admin and the group admin.",
     );
-  const add = (name: "grant" | "deny", summary: string): void => {
-    access
-      .command(`${name} <who> <rights> [prefix] [more...]`)
-      .description(`${summary} Repeat WHO RIGHTS [PREFIX] to apply several at once.`)
-      .action(run(code, "accessAdd"));
-  };
-  add("grant", "Grant permissions to a user or group.");
-  add("deny", "Deny permissions to a user or group, overriding any grant.");
+  access
+    .command("grant <who> <rights> [prefix] [more...]")
+    .description(`Grant permissions to a user or group. ${REPEAT_TEXT}`)
+    .action(run(code, "accessGrant"));
+  access
+    .command("deny <who> <rights> [prefix] [more...]")
+    .description(`Deny permissions to a user or group, overriding any grant. ${REPEAT_TEXT}`)
+    .option("--force", FORCE_TEXT)
+    .action(run(code, "accessDeny"));
   access
     .command("revoke <who> [rights] [prefix]")
     .summary("Remove grants, or with --denial, denials.")
@@ -26,6 +30,7 @@ export function addAccess(program: Command, run: Runner): void {
       "Remove the matching grants of a user or group. Without PREFIX, this applies to every prefix; without RIGHTS, to every permission. Denials stay.",
     )
     .option("--denial", "remove denials instead of grants, which can give access")
+    .option("--force", FORCE_TEXT)
     .action(run(code, "accessRevoke"));
   access
     .command("list")
