@@ -25,6 +25,7 @@ export class GatewayFirstRules {
   private readonly parts: EtcdParts;
   private readonly admins: FirstAdmins | undefined;
   private readonly onEvent: OnEvent;
+  private hasWarned = false;
 
   /** @param admins  undefined if the gateway serves whatever permissions it finds */
   constructor(parts: EtcdParts, admins: FirstAdmins | undefined, onEvent: OnEvent) {
@@ -49,7 +50,18 @@ export class GatewayFirstRules {
       // The next health check or request tries again.
       if (!(error instanceof Refused)) throw error;
     }
-    return !this.areDue;
+    if (this.areDue) return false;
+    this.warnIfOpen();
+    return true;
+  }
+
+  /** Warns once if `--admin` has had no effect, because the record holds no rule, such as only revoked certificates. */
+  private warnIfOpen(): void {
+    const { admins } = this;
+    if (this.hasWarned || admins === undefined || admins === "default" || !this.parts.rights.access.isOpen)
+      return;
+    this.hasWarned = true;
+    this.onEvent({ kind: "adminsIgnored", admins });
   }
 
   private async decide(call: EtcdCall): Promise<void> {

@@ -147,8 +147,9 @@ test("an open cluster and its backup stay open, and status prints the command th
     server.start();
     await as("guest", addresses, "count");
     await server.kill("SIGTERM");
-    server.start([`--data-dir=${join(directory, "restored")}`, `--restore=${backup}`]);
+    server.start([`--data-dir=${join(directory, "restored")}`, `--restore=${backup}`, "--admin=user:admin"]);
     await as("guest", addresses, "put a 1");
+    await server.line(/--admin applies only to a new store.*kv_client access grant user:admin admin,/);
     for (const line of ["status", "status --check"])
       assert.match(
         await as("guest", addresses, line),
@@ -178,6 +179,7 @@ test("--admin names the administrators, and is rejected if it cannot be applied"
     const expected = ["user:guest", "user:spiffe://example.org/ops", "setting:uri-users"];
     assert.equal(await holders(cluster.addresses, "guest"), expected);
     await as("admin", cluster.addresses, "count", 4);
+    assert.not.match(server.stderr, "applies only to a new store");
   }));
 
 async function tlsGateway(etcd: RealEtcd, ...flags: readonly string[]) {
@@ -212,6 +214,12 @@ testWithEtcd("a gateway does not guess whether a used etcd is new to Sundial", {
   const { address } = await tlsGateway(etcd, "--admin=user:admin");
   await as("guest", [address], "get secret", 4);
   await as("admin", [address], "get secret");
+});
+
+testWithEtcd("a gateway warns if --admin finds a record without rules", {}, async (etcd) => {
+  await as("admin", [(await tlsGateway(etcd, "--admin=anyone")).address], "cert revoke --serial ABC");
+  const { program } = await tlsGateway(etcd, "--admin=user:admin");
+  await eventually("the gateway warns", () => /--admin applies only/.exec(program.stderr()) ?? undefined);
 });
 
 testWithEtcd("the records of a gateway without TLS do not keep an etcd open", {}, async (etcd) => {

@@ -10,6 +10,8 @@ import type { StateMachine } from "../state/state-machine.ts";
 export interface FirstRulesParts {
   /** The administrators that this server recorded when it founded its cluster, or undefined if it recorded none. */
   readonly firstAdmins?: readonly string[] | undefined;
+  /** The administrators that `--admin` names in this start. */
+  readonly namedAdmins?: readonly string[] | undefined;
   readonly kv: Pick<KvHandlers, "changeAccess">;
   readonly machine: Pick<StateMachine, "access" | "revision">;
   readonly reads: Pick<ReadBarriers, "pass">;
@@ -42,6 +44,7 @@ export class FirstRules {
   async run(): Promise<void> {
     const { signal } = this.stopping;
     while (!signal.aborted && !(await this.ensure())) await sleep(this.parts.clock, RETRY_MS, signal);
+    await this.warnIfOpen();
   }
 
   stop(): void {
@@ -56,6 +59,15 @@ export class FirstRules {
     });
     await this.attempt;
     return !this.areDue;
+  }
+
+  /** Warns if `--admin` has had no effect. It catches up first, because this server may not have applied the first grant. */
+  private async warnIfOpen(): Promise<void> {
+    const { namedAdmins, machine, reads, clock, onEvent } = this.parts;
+    const { signal } = this.stopping;
+    if (namedAdmins === undefined || !machine.access.isOpen) return;
+    while (!signal.aborted && !(await reads.pass())) await sleep(clock, RETRY_MS, signal);
+    if (!signal.aborted && machine.access.isOpen) onEvent({ kind: "adminsIgnored", admins: namedAdmins });
   }
 
   private async propose(): Promise<void> {

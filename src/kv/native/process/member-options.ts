@@ -44,6 +44,8 @@ export interface MemberOptions {
   readonly hold: LevelHold | undefined;
   /** See `DirectoryIdentity`. */
   readonly firstAdmins?: readonly string[] | undefined;
+  /** See `FirstRulesParts`. */
+  readonly namedAdmins?: readonly string[] | undefined;
   /** Whether clients can have certificates. Default: false. */
   readonly hasTls?: boolean;
   readonly policy: MemberPolicy;

@@ -379,6 +379,7 @@ export class KvServer {
       diskReserveBytes: options.diskReserveBytes,
       hold: options.hold,
       firstAdmins: this.identity.firstAdmins,
+      namedAdmins: options.admins === "default" ? undefined : options.admins,
       hasTls: options.certs !== undefined,
       policy: MEMBER_POLICY,
     });
