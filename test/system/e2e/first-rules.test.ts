@@ -123,6 +123,17 @@ test("an administrator leaves the cluster to a group only with --force", () =>
     await as("guest", addresses, "access list", 4);
   }));
 
+test("messages name a wider grant that stays, and do not count a grant of admin that is denied", () =>
+  withTls(1, async ({ addresses, servers: [server] }) => {
+    server!.start();
+    await as("admin", addresses, "access grant user:guest admin group:b read b/");
+    const revoked = await as("admin", addresses, "access revoke group:b read b/private/", 1);
+    assert.match(revoked, 'this wider grant stays: group:b may read "b/"');
+    assert.not.match(await as("admin", addresses, "access revoke group:b read c/", 1), "wider");
+    await as("admin", addresses, "access deny user:guest admin");
+    assert.match(await as("guest", addresses, "put x 1", 4), "you may not write any key");
+  }));
+
 test("a founder that stopped before the first rules were stored adds them, unless the cluster is in use", async () => {
   for (const isUsed of [false, true])
     await withTls(1, async (cluster) => {

@@ -1,3 +1,8 @@
+/**
+ * The commands that change, list and test permissions.
+ *
+ * Tested in `test/system/e2e/denials.test.ts` and `test/system/e2e/first-rules.test.ts`.
+ */
 import { shellCommand } from "../../../base/shell-command.ts";
 import { askIdentity } from "../../../kv/client/admin/identity.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
@@ -7,6 +12,7 @@ import { isRevocation, type KeySpan } from "../../../kv/protocol/arguments.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/protocol/key-prefix.ts";
 import { isShortenedWho, whoOfUri } from "../../../kv/protocol/long-uris.ts";
 import { Access, type Names, withCommonNames } from "../../../kv/protocol/model/access.ts";
+import { isBefore } from "../../../kv/protocol/model/allowance.ts";
 import { RIGHTS, rightText } from "../../../kv/protocol/right-text.ts";
 import { isForUri, isRule, isUriUsers } from "../../../kv/protocol/uri-users.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -162,8 +168,8 @@ export async function accessRevoke(
   const who = isUnusedSetting ? whoText : parseWho(whoText);
   const may = rights === undefined ? ALL : mayOf(rights);
   const start = prefix === undefined ? undefined : Buffer.from(parseData(prefix, context.options.hex));
-  const matching = all
-    .filter((right) => right.who === who && (right.may & may) !== 0)
+  const own = all.filter((right) => right.who === who && (right.may & may) !== 0);
+  const matching = own
     .filter((right) => start === undefined || start.equals(right.start))
     .map((right) => ({ ...right, may: right.may & may }));
   const removed = matching.filter(({ denied }) => denied === removesDenials);
@@ -174,11 +180,20 @@ export async function accessRevoke(
   }
   for (const denial of removesDenials ? [] : matching.filter(({ denied }) => denied))
     await context.note(`this denial stays: ${ruleText(denial)}; access revoke --denial removes it`);
+  for (const grant of removesDenials || start === undefined ? [] : widerGrants(own, start))
+    await context.note(`this wider grant stays: ${ruleText(grant)}; access deny excludes a part of it`);
   if (removed.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
       `${who} has no such ${removesDenials ? "denial" : "permission"}; kv_client access list shows all permissions`,
     );
+}
+
+/** Returns the grants that cover a prefix because they are for a shorter one. */
+function widerGrants(rights: readonly KvRight[], prefix: Buffer): KvRight[] {
+  return rights.filter(
+    (right) => !right.denied && Buffer.compare(right.start, prefix) < 0 && isBefore(prefix, right),
+  );
 }
 
 function ruleText(right: KvRight): string {

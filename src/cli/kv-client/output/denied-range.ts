@@ -58,7 +58,9 @@ function causesOf(
       (denial) =>
         `a denial forbids ${formatData(Buffer.from(denial.who), false)} to ${verb} ${spanText(denial)}`,
     );
-  const grants = rights.filter((right) => !right.denied && (right.may & (may | KV_MAY_ADMINISTER)) !== 0);
+  // A grant of admin covers all keys only while no denial cancels it.
+  const covering = allowance.mayAdminister ? may | KV_MAY_ADMINISTER : may;
+  const grants = rights.filter((right) => !right.denied && (right.may & covering) !== 0);
   if (grants.length === 0) return [`you may not ${verb} any key`];
   return [
     ...denials,
