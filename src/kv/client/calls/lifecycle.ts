@@ -11,7 +11,7 @@ import { Tasks } from "./tasks.ts";
 export class Lifecycle {
   /** The locks and leases that are being renewed. */
   readonly kept: Set<KeepAlive> = new Set();
-  /** The callbacks of `withLock` and `lead` that are running. */
+  /** The callbacks of `withLock` and `lead` that are running, and the `await using` blocks of locks. */
   readonly criticalSections: Tasks = new Tasks();
   /** Lock waits and releases. They need the control connection to finish, even after `close`. */
   readonly cleanups: Tasks = new Tasks();

@@ -71,6 +71,8 @@ export class KvLock {
   private readonly alive: KeepAlive;
   private readonly ttlMs: number;
   private released: Promise<void> | undefined;
+  /** True once an `await using` declaration has taken the lock. */
+  private hasBlock = false;
   /** Set while a callback of the application runs under the lock. */
   private onLostDuringCallback: (() => void) | undefined;
   /** @internal True if the release found that another client had deleted the entry. */
@@ -155,18 +157,29 @@ export class KvLock {
    * trying in the background until it is closed. The lock otherwise expires after its TTL. It does not report a loss.
    */
   release(): Promise<void> {
-    this.released ??= this.leave();
+    if (this.released === undefined) {
+      this.released = this.leave();
+      if (this.hasBlock) this.released = this.released.finally(this.core.lifecycle.criticalSections.end);
+    }
     return this.released;
   }
 
   /**
-   * Calls `release()` at the end of an `await using` block.
+   * Calls `release()` at the end of an `await using` block. A shutdown waits for that block, as for a callback of
+   * `withLock`.
    * @throws KvLostError if the lock was lost before the release, so the block was not protected to its end
    */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.release();
-    if (this.signal.reason instanceof KvLostError) throw this.signal.reason;
-    this.throwIfDeleted();
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    // The declaration reads this property, which is the only sign that a block has started.
+    if (!this.hasBlock && this.released === undefined) {
+      this.core.lifecycle.criticalSections.begin();
+      this.hasBlock = true;
+    }
+    return async () => {
+      await this.release();
+      if (this.signal.reason instanceof KvLostError) throw this.signal.reason;
+      this.throwIfDeleted();
+    };
   }
 
   /** @internal Deletes the entry of a released lock again, and waits for that through an outage. */

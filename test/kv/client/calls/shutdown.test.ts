@@ -65,6 +65,44 @@ simulated("shutdown keeps a lock until its callback has finished", async ({ kv, 
   assert.is(seen?.value.toString(), "1");
 });
 
+simulated("shutdown keeps a lock until its `await using` block has ended", async ({ kv, other, sleep }) => {
+  await kv.lock("in-no-block", { ttlMs: 60_000 });
+  const work = async (): Promise<void> => {
+    await using lock = await kv.lock("jobs", { ttlMs: 2_000 });
+    await sleep(4_000);
+    assert.ok(lock.stopping.aborted);
+    await kv.add("done");
+  };
+  const working = work();
+  await sleep(500);
+  const [seen] = await Promise.all([other.withLock("jobs", () => other.get("done")), working, kv.shutdown()]);
+  assert.is(seen?.value.toString(), "1");
+  assert.is(await other.count({ withLocks: true }), 1);
+});
+
+simulated("a shutdown inside an `await using` block returns at its timeout", async ({ kv, other }) => {
+  {
+    await using lock = await kv.lock("jobs");
+    await kv.shutdown();
+    assert.ok(lock.isHeld);
+  }
+  assert.is(await other.count({ withLocks: true }), 0);
+});
+
+simulated(
+  "shutdown does not wait for a block that has ended or released its lock",
+  async ({ cluster, kv }) => {
+    const startMs = cluster.clock.nowMs;
+    {
+      await using released = await kv.lock("released");
+      await released.release();
+      await using client = kv;
+      await using _lock = await client.lock("jobs");
+    }
+    assert.ok(cluster.clock.nowMs - startMs < 1_000);
+  },
+);
+
 simulated(
   "a shutdown that times out does not release the lock of a running callback",
   async ({ kv, other, sleep }) => {
