@@ -1,6 +1,7 @@
 """A loss or a shutdown cancels the work under an asyncio lock (rule 6.5)."""
 
 import asyncio
+import threading
 import unittest
 
 from support import ADDRESS, LONG
@@ -87,6 +88,30 @@ class LostLocks(unittest.IsolatedAsyncioTestCase):
         await self.kv.shutdown()
         with self.assertRaises(sundial.LostError):
             await task
+        self.assertIsNone(await self.other.get(lock.place))
+
+    async def test_a_shutdown_keeps_the_lock_while_a_finally_clause_waits_for_a_thread(self) -> None:
+        may_end = threading.Event()
+        self.addCleanup(may_end.set)
+        is_cancelled = asyncio.Event()
+
+        async def work(lock: sundial.aio.Lock) -> None:
+            step = asyncio.create_task(asyncio.to_thread(may_end.wait))
+            self.entered.put_nowait(lock)
+            try:
+                await asyncio.shield(step)
+            finally:
+                is_cancelled.set()
+                await step
+
+        leading = asyncio.create_task(self.kv.lead(self.name, work, ttl=LONG))
+        lock = await self.entered.get()
+        await self.kv.shutdown(timeout=0.05)
+        await is_cancelled.wait()
+        self.assertIsNotNone(await self.other.get(lock.place))
+        self.assertFalse(leading.done())
+        may_end.set()
+        await leading
         self.assertIsNone(await self.other.get(lock.place))
 
     async def test_a_shutdown_does_not_interrupt_the_cleanup_of_a_cancelled_leader(self) -> None:
