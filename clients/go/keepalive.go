@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -199,8 +200,22 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 	}
 	if err = k.giveBack(ctx); err == nil {
 		k.isReleased.Store(true)
+	} else {
+		k.client.noteFailedRelease(k)
 	}
 	return err
+}
+
+func (c *Client) noteFailedRelease(k *kept) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unreleased[k] = struct{}{}
+	c.forgetEndedReleases()
+}
+
+// forgetEndedReleases drops the failed releases that have nothing left to release. The caller must hold mu.
+func (c *Client) forgetEndedReleases() {
+	maps.DeleteFunc(c.unreleased, func(k *kept, _ struct{}) bool { return k.isReleased.Load() || k.mayHaveExpired() })
 }
 
 func (k *kept) shutdownCause() *lostError {

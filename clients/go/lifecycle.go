@@ -62,7 +62,8 @@ func (c *Client) Close() error {
 
 // Shutdown closes the client gracefully. It cancels watches, lock waits, registrations and the contexts of the functions
 // that run under WithLock and Lead. It waits for those functions and for the calls in flight. It then releases the
-// client's locks, and revokes the leases that Lease created. Stop any other work that relies on them first.
+// client's locks, and revokes the leases that Lease created. Stop any other work that relies on them first. It also
+// repeats the releases that have failed earlier, such as that of Lead, and returns an error if they fail again.
 //
 // While such a function runs, the client accepts calls and renews all its locks and leases. That continues after
 // Shutdown has returned, which it does when ctx ends, or when a function of WithLock has run for its lock's TTL. If ctx
@@ -148,9 +149,12 @@ func (c *Client) drain() error {
 
 	c.mu.Lock()
 	owned := slices.Collect(maps.Keys(c.owned))
+	c.forgetEndedReleases()
+	unreleased := slices.Collect(maps.Keys(c.unreleased))
 	c.mu.Unlock()
 	// A lease that was just detached may still be registered.
 	owned = slices.DeleteFunc(owned, func(held *kept) bool { return held.Err() != nil })
+	owned = append(owned, unreleased...)
 	results := make(chan error)
 	for _, held := range owned {
 		go func() { results <- held.release(c.open, held.shutdownCause()) }()

@@ -41,3 +41,24 @@ func TestOverlappingShutdownsBothReportTheResultOfARelease(t *testing.T) {
 		t.Fatal(first, err)
 	}
 }
+
+func TestShutdownRepeatsAFailedReleaseAndReportsItsResult(t *testing.T) {
+	for _, repeated := range []error{nil, ErrUnavailable} {
+		client, err := New(Config{Servers: []string{"unix:" + t.TempDir() + "/unused"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		results := make(chan error, 2)
+		results <- ErrUnavailable
+		results <- repeated
+		release := func(context.Context) error { return <-results }
+		held := client.keep(context.Background(), "a lock", now(), time.Hour, nil, release)
+		client.releaseOnShutdown(held)
+		if err := held.Release(context.Background()); !errors.Is(err, ErrUnavailable) {
+			t.Fatal(err)
+		}
+		if err := client.Shutdown(context.Background()); !errors.Is(err, repeated) || len(results) != 0 {
+			t.Fatal(err, len(results))
+		}
+	}
+}
