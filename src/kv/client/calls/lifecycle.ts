@@ -3,9 +3,12 @@ import { Deadline } from "../../platform/deadline.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvCancelledError } from "../errors.ts";
 import type { KeepAlive } from "../locks/keep-alive.ts";
-import { CLEANUP_WAIT_MS, SHUTDOWN_CHECK_PAUSE_MS } from "../policy.ts";
+import { CLEANUP_WAIT_MS, SHUTDOWN_CHECK_PAUSE_MS, SHUTDOWN_CHECK_TIMEOUT_MS } from "../policy.ts";
 import type { Connections } from "./connections.ts";
 import { Tasks } from "./tasks.ts";
+
+/** Resolves with true if the cluster does not respond in time. */
+type ClusterCheck = (timeoutMs: number) => Promise<boolean>;
 
 /** Tracks a client's work in progress, and ends it when the client is closed or shut down. */
 export class Lifecycle {
@@ -15,6 +18,8 @@ export class Lifecycle {
   readonly criticalSections: Tasks = new Tasks();
   /** Lock waits and releases. They need the control connection to finish, even after `close`. */
   readonly cleanups: Tasks = new Tasks();
+  /** When each release that still waits for a response was started, on the clock `ClientWorld.bootMs`. */
+  readonly unansweredReleases: Map<object, number> = new Map();
   private readonly operations = new Tasks();
   private readonly stopping = new AbortController();
   private readonly closing = new AbortController();
@@ -100,7 +105,7 @@ export class Lifecycle {
   async shutdown(
     timeoutMs: number,
     signal: AbortSignal | undefined,
-    isClusterDown: () => Promise<boolean>,
+    isClusterDown: ClusterCheck,
   ): Promise<void> {
     this.drained ??= this.unlessOutage(this.drain(), isClusterDown);
     const { drained, criticalSections } = this;
@@ -117,13 +122,17 @@ export class Lifecycle {
   }
 
   /** Waits for `draining`, but closes the client as soon as the cluster is unavailable (rule 8.8). */
-  private async unlessOutage(draining: Promise<void>, isClusterDown: () => Promise<boolean>): Promise<void> {
+  private async unlessOutage(draining: Promise<void>, isClusterDown: ClusterCheck): Promise<void> {
     const drained = draining.then(() => "drained" as const);
+    const startMs = this.world.bootMs();
     for (;;) {
       if (await new Deadline(this.world, SHUTDOWN_CHECK_PAUSE_MS).race(drained)) return;
       // A closed client cannot check the cluster.
       if (this.closed.aborted) return draining;
-      const outcome = await Promise.race([drained, isClusterDown()]);
+      // The time for which a release had already waited before the shutdown counts towards the limit.
+      const silentSinceMs = this.unansweredReleases.values().reduce((a, b) => Math.min(a, b), startMs);
+      const timeoutMs = SHUTDOWN_CHECK_TIMEOUT_MS - Math.min(startMs - silentSinceMs, CLEANUP_WAIT_MS);
+      const outcome = await Promise.race([drained, isClusterDown(timeoutMs)]);
       if (outcome === "drained") return;
       if (outcome) return this.disconnect();
     }

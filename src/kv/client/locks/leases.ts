@@ -13,7 +13,7 @@ import { isOutage } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError } from "../errors.ts";
-import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS, RENEW_PART, SHUTDOWN_CHECK_TIMEOUT_MS } from "../policy.ts";
+import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS, RENEW_PART } from "../policy.ts";
 import { renewWithBackup } from "./backup-renewal.ts";
 import { type Held, isFresh, KeepAlive, now } from "./keep-alive.ts";
 import { leaseBytes } from "./lease-id.ts";
@@ -240,12 +240,9 @@ export class KvLeases {
   }
 
   /** @internal Renews a lease that does not exist. That needs a leader, changes nothing, and waits in no queue. */
-  isClusterDown(): Promise<boolean> {
+  isClusterDown(timeoutMs: number): Promise<boolean> {
     const id = newLeaseId(this.core.world).toString("hex");
-    return this.renewInTime(id, SHUTDOWN_CHECK_TIMEOUT_MS, SHUTDOWN_CHECK_TIMEOUT_MS).then(
-      () => false,
-      isOutage,
-    );
+    return this.renewInTime(id, timeoutMs, timeoutMs).then(() => false, isOutage);
   }
 
   /** @param isOwn  true if this client created the lease, and therefore revokes it at shutdown */

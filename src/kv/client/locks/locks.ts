@@ -262,6 +262,7 @@ export class KvLock {
   private async deleteEntry(): Promise<void> {
     const { core, entry } = this;
     this.alive.end();
+    core.lifecycle.unansweredReleases.set(this, core.world.bootMs());
     try {
       const isReleased =
         entry.isDeleted || (await leaveQueueEventually(core, entry.place, this.ttlMs)) !== undefined;
@@ -272,6 +273,7 @@ export class KvLock {
       // simply have expired during a slow release.
       this.wasDeleted = !entry.isDeleted && this.leftMs > 0;
     } finally {
+      core.lifecycle.unansweredReleases.delete(this);
       core.locks.remove(entry);
     }
   }

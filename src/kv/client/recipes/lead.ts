@@ -80,7 +80,7 @@ async function campaign(
  * a result that a loss has made void.
  */
 async function serveTerm<Result>(
-  { world }: ClientCore,
+  { lifecycle, world }: ClientCore,
   lock: KvLock,
   work: (lock: KvLock) => Promise<Result>,
   stop: AbortSignal,
@@ -95,7 +95,8 @@ async function serveTerm<Result>(
   const [outcome] = await Promise.allSettled([run()]);
   stopListening();
   const wasLost = lock.signal.aborted && lock.signal.reason !== stop.reason;
-  await lock.release();
+  // A leader that was told to stop must not wait out an outage. Its release continues in the background.
+  await (stop.aborted ? lifecycle.cleanUp(lock.release()) : lock.release());
   const isVoid = wasLost || lock.wasDeleted;
   if (outcome.status === "fulfilled") return isVoid ? undefined : outcome;
   const error: unknown = outcome.reason;

@@ -179,6 +179,21 @@ for (const crashes of [2, 3]) {
   );
 }
 
+simulated(
+  "in an outage, a cancelled leader and the shutdown take 5 s together",
+  async ({ cluster, kv, sleep }) => {
+    const stop = new AbortController();
+    const leading = kv.lead("locks/cron", () => sleep(600), { ttlMs: 60_000, signal: stop.signal });
+    await sleep(500);
+    for (const server of cluster.servers) server.crash();
+    const startMs = cluster.clock.nowMs;
+    stop.abort();
+    await leading;
+    await kv.shutdown();
+    assert.ok(cluster.clock.nowMs - startMs < 5_000);
+  },
+);
+
 simulated("withLock fails if its release finds the lock deleted", async ({ kv, other }) => {
   const working = kv.withLock("jobs", (lock) => other.delete(lock.place));
   await failureOfClass(KvLostError, working);

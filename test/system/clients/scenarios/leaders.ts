@@ -3,7 +3,15 @@ import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
 import { RpcClient } from "../../../../src/oncrpc/client/client.ts";
 import { tcpTransport } from "../../../../src/oncrpc/stream/tcp-stream.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { LONG, outliveLease, queueLength, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
+import {
+  LONG,
+  NO_TIMEOUTS,
+  outliveLease,
+  queueLength,
+  repeatUntil,
+  type Scenarios,
+  timesSent,
+} from "./stage.ts";
 
 export const LEADER_SCENARIOS: Scenarios = {
   async "15.1: a candidate outlasts an outage at its start, and campaigns again after a loss"({
@@ -91,6 +99,18 @@ export const LEADER_SCENARIOS: Scenarios = {
       "with-locks → -",
       "count locks/once/ → 0",
     );
+  },
+
+  async "8.8: during an outage, a cancelled leader does not wait for any timeout"({ drive, proxy }) {
+    const client = drive(NO_TIMEOUTS);
+    await client.says(`start lead locks/stranded-leader ${LONG} → -`);
+    await repeatUntil(client, "runs", /^1$/);
+    proxy.isHung = true;
+    await client.says("cancel → -");
+    await repeatUntil(client, "paused", /true/);
+    await client.says("resume → -", "result → -");
+    // Only Go's shutdown has a result, which reports the failed release.
+    assert.match(await client.ask("shutdown"), /^(-|error (UNAVAILABLE|UNCERTAIN))$/);
   },
 
   async "15.3: cancellation and shutdown signal a leader, which can write until its callback ends"({
