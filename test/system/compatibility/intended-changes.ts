@@ -245,6 +245,16 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     kind: "python",
     name: "sundial._errors.UnavailableError.is_unsupported",
   },
+  {
+    changelog: "accepted unknown enum values and trailing bytes",
+    kind: "python",
+    name: "sundial._rpc.server.serve",
+  },
+  {
+    changelog: "An RPC client closed without confirming its one-way calls",
+    kind: "python",
+    name: "sundial._rpc.connection.Connection.__exit__",
+  },
   ...["KvKey", "KvValue", "KvRevision", "KvSession", "KvLease", "KvSnapshotItem", "KvCallerName"].map(
     (name): NameChange => ({
       changelog: "A `typedef` is a `type` statement",
