@@ -77,4 +77,6 @@ export const jobSchema: XdrType<Job> = struct("job", {
 
 export const samplesSchema: XdrType<Samples> = struct("samples", { values: array(int32(), VALUES_MAX) });
 
-export const blockSchema: XdrType<Block> = struct("block", { data: varOpaque(BLOCK_MAX) });
+export const blockSchema: XdrType<Record<keyof Block, Uint8Array>> = struct("block", {
+  data: varOpaque(BLOCK_MAX),
+});
