@@ -5,7 +5,7 @@ import { ROOT, run } from "../support/child-programs.ts";
 
 // Each line also has an unknown option, so a program that missed the mistake would still neither serve nor call.
 for (const [line, problem] of [
-  ["kv_server --port=1 --port=2", /--port takes one value/],
+  ["kv_server --id=1 --id=2", /--id takes one value/],
   ["kv_server --data-dir --insecure", /--data-dir needs a value/],
   ["kv_server -h localhost", /-h asks for the help/],
   ["nfsd-ts dir --port=1 --port=2", /--port takes one value/],
