@@ -52,6 +52,10 @@ func (s *socket) Read(buffer []byte) (int, error) {
 }
 
 func (s *socket) Write(data []byte) (int, error) {
+	// The network connection is closed a moment later, in which the loser of a race would start its TLS handshake.
+	if err := s.open.Err(); err != nil {
+		return 0, s.explain("write", err)
+	}
 	s.writtenBytes.Add(int64(len(data)))
 	s.owesReply.Store(true)
 	select {

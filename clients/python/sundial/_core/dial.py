@@ -58,6 +58,9 @@ class DialOwner(Protocol):
     def on_step(self, dial: Dial) -> None:
         """The server has responded, and another round trip follows."""
 
+    def is_overtaken(self, dial: Dial) -> bool:
+        """Whether another dial has had this response first. Unlike the events, this is called on the dial's thread."""
+
 
 class Dial:
     """Starts when it is created.
@@ -157,6 +160,8 @@ class Dial:
     def _restart_timer(self) -> None:
         """Runs before each round trip."""
         self._stop_timer()
+        if self.steps > 0 and self._owner.is_overtaken(self):
+            raise RpcError("CONNECT_FAILED", "another connection has responded first")
         self.steps += 1
         timeout = 2 + 2 * self._endpoint.rtt
         if self.steps > 1:

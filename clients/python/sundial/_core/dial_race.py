@@ -115,16 +115,19 @@ class DialRace:
             dial.cancel()
         self._set_back(dial, failure)
 
-    def on_step(self, dial: Dial) -> None:
-        """Lets the dial that is ahead win.
+    def is_overtaken(self, dial: Dial) -> bool:
+        """The first round trip precedes the costly part of TLS, so a race that it decides costs one handshake."""
+        return any(other is not None and other.steps > dial.steps for other in (self._current, self._fresh))
 
-        The first round trip precedes the costly part of TLS, so a race that it decides costs the server one handshake.
-        """
-        racing = [one for one in (self._current, self._fresh, self._slow) if one is not None]
+    def on_step(self, dial: Dial) -> None:
+        """Lets the dial that is ahead win. The slow dial stays in the race until it is behind."""
+        if dial is self._fresh:
+            self._current, self._fresh = dial, self._current
+        if dial is self._current:
+            self._close_fresh()
+        racing = [one for one in (self._current, self._slow) if one is not None]
         if dial in racing and all(other is dial or other.steps < dial.steps for other in racing):
             self._keep_only(dial)
-        elif dial is self._current:
-            self._close_fresh()
 
     def _close_fresh(self) -> None:
         if self._fresh is not None:

@@ -95,19 +95,24 @@ export const SILENCE_SCENARIOS: Scenarios = {
 
   async "2.1: a race between new connections costs a slow server one TLS handshake"({ drive, secureServer }) {
     const secure = await secureServer();
-    await eventually("two connections make one handshake", async () => {
+    const handshakes = await eventually("two connections get their responses at once", async () => {
       const proxy = await TcpProxy.listen(secure.port);
+      const responses = () => proxy.passed.filter(({ from }) => from === "server").length;
       try {
-        proxy.acceptDelayMs = 1_200;
-        await drive({ certs: secure.folder("admin") }, addressesOf(proxy.port)).says("get slow → -");
+        const client = drive({ certs: secure.folder("admin") }, addressesOf(proxy.port));
+        await proxy.holdReplies(async () => {
+          await client.says("start get slow → -");
+          await eventually("the spare has a response too", () => responses() >= 2 || undefined);
+        });
+        await client.says("result → -");
+        if (proxy.connections > 2) return undefined;
         // A TLS record of the type "handshake", whose message is a ClientHello.
-        const hellos = proxy.passed.filter(({ bytes }) => bytes[0] === 22 && bytes[5] === 1);
-        assert.ok(hellos.length > 0);
-        return (proxy.connections === 2 && hellos.length === 1) || undefined;
+        return proxy.passed.filter(({ bytes }) => bytes[0] === 22 && bytes[5] === 1).length;
       } finally {
         await proxy.close();
       }
     });
+    assert.is(handshakes, 1);
   },
 
   async "6.1: a lock survives a server that is not silent, but completes no renewal"({
