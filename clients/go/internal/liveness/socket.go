@@ -82,7 +82,7 @@ func (s *socket) explain(operation string, err error) error {
 // watchHandshakes reports each silence to the attempt, and gives the socket up in the end. It runs until done is closed.
 func (s *socket) watchHandshakes(attempt *attempt, done <-chan struct{}) {
 	defer s.attempt.Store(nil)
-	isLate := false
+	isLate, isSilent := false, false
 	for silence := time.Duration(0); ; {
 		before := s.receivedBytes.Load()
 		select {
@@ -93,17 +93,27 @@ func (s *socket) watchHandshakes(attempt *attempt, done <-chan struct{}) {
 		silence += checkInterval
 		switch {
 		case s.receivedBytes.Load() != before:
-			silence = 0
-		case silence == connectStepTimeout:
+			silence, isSilent = 0, false
+		case !isSilent && silence >= s.stepTimeout():
+			isSilent = true
 			s.peer.host.Avoid(s.RemoteAddr())
 			attempt.onSilence()
-		case silence >= connectStepTimeout+SlowConnectTimeout:
+		case isSilent && silence >= s.stepTimeout()+SlowConnectTimeout:
 			s.abandon(errServerHangs)
 		case !isLate && hasReached(silence, 2*s.peer.pingAfter()):
 			isLate = true
 			attempt.onLate()
 		}
 	}
+}
+
+// stepTimeout returns how long a round trip of the handshakes may take. Once the server has responded, it gets more
+// time, because every attempt that follows a timeout costs it another TLS handshake.
+func (s *socket) stepTimeout() time.Duration {
+	if s.receivedBytes.Load() == 0 {
+		return connectStepTimeout
+	}
+	return 2*connectStepTimeout + 12*s.peer.RoundTrip()
 }
 
 // giveUp closes a silent socket.
