@@ -157,10 +157,7 @@ export class ConnectionRace {
     return entrant;
   }
 
-  /**
-   * Among connections that are still connecting, the one that is ahead wins at once. The first round trip precedes the
-   * costly part of TLS, so a race that it decides costs the server one handshake.
-   */
+  /** Among connections that are still connecting, the one that is ahead wins at once. */
   private onConnectStep(entrant: Entrant, step: number, elapsedMs: number): void {
     entrant.step = step;
     this.path.addRoundTrip(elapsedMs);

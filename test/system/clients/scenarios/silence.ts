@@ -93,7 +93,10 @@ export const SILENCE_SCENARIOS: Scenarios = {
     });
   },
 
-  async "2.1: a race between new connections costs a slow server one TLS handshake"({ drive, secureServer }) {
+  async "2.1: after STARTTLS, only the winner of a race between new connections begins a handshake"({
+    drive,
+    secureServer,
+  }) {
     const secure = await secureServer();
     const handshakes = await eventually("two connections get their responses at once", async () => {
       const proxy = await TcpProxy.listen(secure.port);
@@ -107,12 +110,14 @@ export const SILENCE_SCENARIOS: Scenarios = {
         await client.says("result → -");
         if (proxy.connections > 2) return undefined;
         // A TLS record of the type "handshake", whose message is a ClientHello.
-        return proxy.passed.filter(({ bytes }) => bytes[0] === 22 && bytes[5] === 1).length;
+        const hellos = proxy.passed.filter(({ bytes }) => bytes[0] === 22 && bytes[5] === 1);
+        // A client that sends no STARTTLS request begins each connection with its ClientHello.
+        return { begun: hellos.length, expected: hellos[0] === proxy.passed[0] ? 2 : 1 };
       } finally {
         await proxy.close();
       }
     });
-    assert.is(handshakes, 1);
+    assert.is(handshakes.begun, handshakes.expected);
   },
 
   async "6.1: a lock survives a server that is not silent, but completes no renewal"({
