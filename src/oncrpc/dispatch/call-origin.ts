@@ -1,3 +1,4 @@
+import { freeBuffer } from "../../base/free-buffer.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
 import { type HostPort, parseAddress } from "../address.ts";
 import type { CallReservation, ConnectionBudget } from "../connection-budget.ts";
@@ -106,12 +107,16 @@ export function mustWaitForRoom(origin: CallOrigin): boolean {
   return origin.steps === undefined && origin.isOpen && !origin.hasRoom;
 }
 
+/** This is more than a datagram, which the cache of UDP calls still needs. */
+const FREED_CALL_BYTES_MIN = 1 << 16;
+
 /** One call, while it is being answered. Handlers see it as a {@link CallContext}. */
 export class ServedCall implements CallContext {
   readonly origin: CallOrigin;
   readonly xid: number;
   readonly credential: Credential;
-  readonly message: Uint8Array;
+  /** The call's record, or only its header after `freeArguments`. */
+  message: Uint8Array;
   readonly messageBytes: number;
   /** Where in `message` the arguments begin. */
   readonly argsStart: number;
@@ -202,6 +207,17 @@ export class ServedCall implements CallContext {
   get argBytes(): Uint8Array {
     const { message, argsStart } = this;
     return new Uint8Array(message.buffer, message.byteOffset + argsStart, message.length - argsStart);
+  }
+
+  /**
+   * Frees a large record whose arguments have been copied. Otherwise, a call would hold twice the memory that the
+   * server's limits count for it. Only a record that was put together from several chunks fills its buffer.
+   */
+  freeArguments(): void {
+    const { message } = this;
+    if (message.length < FREED_CALL_BYTES_MIN || message.length !== message.buffer.byteLength) return;
+    this.message = new Uint8Array(message.subarray(0, this.argsStart));
+    freeBuffer(message.buffer);
   }
 
   onGone(listener: () => void): () => void {

@@ -16,7 +16,6 @@ export class CallQueue {
   /** Returns whether a large call has received data since the last question. No call starts while that goes on. */
   isInputArriving: () => boolean = () => false;
   private readonly execute: (message: Uint8Array, origin: CallOrigin) => void;
-  private readonly onCompleted: (message: Uint8Array) => void;
   private readonly procedureNameOf: (message: Uint8Array) => string;
   private readonly onDroppedCall: OnDroppedCall | undefined;
   private readonly blockage = new BlockageWatch();
@@ -32,12 +31,10 @@ export class CallQueue {
 
   constructor(
     execute: CallQueue["execute"],
-    onCompleted: CallQueue["onCompleted"],
     procedureNameOf: CallQueue["procedureNameOf"],
     onDroppedCall: OnDroppedCall | undefined,
   ) {
     this.execute = execute;
-    this.onCompleted = onCompleted;
     this.procedureNameOf = procedureNameOf;
     this.onDroppedCall = onDroppedCall;
   }
@@ -106,7 +103,6 @@ export class CallQueue {
         return;
       } else {
         await this.complete(message, origin, index + 1 < messages.length);
-        this.onCompleted(message);
         origin.callEnded(bytes);
         // Let the reply be sent, and timers and signals be handled, before the next handler can block the process.
         do await new Promise((resolve) => setImmediate(resolve));

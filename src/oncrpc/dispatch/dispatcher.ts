@@ -6,7 +6,6 @@
  */
 
 import { logFor } from "../../base/debug-log.ts";
-import { freeBuffer } from "../../base/free-buffer.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
 import { contain, errorDetail, type OnConnectionError } from "../contain.ts";
 import { type OnDroppedCall, unstartedCalls } from "../dropped-calls.ts";
@@ -89,9 +88,6 @@ export interface DispatcherOptions {
 // biome-ignore lint/suspicious/noExplicitAny: see DispatchRow
 type AnyProcedure = Procedure<any, any>;
 
-/** This is more than a datagram, which the cache of UDP calls still needs. */
-const FREED_CALL_BYTES_MIN = 1 << 20;
-
 const SYSTEM_ERR: AcceptedReplyData = { stat: AcceptStat.SYSTEM_ERR };
 const GARBAGE_ARGS: AcceptedReplyData = { stat: AcceptStat.GARBAGE_ARGS };
 const PROC_UNAVAIL: AcceptedReplyData = { stat: AcceptStat.PROC_UNAVAIL };
@@ -126,7 +122,6 @@ export class Dispatcher {
     if (options.oneCallAtATime === true)
       this.queue = new CallQueue(
         (message, origin) => this.execute(message, origin),
-        (message) => this.freeIfLarge(message),
         (message) => this.procedureOf(message)?.name ?? "an unknown procedure",
         options.onDroppedCall,
       );
@@ -152,15 +147,6 @@ export class Dispatcher {
     if (this.queue === undefined || !this.mustQueue(message)) return this.execute(message, origin);
     this.queue.add(message, origin);
     return true;
-  }
-
-  /**
-   * Frees the record of a completed call. Its arguments were copies, and both together would fill a small server's memory
-   * before the next garbage collection. Only a record that was put together from several chunks fills its buffer.
-   */
-  private freeIfLarge({ buffer, length }: Uint8Array): void {
-    if (length >= FREED_CALL_BYTES_MIN && length === buffer.byteLength && this.options.xdr?.views !== true)
-      freeBuffer(buffer);
   }
 
   /** An AUTH_TLS probe cannot wait, because it decides how the connection reads its next bytes. */
@@ -340,6 +326,7 @@ export class Dispatcher {
     if (result instanceof PendingResult) this.replyWhenResolved(procedure, call, result);
     else if (isPromise(result)) void this.replyLater(procedure, call, result);
     else this.reply(procedure, call, result);
+    if (this.options.xdr?.views !== true) call.freeArguments();
   }
 
   private replyWhenResolved(

@@ -1,9 +1,16 @@
-/** The `signal` and `remote` of a handler's context. */
+/** The `signal`, `remote` and `argBytes` of a handler's context. */
 import { once } from "node:events";
 import { duplexPair } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type CallContext, duplexStream, type Handler, RpcServer } from "../../../src/oncrpc/index.ts";
+import {
+  type CallContext,
+  duplexStream,
+  type Handler,
+  RpcClient,
+  RpcServer,
+  tcpTransport,
+} from "../../../src/oncrpc/index.ts";
 import { echoCall } from "../../support/echo-messages.ts";
 import { ECHO, echoService } from "../../support/echo-service.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
@@ -79,5 +86,22 @@ test("the signal of an answered call or a one-way call does not abort", async ()
     Array(6).fill(false),
   );
 });
+
+for (const oneCallAtATime of [false, true])
+  test(`a waiting handler holds its large argument only once, with oneCallAtATime ${oneCallAtATime}`, async () => {
+    const data = new Uint8Array(300_000).fill(7);
+    const heldBytes: number[] = [];
+    const service = echoService(async (argument, { argBytes }) => {
+      heldBytes.push(argBytes.buffer.byteLength);
+      await undefined;
+      heldBytes.push(argBytes.buffer.byteLength);
+      return argument;
+    });
+    await using server = new RpcServer({ services: [service], oneCallAtATime });
+    await using rpc = new RpcClient(tcpTransport(await server.listen()));
+    assert.ok(Buffer.from(await rpc.call(ECHO, data)).equals(data));
+    assert.ok(heldBytes[0]! > data.length);
+    assert.is(heldBytes[1], 0);
+  });
 
 test.run();
