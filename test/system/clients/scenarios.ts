@@ -26,6 +26,7 @@ import { RESULT_SCENARIOS } from "./scenarios/results.ts";
 import { RETRY_SCENARIOS } from "./scenarios/retries.ts";
 import { type SecureServer, startSecureServer } from "./scenarios/secure-server.ts";
 import { SERVER_SCENARIOS } from "./scenarios/servers.ts";
+import { SECURE_SETTINGS_SCENARIOS, SETTINGS_SCENARIOS } from "./scenarios/settings.ts";
 import { BALANCER_SCENARIOS, SILENCE_SCENARIOS } from "./scenarios/silence.ts";
 import type { Scenarios, Stage } from "./scenarios/stage.ts";
 import { UPDATE_SCENARIOS } from "./scenarios/updates.ts";
@@ -58,7 +59,16 @@ export const SCENARIOS: Scenarios = {
   ...CALL_HOOK_SCENARIOS,
   ...FALSE_SIGN_SCENARIOS,
   ...SECURE_FALSE_SIGN_SCENARIOS,
+  ...SETTINGS_SCENARIOS,
+  ...SECURE_SETTINGS_SCENARIOS,
 };
+
+const SCENARIOS_WITH_TLS: readonly Scenarios[] = [
+  CERTIFICATE_SCENARIOS,
+  SECURE_JOB_SCENARIOS,
+  SECURE_FALSE_SIGN_SCENARIOS,
+  SECURE_SETTINGS_SCENARIOS,
+];
 
 /** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */
 const SELECTED = new RegExp(process.env["SUNDIAL_SCENARIOS"] ?? "");
@@ -95,8 +105,7 @@ export function testScenarios(
     }
   };
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
-    const usesTls =
-      name in CERTIFICATE_SCENARIOS || name in SECURE_JOB_SCENARIOS || name in SECURE_FALSE_SIGN_SCENARIOS;
+    const usesTls = SCENARIOS_WITH_TLS.some((scenarios) => name in scenarios);
     const lackOfTools = lackOf([
       ...(usesTls ? CERTIFICATE_TOOLS_MISSING : []),
       ...(name in BALANCER_SCENARIOS ? HAPROXY_MISSING : []),
