@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { type DocumentMap, type DocumentNode, documentOf } from "../../../src/kv/document/document.ts";
+import { DocumentError } from "../../../src/kv/document/document-error.ts";
+import { indentJson, jsonOfDocument } from "../../../src/kv/document/document-json.ts";
+import { variablesOf } from "../../../src/kv/document/variables.ts";
+
+interface Vector {
+  readonly name: string;
+  readonly prefix: string;
+  readonly pairs: { key?: string; keyHex?: string; value?: string; valueHex?: string; isLock?: boolean }[];
+  readonly document?: unknown;
+  readonly error?: { code: string; key?: string };
+}
+
+const VECTORS = new URL("../../system/clients/documents.json", import.meta.url);
+const { cases } = JSON.parse(readFileSync(VECTORS, "utf8")) as { cases: Vector[] };
+
+function bytesOf(text: string | undefined, hex: string | undefined): Buffer {
+  return text === undefined ? Buffer.from(hex!, "hex") : Buffer.from(text);
+}
+
+function vectorForm(node: DocumentNode): unknown {
+  if (node.kind !== "map") return [node.kind, node.text];
+  return Object.fromEntries(Array.from(node.entries, ([name, value]) => [name, vectorForm(value)]));
+}
+
+for (const { name, prefix, pairs, document, error } of cases)
+  test(`shared vector: ${name}`, () => {
+    const stored = pairs.map(({ key, keyHex, value, valueHex, isLock }) => ({
+      key: bytesOf(key, keyHex),
+      value: bytesOf(value, valueHex),
+      isLock,
+    }));
+    for (const ordered of [stored, stored.toReversed()]) {
+      const rebuild = (): unknown => vectorForm(documentOf(Buffer.from(prefix), ordered));
+      if (error === undefined) assert.deepEqual(rebuild(), document);
+      else assert.throws(rebuild, { code: error.code, ...(error.key && { key: Buffer.from(error.key) }) });
+    }
+  });
+
+function documentWith(values: Record<string, string>): DocumentMap {
+  const pairs = Object.entries(values).map(([key, value]) => ({
+    key: Buffer.from(`app/${key}`),
+    value: Buffer.from(value),
+  }));
+  return documentOf("app/", pairs);
+}
+
+function environmentOf(values: Record<string, string>): Record<string, string> {
+  const variables = variablesOf(documentWith(values));
+  return Object.fromEntries(Array.from(variables, ([name, { text }]) => [name, text]));
+}
+
+test("JSON keeps the digits of numbers, and is indented as JSON.stringify does it", () => {
+  const exact = documentWith({ a: "1.10", b: "[12345678901234567890123]", c: "True" });
+  assert.equal(jsonOfDocument(exact), '{"a":1.10,"b":[12345678901234567890123],"c":true}');
+  const json = jsonOfDocument(documentWith({ "a/b": '[ 1, [ ], { }, {"x" : "[\\",: \\\\"} ]', c: "{ x" }));
+  assert.equal(indentJson(json), JSON.stringify(JSON.parse(json), undefined, 2));
+});
+
+test("a variable's name is its path in capitals, and its content is the stored text", () => {
+  assert.deepEqual(
+    environmentOf({ port: "80", "db/max-size": "1.10", "a.b/hosts": '["x"]', on: "True", no: "" }),
+    {
+      PORT: "80",
+      DB_MAX_SIZE: "1.10",
+      A_B_HOSTS: '["x"]',
+      ON: "True",
+      NO: "",
+    },
+  );
+});
+
+test("a name from a .env file stays as it is, unless no such file could have it", () => {
+  const marks = JSON.stringify({ http_proxy: "variable", "PATH=x": "variable" });
+  assert.deepEqual(
+    environmentOf({ ".sundial-types": marks, http_proxy: "a", HTTP_PROXY: "b", "PATH=x": "c" }),
+    {
+      http_proxy: "a",
+      HTTP_PROXY: "b",
+      PATH_X: "c",
+    },
+  );
+});
+
+test("keys that cannot be variables are an error that names them", () => {
+  assert.throws(
+    () => environmentOf({ "db/host": "a", db_host: "b" }),
+    new DocumentError(
+      "SAME_VARIABLE",
+      "app/db_host",
+      'and the key "app/db/host" would both be the variable DB_HOST; rename one of them',
+    ),
+  );
+  assert.throws(() => environmentOf({ a: "x\0y" }), { code: "NOT_A_VARIABLE" });
+  assert.throws(() => environmentOf({ "": "x" }), { code: "NOT_A_VARIABLE" });
+});
