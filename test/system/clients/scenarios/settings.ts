@@ -13,7 +13,7 @@
  * | `settings-next` | Prints the next value of one loop as `HOST:PORT`, or `-` at its end. The first use starts the loop. |
  * | `settings-follow` | Runs another loop until it ends or the command is cancelled. |
  * | `settings-followed` | Prints the values that this other loop has yielded. |
- * | `settings-invalid` | Prints how many invalid states were reported. The callback writes each error to standard error. |
+ * | `settings-invalid` | Prints how many errors were reported. The callback writes each message to standard error. |
  * | `settings-close` | Closes the settings. |
  */
 import { chmodSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -121,12 +121,18 @@ export const SETTINGS_SCENARIOS: Scenarios = {
       await kv.put("plain/db/password", password);
       await client.says("settings plain/ → -", `setting password → ${password}`, "settings-close → -");
     }
+    const marks = (...names: string[]): string =>
+      JSON.stringify(Object.fromEntries(names.map((name) => [name, "string"])));
+    await kv.put("plain/.sundial-types", marks("debug", "tags"));
+    await kv.put("plain/db/.sundial-types", marks("host", "port"));
+    await client.says("settings plain/ → -", "settings-close → -");
     await client.says("settings-value → 10:5432", "setting debug → true", "setting tags → a,b");
     for (const [name, text, valid] of [
       ["debug", "yes", "true"],
       ["debug", "1", "true"],
       ["db/port", "1.5", "1"],
       ["tags", "[1]", "[]"],
+      ["db", "a value beside a map", ""],
     ] as const) {
       await kv.put(`plain/${name}`, text);
       await client.says("settings plain/ → error UNDECODABLE");
@@ -147,7 +153,7 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     }
   },
 
-  async "21.7: the value stays through an outage, and follows a restored cluster"({
+  async "21.7, 21.8: the value stays through an outage, and after a restore"({
     drive,
     proxy,
     port,
@@ -165,8 +171,9 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     await withLocalServer(async (restored) => {
       await putDatabase(restored.kv, "lasting/", "db3", 3);
       proxy.redirect(Number(restored.addresses[0]!.split(":")[1]));
-      await client.says("settings-next → db3:3");
-      await repeatUntil(client, "settings-current", /true/);
+      await client.says("settings-next → error OTHER_CLUSTER");
+      await client.says("settings-value → db2:2", "settings-current → false");
+      await repeatUntil(client, "settings-invalid", /^1$/);
     });
   },
 
@@ -182,7 +189,7 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     await follow("settings ending/ - 1000");
     await kv.put("ending/large", "x".repeat(1_000));
     await endsWith("error OUT_OF_LIMITS");
-    await logs(client, "ending/");
+    await repeatUntil(client, "settings-invalid", /^1$/);
     for (const end of ["settings-close", "shutdown"]) {
       await follow("settings ending/");
       await client.says(`${end} → -`);
