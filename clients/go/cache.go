@@ -27,13 +27,18 @@ type CacheOptions struct {
 	// WaitForCluster repeats the first load until a server responds or the context ends, so the program can start
 	// before its cluster.
 	WaitForCluster bool
+	// OnError is called with ErrUndecodable for each stored value that the codec rejects. The key keeps its last valid
+	// value, if it has one. It is also called with the error that ends the cache, such as ErrOtherCluster after a
+	// restore, but not with ErrClosed. By default, the cache logs a warning.
+	OnError func(error)
 }
 
 // Cache is a local copy of a key range, which follows the store. It always shows one revision, and keeps serving during
 // an outage. It is safe for concurrent use.
 //
 // A cache ends with ErrOtherCluster or ErrClosed, or with ErrOutOfLimits beyond its size limit. Get, Entries,
-// Changes and WaitFor then fail with that error. While the servers deny or refuse its requests, Get and Entries do too.
+// Changes and WaitFor then fail with that error, except that Get and Entries keep returning the last values after
+// ErrOtherCluster. While the servers deny or refuse its requests, Get and Entries fail too.
 type Cache[T any] struct {
 	namespace *Namespace[T]
 	feed      *cacheFeed
@@ -54,8 +59,9 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	if options.WithLocks && options.WithoutLocks {
 		return nil, errBothLockOptions
 	}
-	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes))
+	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes), n.decodeError)
 	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withLocks: options.WithLocks, state: state, hurry: newWakeup()}
+	feed.reports.onError = options.OnError
 	feed.job.waitsForCluster = options.WaitForCluster
 	if err := feed.start(ctx); err != nil {
 		return nil, err
@@ -90,7 +96,9 @@ func (c *Cache[T]) Entries() ([]Item[T], error) {
 // the work that it waits for can still read the last revision (rule 13.5).
 func (c *Cache[T]) readError() error {
 	err := c.state.err()
-	if errors.Is(err, ErrClosed) && !c.isClosed.Load() && c.feed.client.open.Err() == nil {
+	isFinishingWork := errors.Is(err, ErrClosed) && c.feed.client.open.Err() == nil
+	isFrozen := errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrFutureRevision)
+	if (isFinishingWork || isFrozen) && !c.isClosed.Load() {
 		err = nil
 	}
 	if denial := c.feed.job.denial.Load(); err == nil && denial != nil {
@@ -109,8 +117,9 @@ func (c *Cache[T]) Revision() uint64 {
 // caught up. It reads the clock, so it is false immediately after a long pause of the process.
 func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() && c.feed.job.denial.Load() == nil }
 
-// Changes yields the changes of each revision after the cache has applied them. It starts with the call of Changes, not
-// with the iteration. After a reload, or if the consumer falls behind, a batch has the net changes of several revisions.
+// Changes first yields the cache's state at the call of Changes, as one batch of KindState with a put for each key, even
+// if there is no key. It then yields the changes of each later revision, after the cache has applied them.
+// After a reload, or if the consumer falls behind, a batch has the net changes of several revisions.
 // The loop ends without an error when ctx ends, as Lead does.
 func (c *Cache[T]) Changes(ctx context.Context) iter.Seq2[ItemBatch[T], error] {
 	backlog := &changeBacklog{ready: newWakeup()}
@@ -118,7 +127,7 @@ func (c *Cache[T]) Changes(ctx context.Context) iter.Seq2[ItemBatch[T], error] {
 	stop := context.AfterFunc(ctx, func() { c.state.unsubscribe(backlog) })
 	return func(yield func(ItemBatch[T], error) bool) {
 		stop()
-		// An earlier loop over this iterator has unsubscribed.
+		// An earlier loop over this iterator has unsubscribed. This loop then starts with the state again.
 		c.state.subscribe(backlog)
 		defer c.state.unsubscribe(backlog)
 		for ctx.Err() == nil {

@@ -17,7 +17,9 @@ const (
 type changeBacklog struct {
 	ready wakeup
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// state is the first batch, until it has been taken.
+	state   *Batch
 	batches []*pendingBatch
 	bytes   int
 }
@@ -27,6 +29,18 @@ type pendingBatch struct {
 	byKey    map[string]*cachedChange
 	// bytes also counts the changes that later changes have replaced.
 	bytes int
+}
+
+// start discards all batches, and makes a state the first batch.
+func (b *changeBacklog) start(pairs *cachedPairs) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.state = &Batch{Kind: KindState, Revision: pairs.revision}
+	for _, pair := range pairs.byKey {
+		b.state.Changes = append(b.state.Changes, Change{Pair: *pair, Kind: KindPut})
+	}
+	b.batches = nil
+	b.bytes = 0
 }
 
 func (b *changeBacklog) add(revision uint64, changes []cachedChange) {
@@ -62,26 +76,27 @@ func (p *pendingBatch) merge(change cachedChange) {
 
 // take removes the oldest batch, and returns its changes in key order.
 func (b *changeBacklog) take() (_ Batch, ok bool) {
-	oldest := b.pop()
-	if oldest == nil {
+	batch := b.pop()
+	if batch == nil {
 		return Batch{}, false
 	}
-	batch := Batch{Kind: KindChanges, Revision: oldest.revision}
-	for _, change := range oldest.byKey {
-		batch.Changes = append(batch.Changes, change.Change)
-	}
 	slices.SortFunc(batch.Changes, func(a, b Change) int { return bytes.Compare(a.Key, b.Key) })
-	return batch, true
+	return *batch, true
 }
 
-func (b *changeBacklog) pop() *pendingBatch {
+func (b *changeBacklog) pop() *Batch {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.batches) == 0 {
-		return nil
+	if state := b.state; state != nil || len(b.batches) == 0 {
+		b.state = nil
+		return state
 	}
 	oldest := b.batches[0]
 	b.batches = slices.Delete(b.batches, 0, 1)
 	b.bytes -= oldest.bytes
-	return oldest
+	batch := &Batch{Kind: KindChanges, Revision: oldest.revision}
+	for _, change := range oldest.byKey {
+		batch.Changes = append(batch.Changes, change.Change)
+	}
+	return batch
 }

@@ -15,6 +15,7 @@ type cacheFeed struct {
 	withLocks bool
 	state     *cacheState
 	job       job
+	reports   cacheReports
 	// hurry requests an extra poll, because a long poll does not return for a revision that changed only other keys.
 	hurry wakeup
 }
@@ -34,7 +35,10 @@ func (f *cacheFeed) start(ctx context.Context) error {
 		return err
 	}
 	f.job.hasSucceeded.Store(true)
-	go func() { f.state.end(f.follow()) }()
+	go func() {
+		f.state.end(f.follow())
+		f.reports.ended(f.state.err())
+	}()
 	go f.pollOnRequest()
 	return nil
 }
@@ -77,7 +81,7 @@ func (f *cacheFeed) poll(wait time.Duration) error {
 	sentAt := now()
 	answer, err := w.ask(withJob(f.state.ctx, &f.job), wait)
 	if err == nil {
-		f.state.apply(answer, w.storeRevision, sentAt)
+		f.reports.invalid(f.state.apply(answer, w.storeRevision, sentAt))
 	}
 	return err
 }
@@ -102,7 +106,7 @@ func (f *cacheFeed) load(ctx context.Context, outlasts bool) error {
 	for {
 		loaded, err := f.readAll(ctx, outlasts)
 		if err == nil {
-			f.state.replace(loaded)
+			f.reports.invalid(f.state.replace(loaded))
 		}
 		if !isRevisionUnreadable(err) {
 			return err

@@ -20,6 +20,8 @@ type cacheState struct {
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	maxBytes int
+	// decodeError returns the reason why the codec rejects a value, or nil.
+	decodeError func(Pair) error
 
 	mu    sync.RWMutex
 	pairs *cachedPairs
@@ -33,12 +35,13 @@ type cacheState struct {
 	backlogs map[*changeBacklog]struct{}
 }
 
-func newCacheState(maxBytes int) *cacheState {
+func newCacheState(maxBytes int, decodeError func(Pair) error) *cacheState {
 	s := &cacheState{
-		maxBytes: maxBytes,
-		pairs:    newCachedPairs(),
-		advanced: make(chan struct{}),
-		backlogs: map[*changeBacklog]struct{}{},
+		maxBytes:    maxBytes,
+		decodeError: decodeError,
+		pairs:       newCachedPairs(),
+		advanced:    make(chan struct{}),
+		backlogs:    map[*changeBacklog]struct{}{},
 	}
 	s.ctx, s.end = context.WithCancelCause(context.Background())
 	return s
@@ -100,10 +103,14 @@ func (s *cacheState) markStale() {
 	s.target = math.MaxUint64
 }
 
+// subscribe starts a backlog with the current state, unless it is subscribed already.
 func (s *cacheState) subscribe(backlog *changeBacklog) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.backlogs[backlog] = struct{}{}
+	if _, isSubscribed := s.backlogs[backlog]; !isSubscribed {
+		backlog.start(s.pairs)
+		s.backlogs[backlog] = struct{}{}
+	}
 }
 
 func (s *cacheState) unsubscribe(backlog *changeBacklog) {
@@ -113,7 +120,15 @@ func (s *cacheState) unsubscribe(backlog *changeBacklog) {
 }
 
 // apply applies the response to a poll. Polls can overlap, so it skips the revisions that the cache already has.
-func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt time.Duration) {
+// It returns the new values that the codec rejects.
+func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt time.Duration) (invalid []invalidValue) {
+	// Decoding comes before the lock, so that it delays no reader.
+	decodeErrors := mapSlice(answer.Events, func(event wire.KvEvent) error {
+		if kindOf(event) == KindDelete {
+			return nil
+		}
+		return s.decodeError(event.Pair)
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.noteResponse(storeRevision, sentAt)
@@ -123,13 +138,19 @@ func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt 
 		if revision <= s.pairs.revision {
 			continue
 		}
-		changes = append(changes, s.pairs.apply(kindOf(event), event.Pair))
+		err := decodeErrors[index]
+		if err != nil {
+			invalid = append(invalid, invalidValue{event.Pair, err})
+		}
+		if err == nil || s.validPair(event.Pair.Key) == nil {
+			changes = append(changes, s.pairs.apply(kindOf(event), event.Pair))
+		}
 		if index+1 < len(answer.Events) && answer.Events[index+1].Pair.ModRevision == revision {
 			continue
 		}
 		if err := s.pairs.requireAtMost(s.maxBytes); err != nil {
 			s.end(err)
-			return
+			return invalid
 		}
 		s.advance(revision, changes)
 		changes = nil
@@ -138,6 +159,15 @@ func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt 
 		s.advance(answer.Next-1, nil)
 	}
 	s.lag.note(answer.Events, s.pairs.revision, storeRevision)
+	return invalid
+}
+
+// validPair returns the cached pair that stays in place of an invalid value, or nil (rule 13.8). The caller must hold mu.
+func (s *cacheState) validPair(key []byte) *Pair {
+	if pair := s.pairs.byKey[string(key)]; pair != nil && s.decodeError(*pair) == nil {
+		return pair
+	}
+	return nil
 }
 
 // noteResponse updates the target. The response to a poll from before a pause of the process does not show the store's
@@ -154,22 +184,34 @@ func (s *cacheState) noteResponse(storeRevision uint64, sentAt time.Duration) {
 	}
 }
 
-// replace switches to a new copy, unless the cache is already further.
-func (s *cacheState) replace(loaded *cachedPairs) {
+// replace switches to a new copy, unless the cache is already further. It returns the new values that the codec rejects.
+func (s *cacheState) replace(loaded *cachedPairs) (invalid []invalidValue) {
+	for _, pair := range loaded.byKey {
+		if err := s.decodeError(*pair); err != nil {
+			invalid = append(invalid, invalidValue{*pair, err})
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.target = loaded.revision
 	s.lag = cacheLag{}
 	s.dueAt = now() + overdueAfter
 	if loaded.revision <= s.pairs.revision {
-		return
+		return nil
 	}
+	for _, value := range invalid {
+		if valid := s.validPair(value.pair.Key); valid != nil {
+			loaded.apply(KindPut, *valid)
+		}
+	}
+	invalid = slices.DeleteFunc(invalid, func(value invalidValue) bool { return value.pair.ModRevision <= s.pairs.revision })
 	var changes []cachedChange
 	if len(s.backlogs) > 0 {
 		changes = loaded.changesSince(s.pairs)
 	}
 	s.pairs = loaded
 	s.advance(loaded.revision, changes)
+	return invalid
 }
 
 // advance announces a revision. The caller must hold mu.

@@ -7,13 +7,15 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
+func acceptAll(Pair) error { return nil }
+
 func applyEvent(state *cacheState, kind wire.KvEventKind, key string, revision uint64) {
 	event := wire.KvEvent{Kind: kind, Pair: Pair{Key: []byte(key), ModRevision: revision}}
 	state.apply(&wire.KvWatchOk{Events: []wire.KvEvent{event}, Next: revision + 1}, revision, now())
 }
 
 func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
-	state := newCacheState(defaultCacheBytes)
+	state := newCacheState(defaultCacheBytes, acceptAll)
 	applyEvent(state, wire.KV_EVENT_PUT, "k", 1)
 	applyEvent(state, wire.KV_EVENT_DELETE, "k", 2)
 	applyEvent(state, wire.KV_EVENT_PUT, "k", 1)
@@ -24,7 +26,7 @@ func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
 }
 
 func TestOnlyAPollFromAfterAPauseMakesACacheCurrentAgain(t *testing.T) {
-	state := newCacheState(defaultCacheBytes)
+	state := newCacheState(defaultCacheBytes, acceptAll)
 	state.dueAt = now() - overdueAfter
 	sentAt := state.dueAt
 	for responses := range 3 {
@@ -40,7 +42,7 @@ func TestOnlyAPollFromAfterAPauseMakesACacheCurrentAgain(t *testing.T) {
 
 func TestReadersNeverSeeHalfAReload(t *testing.T) {
 	const keys, reloads = 100, 100
-	state := newCacheState(defaultCacheBytes)
+	state := newCacheState(defaultCacheBytes, acceptAll)
 	go func() {
 		for revision := uint64(1); revision <= reloads; revision++ {
 			loaded := newCachedPairs()
@@ -63,7 +65,7 @@ func TestReadersNeverSeeHalfAReload(t *testing.T) {
 
 func TestASlowConsumerGetsTheNetChangesInBoundedMemory(t *testing.T) {
 	const lastRevision = 20_000
-	state := newCacheState(defaultCacheBytes)
+	state := newCacheState(defaultCacheBytes, acceptAll)
 	backlog := &changeBacklog{}
 	state.subscribe(backlog)
 	applyEvent(state, wire.KV_EVENT_PUT, "0", 1)

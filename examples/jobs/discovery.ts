@@ -14,5 +14,4 @@ function printInstances(): void {
   console.log(`instances: ${addresses.join(" ")}`);
 }
 
-printInstances();
 for await (const _ of instances.changes()) printInstances();

@@ -11,5 +11,5 @@ function render(): void {
   console.log(`theme ${theme}, banner ${banner}`);
 }
 
-render();
+// The loop runs once at the start, and again after each change.
 for await (const _ of flags.changes()) render();

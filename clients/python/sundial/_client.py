@@ -7,7 +7,7 @@ from ._jobs import Cache, Registration, Update
 from ._keys import EVERYTHING, Bytes, Span, to_bytes
 from ._leases import Lock
 from ._namespace import Namespace
-from ._recipes.cache import DEFAULT_MAX_BYTES
+from ._recipes.cache import DEFAULT_MAX_BYTES, OnError
 from ._recipes.registration import OnLoss
 from ._recipes.scope import WHOLE_STORE
 from .codec import Codec
@@ -58,6 +58,7 @@ class Client(BaseClient):
         with_locks: bool = False,
         without_locks: bool = False,
         wait_for_cluster: bool = False,
+        on_error: OnError | None = None,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Cache[bytes]:
@@ -65,6 +66,9 @@ class Client(BaseClient):
 
         The cache ends with LimitError if its keys and values exceed `max_bytes`. `timeout` applies to each page of the
         first load. With `wait_for_cluster`, that load is repeated until a server responds.
+
+        `on_error` receives the error that ends the cache, such as OtherClusterError after a restore. In a namespace, it
+        also receives a DecodeError for each value that the codec rejects. By default, these are logged as warnings.
         """
         return self.namespace("").cache(
             span,
@@ -72,6 +76,7 @@ class Client(BaseClient):
             with_locks=with_locks,
             without_locks=without_locks,
             wait_for_cluster=wait_for_cluster,
+            on_error=on_error,
             timeout=timeout,
             cancel=cancel,
         )

@@ -32,7 +32,7 @@ class Cache[V](CacheHandle[V]):
         self.close()
 
     def changes(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> Stream[CacheChanges[V]]:
-        """Yields the changes of each revision from now on, until `cancel`. A slow consumer gets merged revisions."""
+        """Yields the current state, and then each revision's changes until `cancel`, merged for a slow consumer."""
         self._resume_after_fork()
         return JobStream(self._inner.changes(timeout=timeout), cancel)
 

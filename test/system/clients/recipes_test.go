@@ -140,12 +140,11 @@ func TestGetManyReadsOneRevisionDuringWrites(t *testing.T) {
 func TestACacheReturnsCopiesAndEndsWithItsClient(t *testing.T) {
 	client, space := ownNamespace(t)
 	cache := must(kv.WithCodec(space, kv.Bytes()).Cache(ctx, kv.Span{}, kv.CacheOptions{}))
-	changes := cache.Changes(ctx)
 	must(space.Put(ctx, "k", "v"))
 	is(t, cache.WaitFor(ctx, must(client.Put(ctx, "uncached", nil))), nil)
 	clear(must(cache.Get("k")))
 	clear(must(must(cache.Entries())[0].Value()))
-	for batch, err := range changes {
+	for batch, err := range cache.Changes(ctx) {
 		clear(must(must(batch, err).Changes[0].Value()))
 		break
 	}

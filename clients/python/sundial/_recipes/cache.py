@@ -2,17 +2,19 @@
 
 import copy
 import itertools
+import logging
 import math
+import threading
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from .._core.engine import Engine, Operation
 from .._core.holds import lease_clock
 from .._core.lists import Listing
 from .._core.watch import poll
-from .._errors import ClosedError, CompactedError, Error, LimitError, RefusedError, WaitTimeoutError
+from .._errors import ClosedError, CompactedError, DecodeError, Error, LimitError, RefusedError, WaitTimeoutError
 from .._keys import Bytes, Span, contains
 from ..gen import kv
 from .cache_changes import Backlog, Difference
@@ -32,6 +34,11 @@ _SLACK_BYTES = 4 << 20
 
 #: None marks a key that is being deleted.
 Pairs = dict[bytes, kv.KvPair | None]
+#: The pairs whose values the codec rejects, with the reasons.
+Invalid = list[tuple[kv.KvPair, DecodeError]]
+OnError = Callable[[Error], object]
+
+_logger = logging.getLogger("sundial")
 
 
 def _size(pair: kv.KvPair | None) -> int:
@@ -66,7 +73,16 @@ class _Lag:
 class CacheFeed(Service):
     """Loads the pairs and keeps them up to date. Other threads read them without a mutex."""
 
-    def __init__(self, engine: Engine, span: Span, max_bytes: int, *, with_locks: bool) -> None:
+    def __init__(
+        self,
+        engine: Engine,
+        scope: Scope[Any],
+        span: Span,
+        max_bytes: int,
+        on_error: OnError | None,
+        *,
+        with_locks: bool,
+    ) -> None:
         if not max_bytes > 0:
             raise ValueError(f"max_bytes must be greater than 0; got {max_bytes}")
         if span.end and span.start >= span.end:
@@ -79,7 +95,11 @@ class CacheFeed(Service):
         self._response_due = lease_clock() + _OVERDUE_AFTER
         #: When an overdue response was last processed. Only a later poll can show that the cache is current.
         self._was_overdue_at = -math.inf
-        self.backlogs: set[weakref.ref[Backlog[Any]]] = set()
+        self._backlogs: set[weakref.ref[Backlog[Any]]] = set()
+        #: Keeps another thread from subscribing in the middle of a revision.
+        self._revision_mutex = threading.Lock()
+        self._scope = scope
+        self._on_error = on_error
         self.span = span
         self._with_locks = with_locks
         self._bytes = 0
@@ -88,10 +108,13 @@ class CacheFeed(Service):
         self._is_hurrying = False
         self._wake_hurry: Callable[[], None] = lambda: None
         self._was_stopped_by_client = False
+        #: True from a restore of the cluster until `close`. The feed has ended, but its pairs are still readable.
+        self._is_frozen = False
 
     def require_readable(self) -> None:
         """A shutdown stops the feed, but the work that it waits for can still read the last revision (rule 13.5)."""
-        if not self._was_stopped_by_client or "call" in self.engine.stopped_kinds:
+        is_finishing_work = self._was_stopped_by_client and "call" not in self.engine.stopped_kinds
+        if not is_finishing_work and not self._is_frozen:
             self.require_running()
         if (denial := self.job.denial) is not None:
             raise copy.copy(denial)
@@ -99,7 +122,22 @@ class CacheFeed(Service):
     def end(self, error: Error) -> None:
         if self.is_running:
             self._was_stopped_by_client = isinstance(error, ClosedError) and "wait" in self.engine.stopped_kinds
+            self._is_frozen = error.code in ("OTHER_CLUSTER", "FUTURE_REVISION")
         super().end(error)
+
+    async def close(self) -> None:
+        if self._is_frozen:
+            self._is_frozen = False
+            self.pairs = {}
+        await super().close()
+
+    def subscribe[V](self, scope: Scope[V]) -> Backlog[V]:
+        """Returns a backlog that starts with the current state. Any thread may call this."""
+        with self._revision_mutex:
+            pairs = self.pairs
+            backlog = Backlog(self, scope, self.revision, {key: (False, pairs[key]) for key in sorted(pairs)})
+            self._backlogs.add(weakref.ref(backlog, self._backlogs.discard))
+        return backlog
 
     async def open(self, operation: Operation, *, wait_for_cluster: bool) -> None:
         self.job.waits_for_cluster = wait_for_cluster
@@ -108,7 +146,7 @@ class CacheFeed(Service):
 
     def resumed_on(self, engine: Engine) -> CacheFeed:
         """Returns a feed for a forked child, which continues at this feed's revision."""
-        feed = CacheFeed(engine, self.span, self._max_bytes, with_locks=self._with_locks)
+        feed = CacheFeed(engine, self._scope, self.span, self._max_bytes, self._on_error, with_locks=self._with_locks)
         # The fork may have interrupted `_apply`. Applying that revision again does no harm.
         feed.pairs = {key: pair for key, pair in self.pairs.items() if pair is not None}
         feed._bytes = sum(map(_size, feed.pairs.values()))
@@ -182,8 +220,12 @@ class CacheFeed(Service):
                 return False
             raise
         operation.require_running()
+        invalid: Invalid = []
         for revision, events in itertools.groupby(polled.events, lambda event: event.pair.mod_revision):
-            self._apply(revision, {event.pair.key: None if event.kind else event.pair for event in events})
+            if revision > self.revision:
+                changed: Pairs = {event.pair.key: None if event.kind else event.pair for event in events}
+                invalid += self._apply_valid(revision, changed, self._find_invalid(changed.values()))
+        self._report_invalid(invalid)
         if polled.next - 1 > self.revision:
             self.revision = polled.next - 1
             self.notify()
@@ -204,21 +246,23 @@ class CacheFeed(Service):
     async def _load(self, operation: Operation) -> None:
         while True:
             try:
-                revision, loaded = await self._read_all(operation)
+                revision, loaded, invalid = await self._read_all(operation)
                 break
             except CompactedError:
                 continue
         operation.require_running()
         changed: Pairs = {key: None for key in self.pairs if key not in loaded}
         changed.update((key, pair) for key, pair in loaded.items() if pair != self.pairs.get(key))
-        self._apply(revision, changed)
+        if revision > self.revision:
+            self._report_invalid(self._apply_valid(revision, changed, invalid))
         self.target_revision = revision
         self._response_due = lease_clock() + _OVERDUE_AFTER
         self.lag = _Lag()
 
-    async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
+    async def _read_all(self, operation: Operation) -> tuple[int, Pairs, Invalid]:
         listing = Listing(self.span, kv.KvListWhat.KV_LIST_PAIRS, with_locks=self._with_locks)
         loaded: Pairs = {}
+        invalid: Invalid = []
         size = 0
         while not listing.is_done:
             [page] = await listing.fetch(operation)
@@ -226,23 +270,49 @@ class CacheFeed(Service):
             size += sum(map(_size, page.pairs))
             self._require_room(size)
             loaded.update((pair.key, pair) for pair in page.pairs)
-        return page.revision, loaded
+            invalid += self._find_invalid(page.pairs)
+        return page.revision, loaded, invalid
+
+    def _find_invalid(self, pairs: Iterable[kv.KvPair | None]) -> Invalid:
+        return [(pair, error) for pair in pairs if pair and (error := self._scope.decode_error(pair))]
+
+    def _apply_valid(self, revision: int, changed: Pairs, invalid: Invalid) -> Invalid:
+        """Applies the changes that replace no valid value with an invalid one. Returns the new invalid values."""
+        for pair, _ in invalid:
+            cached = self.pairs.get(pair.key)
+            if cached is not None and self._scope.decode_error(cached) is None:
+                del changed[pair.key]
+        new = [(pair, error) for pair, error in invalid if pair.mod_revision > self.revision]
+        self._apply(revision, changed)
+        return new
+
+    def _report_invalid(self, invalid: Invalid) -> None:
+        if self._on_error is not None:
+            for _, error in invalid:
+                self.engine.loop.call_soon(self._on_error, error)
+        elif invalid:
+            # The codec's message is left out, because it may quote a secret.
+            _logger.warning(
+                "a cache cannot decode the value of %r%s, and keeps the last valid value if it has one. "
+                "Correct the value; on_error receives the reason",
+                invalid[0][0].key,
+                f" and of {len(invalid) - 1} more" if len(invalid) > 1 else "",
+            )
 
     def _apply(self, revision: int, changed: Pairs) -> None:
-        if revision <= self.revision:
-            return
         self._bytes += sum(_size(pair) - _size(self.pairs.get(key)) for key, pair in changed.items())
         self._require_room(self._bytes)
         difference: Difference = {key: (key in self.pairs, pair) for key, pair in changed.items()}
-        # This one step is atomic, so no thread sees a part of the revision.
-        self.pairs.update(changed)
-        self.revision = revision
-        for key, pair in changed.items():
-            if pair is None:
-                del self.pairs[key]
-        for reference in self.backlogs.copy():
-            if (backlog := reference()) is not None:
-                backlog.add(revision, difference)
+        with self._revision_mutex:
+            # This one step is atomic, so no thread sees a part of the revision.
+            self.pairs.update(changed)
+            self.revision = revision
+            for key, pair in changed.items():
+                if pair is None:
+                    del self.pairs[key]
+            for reference in self._backlogs.copy():
+                if (backlog := reference()) is not None:
+                    backlog.add(revision, difference)
         self.notify()
 
     def _require_room(self, size: int) -> None:
@@ -250,12 +320,21 @@ class CacheFeed(Service):
             raise LimitError(f"{self.description} exceeds {self._max_bytes} bytes; raise max_bytes or cache fewer keys")
 
     def _clean_up(self, error: Error) -> None:
-        if not self._was_stopped_by_client:
+        if not self._was_stopped_by_client and not self._is_frozen:
             self.pairs = {}
+        if isinstance(error, ClosedError):
+            return
+        if self._on_error is not None:
+            self.engine.loop.call_soon(self._on_error, error)
+        else:
+            _logger.warning("%s has stopped following the store: %s", self.description, error)
 
 
 class CacheHandle[V](ABC):
-    """The part of `Cache` that is the same in both clients. Once the cache has ended, reads raise the reason."""
+    """The part of `Cache` that is the same in both clients.
+
+    Once the cache has ended, reads raise the reason. After a restore of the cluster, they return the last values.
+    """
 
     def __init__(self, feed: CacheFeed, scope: Scope[V]) -> None:
         self._latest_feed = feed
@@ -307,6 +386,4 @@ class CacheHandle[V](ABC):
         return [self._scope.pair(pair) for key in sorted(pairs) if (pair := pairs[key]) is not None]
 
     def _subscribe(self) -> Backlog[V]:
-        backlog = Backlog(self._feed, self._scope)
-        self._feed.backlogs.add(weakref.ref(backlog, self._feed.backlogs.discard))
-        return backlog
+        return self._feed.subscribe(self._scope)

@@ -30,11 +30,12 @@ class CacheChanges[V]:
 class Backlog[V](Source[CacheChanges[V]]):
     waits = True
 
-    def __init__(self, cache: Service, scope: Scope[V]) -> None:
+    def __init__(self, cache: Service, scope: Scope[V], revision: int, state: Difference) -> None:
         self._cache = cache
         self._scope = scope
         self._revisions: deque[tuple[int, Difference]] = deque()
-        self._has_started = False
+        #: The first batch. It is delivered even if it is empty, and nothing is merged into it.
+        self._state: tuple[int, Difference] | None = (revision, state)
 
     def add(self, revision: int, difference: Difference) -> None:
         merged = self._revisions.pop()[1] if len(self._revisions) == _SEPARATE_REVISIONS_MAX else {}
@@ -48,13 +49,12 @@ class Backlog[V](Source[CacheChanges[V]]):
 
     async def fetch(self, operation: Operation) -> list[CacheChanges[V]]:
         with self._cache.joined_by(operation):
-            # The first fetch only starts the stream, so it must not wait.
-            while self._has_started and not self._revisions and operation.time_left > 0:
+            while self._state is None and not self._revisions and operation.time_left > 0:
                 await operation.pause()
-        self._has_started = True
-        if not self._revisions:
+        if self._state is None and not self._revisions:
             return []
-        revision, difference = self._revisions.popleft()
+        revision, difference = self._state or self._revisions.popleft()
+        self._state = None
         updated = [self._scope.pair(pair) for _, pair in difference.values() if pair is not None]
         deleted = [self._scope.relative(key) for key, (_, pair) in difference.items() if pair is None]
         return [CacheChanges(revision, updated, deleted)]

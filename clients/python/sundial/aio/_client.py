@@ -2,7 +2,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, overload
 
 from .._keys import EVERYTHING, Bytes, Span, to_bytes
-from .._recipes.cache import DEFAULT_MAX_BYTES
+from .._recipes.cache import DEFAULT_MAX_BYTES, OnError
 from .._recipes.registration import OnLoss
 from .._recipes.scope import WHOLE_STORE
 from ..codec import Codec
@@ -40,6 +40,7 @@ class Client(BaseClient):
         with_locks: bool = False,
         without_locks: bool = False,
         wait_for_cluster: bool = False,
+        on_error: OnError | None = None,
         timeout: float | None = None,
     ) -> Acquisition[Cache[bytes]]:
         """Loads a key range into a local copy that follows the store. Use it with `async with` or `await`."""
@@ -49,6 +50,7 @@ class Client(BaseClient):
             with_locks=with_locks,
             without_locks=without_locks,
             wait_for_cluster=wait_for_cluster,
+            on_error=on_error,
             timeout=timeout,
         )
 

@@ -44,7 +44,7 @@ class Cache[V](CacheHandle[V]):
         await self.close()
 
     def changes(self, *, timeout: float | None = None) -> Stream[CacheChanges[V]]:
-        """Yields the changes of each revision from now on. For a slow consumer, revisions are merged by key."""
+        """Yields the current state, and then each revision's changes. For a slow consumer, they are merged by key."""
         return Stream(lambda: self._feed.engine, self._subscribe(), timeout)
 
     async def wait_for(self, revision: int, *, timeout: float | None = None) -> None:

@@ -2,12 +2,13 @@ import { KvEventKind, type KvWatchOk } from "../../gen/kv.ts";
 import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
 import type { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
+import type { KvDecodeError } from "../errors.ts";
 import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
 import { CACHE_OVERDUE_MS, CACHE_WAIT_MS } from "../policy.ts";
 import type { Watch } from "../watches/watch.ts";
 import { noteCancelled, type WatchLine } from "../watches/watch-lines.ts";
 import { CacheLag } from "./cache-lag.ts";
-import { type CachedChange, CachedPairs } from "./cached-pairs.ts";
+import { type CachedChange, type CachedPair, CachedPairs, toCached } from "./cached-pairs.ts";
 import type { Store } from "./store.ts";
 
 interface FeedOptions {
@@ -18,6 +19,20 @@ interface FeedOptions {
   readonly signal: AbortSignal;
   /** Called after the pairs have reached a revision. */
   readonly onRevision: (revision: number, changes: readonly CachedChange[]) => void;
+  readonly decodeError: (pair: CachedPair) => KvDecodeError | undefined;
+  /** Called with the invalid values of a load or a response, after its valid values have been applied. */
+  readonly onInvalid: (invalid: readonly InvalidValue[]) => void;
+}
+
+/** A stored value that the cache's codec rejects. */
+export interface InvalidValue {
+  readonly pair: CachedPair;
+  readonly error: KvDecodeError;
+}
+
+interface Copy {
+  readonly loaded: CachedPairs;
+  readonly invalid: readonly InvalidValue[];
 }
 
 const UNKNOWN = Number.POSITIVE_INFINITY;
@@ -59,15 +74,21 @@ export class CacheFeed {
 
   /** Reads a new copy beside the old copy, and then switches to it. */
   async load(limits: BackgroundReadOptions): Promise<void> {
-    let loaded: CachedPairs | undefined;
-    while (loaded === undefined) loaded = await this.readAll(limits);
+    let copy: Copy | undefined;
+    while (copy === undefined) copy = await this.readAll(limits);
+    const { loaded, invalid } = copy;
     const older = this.pairs;
     this.targetRevision = loaded.revision;
     this.expectNextResponse();
     this.lag = new CacheLag();
     if (loaded.revision <= older.revision) return;
+    for (const { pair } of invalid) {
+      const valid = this.validPredecessor(pair);
+      if (valid !== undefined) loaded.apply(KvEventKind.KV_EVENT_PUT, valid);
+    }
     this.pairs = loaded;
     this.options.onRevision(loaded.revision, loaded.changesSince(older));
+    this.options.onInvalid(invalid.filter(({ pair }) => pair.modRevision > older.revision));
   }
 
   /** Applies changes until the feed ends, and then rejects with the reason. */
@@ -130,15 +151,20 @@ export class CacheFeed {
   }
 
   /** Reads the cache's whole key range from the store. Returns undefined if a compaction interrupts the read. */
-  private async readAll(limits: BackgroundReadOptions): Promise<CachedPairs | undefined> {
+  private async readAll(limits: BackgroundReadOptions): Promise<Copy | undefined> {
     const loaded = new CachedPairs();
+    const invalid: InvalidValue[] = [];
     try {
       for await (const { pairs, revision } of this.store.pages({ ...this.options.range, ...limits })) {
-        for (const pair of pairs) loaded.apply({ kind: KvEventKind.KV_EVENT_PUT, pair });
+        for (const pair of pairs.map(toCached)) {
+          loaded.apply(KvEventKind.KV_EVENT_PUT, pair);
+          const error = this.options.decodeError(pair);
+          if (error !== undefined) invalid.push({ pair, error });
+        }
         loaded.requireAtMost(this.options.maxBytes);
         loaded.revision = revision;
       }
-      return loaded;
+      return { loaded, invalid };
     } catch (error) {
       if (hasCode(error, "COMPACTED")) return undefined;
       throw error;
@@ -148,15 +174,29 @@ export class CacheFeed {
   private apply({ events, next }: KvWatchOk): void {
     const { pairs, options } = this;
     const revisions = new Map<number, CachedChange[]>();
+    const invalid: InvalidValue[] = [];
     for (const event of events) {
       const revision = event.pair.modRevision;
       if (revision <= pairs.revision) continue;
+      const pair = toCached(event.pair);
+      const error = event.kind === KvEventKind.KV_EVENT_PUT ? options.decodeError(pair) : undefined;
+      if (error !== undefined) {
+        invalid.push({ pair, error });
+        if (this.validPredecessor(pair) !== undefined) continue;
+      }
       if (!revisions.has(revision)) revisions.set(revision, []);
-      revisions.get(revision)!.push(pairs.apply(event));
+      revisions.get(revision)!.push(pairs.apply(event.kind, pair));
     }
     pairs.revision = Math.max(pairs.revision, next - 1);
     pairs.requireAtMost(options.maxBytes);
     if (revisions.size === 0) options.onRevision(pairs.revision, []);
     for (const [revision, changes] of revisions) options.onRevision(revision, changes);
+    options.onInvalid(invalid);
+  }
+
+  /** Returns the cached pair that stays in place of an invalid value, if there is one (rule 13.8). */
+  private validPredecessor(invalid: CachedPair): CachedPair | undefined {
+    const cached = this.pairs.replacedBy(invalid);
+    return cached !== undefined && this.options.decodeError(cached) === undefined ? cached : undefined;
   }
 }

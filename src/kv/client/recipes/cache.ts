@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { kindOf } from "../../../base/options.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
@@ -14,16 +15,17 @@ import {
   signalOf,
   throwIfAborted,
 } from "../arguments/read-arguments.ts";
+import { notify } from "../calls/callbacks.ts";
 import { Job } from "../calls/job.ts";
 import { Pauses } from "../calls/pauses.ts";
 import { hasCode } from "../calls/try-failure.ts";
-import { KvCancelledError, KvUnavailableError } from "../errors.ts";
+import { KvCancelledError, KvError, KvUnavailableError } from "../errors.ts";
 import type { KvPair } from "../keys/results.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
 import { WATCH_WAIT_MS } from "../policy.ts";
 import { leavable } from "../watches/leavable.ts";
-import { CacheFeed } from "./cache-feed.ts";
-import { type CachedChange, fromCached } from "./cached-pairs.ts";
+import { CacheFeed, type InvalidValue } from "./cache-feed.ts";
+import { type CachedChange, type CachedPair, fromCached } from "./cached-pairs.ts";
 import { ChangeBacklog } from "./change-backlog.ts";
 import type { Store } from "./store.ts";
 
@@ -38,6 +40,12 @@ export interface KvCacheOptions
    * `signal` limits the wait. Default: false.
    */
   readonly waitForCluster?: boolean | undefined;
+  /**
+   * Called with a `KvDecodeError` for each stored value that the codec rejects. The key keeps its last valid value, if
+   * it has one. Also called with the error that ends the cache, such as `OTHER_CLUSTER` after a restore, but not when
+   * the cache or its client is closed. Default: a process warning.
+   */
+  readonly onError?: ((error: KvError) => void) | undefined;
 }
 
 /** The changes that have brought a cache to `revision`. */
@@ -54,8 +62,8 @@ const POLL_PAUSE_MS = 100;
 
 /**
  * A local copy of a key range, which always shows one revision and keeps serving during an outage. After it is closed
- * or has failed permanently, its methods throw the reason. While the servers deny or refuse its requests, `get` and
- * `entries` throw that error.
+ * or has failed permanently, its methods throw the reason. The exception is a restore of the cluster, after which `get`
+ * and `entries` keep returning the last values. While the servers deny or refuse its requests, they throw that error.
  */
 export class KvCache<Value = Buffer<ArrayBuffer>> {
   private readonly store: Store;
@@ -67,7 +75,10 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   private readonly backlogs = new Set<ChangeBacklog>();
   /** The waits of `changes` and `waitFor`, which end whenever the cache's state changes. */
   private readonly waits: Pauses;
+  private readonly onError: KvCacheOptions["onError"];
   private isHurrying = false;
+  /** True from a restore of the cluster until `close`. The cache has ended, but its values are still readable. */
+  private isFrozen = false;
 
   /** @internal See `KvClient.cache`. */
   static async open<Value>(
@@ -84,6 +95,9 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   }
 
   private constructor(store: Store, scope: Scope<Value>, options: KvCacheOptions) {
+    if (options.onError !== undefined && typeof options.onError !== "function")
+      throw new TypeError(`onError must be a function; got ${kindOf(options.onError)}`);
+    this.onError = options.onError;
     this.store = store;
     this.scope = scope;
     this.waits = new Pauses(store.core.world);
@@ -95,6 +109,8 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
       maxBytes: checkedInteger("maxBytes", options.maxBytes ?? DEFAULT_MAX_BYTES),
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),
+      decodeError: (pair) => scope.decodeError(() => fromCached(pair)),
+      onInvalid: (invalid) => this.reportInvalid(invalid),
     });
   }
 
@@ -135,9 +151,10 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   }
 
   /**
-   * Yields the changes of each revision that the cache applies after this call. Revisions are merged after a
-   * compaction, and if the cache or the consumer falls far behind. The loop ends without an error when `signal`
-   * is aborted, or the cache or its client is closed.
+   * First yields the cache's state at this call, as one batch with a put for each key, even if there is no key. It then
+   * yields the changes of each later revision, so one loop serves both the start and the changes. Revisions are merged
+   * after a compaction, and if the cache or the consumer falls far behind. The loop ends without an error when
+   * `signal` is aborted, or the cache or its client is closed. After a restore, it throws `OTHER_CLUSTER`.
    */
   changes(options: Pick<KvCallOptions, "signal"> = {}): AsyncGenerator<KvCacheChanges<Value>, void> {
     const signal = signalOf(CHANGES_OPTIONS.check(options));
@@ -154,7 +171,11 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
             onAbort(source, () => ended.abort()),
           );
       }
-      return this.deliver(backlog, ended.signal);
+      return this.deliver(
+        { revision: this.revision, pairs: this.feed.pairs.sorted() },
+        backlog,
+        ended.signal,
+      );
     });
   }
 
@@ -181,6 +202,7 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
 
   /** Stops following the store. */
   close(): void {
+    this.isFrozen = false;
     this.end(new KvCancelledError("ABORTED", false));
   }
 
@@ -205,8 +227,8 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   /** A shutdown stops the feed at once, but the work that it waits for can still read the last revision (rule 13.5). */
   private requireReadable(): void {
     const { signal } = this.stop;
-    if (!hasCode(signal.reason, "CLOSED") || !this.store.core.lifecycle.isFinishingWork)
-      signal.throwIfAborted();
+    const isFinishingWork = hasCode(signal.reason, "CLOSED") && this.store.core.lifecycle.isFinishingWork;
+    if (!isFinishingWork && !this.isFrozen) signal.throwIfAborted();
     if (this.job.denial !== undefined) throw this.job.denial;
   }
 
@@ -229,25 +251,58 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   }
 
   private async *deliver(
+    state: { readonly revision: number; readonly pairs: CachedPair[] },
     backlog: ChangeBacklog,
     signal: AbortSignal,
   ): AsyncGenerator<KvCacheChanges<Value>, void> {
+    // The list is emptied, so that a long loop does not keep the first values in memory.
+    if (!signal.aborted)
+      yield {
+        revision: state.revision,
+        changes: state.pairs.splice(0).map((pair) => this.change("put", pair)),
+      };
     while (!signal.aborted) {
       const batch = backlog.take();
       if (batch === undefined) {
         await this.waits.wait(WATCH_WAIT_MS, signal);
         continue;
       }
-      const changes = [...batch.changes.values()].map(({ kind, pair }) =>
-        this.scope.change({ kind, ...fromCached(pair) }),
-      );
+      const changes = [...batch.changes.values()].map(({ kind, pair }) => this.change(kind, pair));
       if (changes.length > 0) yield { revision: batch.revision, changes };
     }
     if (!(this.stop.signal.reason instanceof KvCancelledError)) this.stop.signal.throwIfAborted();
   }
 
+  private change(kind: CachedChange["kind"], pair: CachedPair): KvTypedChange<Value> {
+    return this.scope.change({ kind, ...fromCached(pair) });
+  }
+
+  /** The default warning leaves out the codec's message, which may quote a secret. */
+  private reportInvalid(invalid: readonly InvalidValue[]): void {
+    if (invalid.length === 0) return;
+    const { world } = this.store.core;
+    const { onError } = this;
+    if (onError !== undefined) {
+      for (const { error } of invalid) notify(world, "onError", () => onError(error));
+      return;
+    }
+    const key = JSON.stringify(String(fromCached(invalid[0]!.pair).key));
+    const others = invalid.length > 1 ? ` and of ${invalid.length - 1} more` : "";
+    world.warn?.(
+      `a cache cannot decode the value of ${key}${others}, and keeps the last valid value if it has one. Correct the value; onError receives the reason`,
+      "SUNDIAL_INVALID_VALUE",
+    );
+  }
+
   private end(reason: unknown): void {
+    if (this.stop.signal.aborted) return;
+    this.isFrozen = hasCode(reason, "OTHER_CLUSTER", "FUTURE_REVISION");
     this.stop.abort(reason);
     this.waits.endAll();
+    if (!(reason instanceof KvError) || reason instanceof KvCancelledError) return;
+    const { world } = this.store.core;
+    const { onError } = this;
+    if (onError !== undefined) notify(world, "onError", () => onError(reason));
+    else world.warn?.(`a cache has stopped following the store: ${reason.message}`, "SUNDIAL_CACHE_ENDED");
   }
 }

@@ -1,4 +1,4 @@
-import { type KvEvent, KvEventKind, type KvPair as WirePair } from "../../gen/kv.ts";
+import { KvEventKind, type KvPair as WirePair } from "../../gen/kv.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { KvLimitError } from "../errors.ts";
 import { type KvPair, ownLatin1 } from "../keys/results.ts";
@@ -33,8 +33,12 @@ export class CachedPairs {
     return this.sortedKeys.map((key) => this.pairs.get(key)!);
   }
 
-  apply({ kind, pair }: Pick<KvEvent, "kind" | "pair">): CachedChange {
-    const cached = toCached(pair);
+  /** Returns the pair that a put of `pair` would replace. */
+  replacedBy(pair: CachedPair): CachedPair | undefined {
+    return this.pairs.get(pair.key);
+  }
+
+  apply(kind: KvEventKind, cached: CachedPair): CachedChange {
     const previous = this.pairs.get(cached.key);
     const isPut = kind === KvEventKind.KV_EVENT_PUT;
     const isNew = previous === undefined;
@@ -71,7 +75,7 @@ export function sizeOf({ key, value }: CachedPair): number {
   return key.length + value.length;
 }
 
-function toCached(pair: WirePair): CachedPair {
+export function toCached(pair: WirePair): CachedPair {
   return { ...pair, key: toLatin1(pair.key), value: toLatin1(pair.value) };
 }
 

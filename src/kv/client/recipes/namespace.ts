@@ -87,6 +87,7 @@ const CACHE_OPTIONS: KnownOptions = knownOptions<KvCacheOptions>({
   ...SPAN_NAMES,
   ...LOCK_FILTER_NAMES,
   maxBytes: "value",
+  onError: "value",
   waitForCluster: "flag",
   ...CALL_NAMES,
 });

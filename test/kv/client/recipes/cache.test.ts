@@ -30,6 +30,7 @@ simulated(
   async ({ kv }) => {
     const cache = await kv.cache({ prefix: "c/" });
     const changes = cache.changes();
+    await changes.next();
     const revisions = [];
     for (let round = 0; round < 10; round++) {
       await cache.waitFor((await kv.put("other", "")).revision, { timeoutMs: 500 });
@@ -55,6 +56,7 @@ simulated(
     await fill("old");
     const cache = await kv.cache({ prefix: "c/" });
     const changes = cache.changes();
+    await changes.next();
     cutOff();
     await sleep(8_000);
     assert.not.ok(cache.isCurrent);

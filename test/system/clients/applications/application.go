@@ -25,17 +25,12 @@ func config(ctx context.Context, client *kv.Client) error {
 	if err != nil {
 		return err
 	}
-	changes := cache.Changes(ctx)
-	show := func() {
-		phase, _ := cache.Get("app/config/phase")
-		fmt.Printf("config %s\n", phase)
-	}
-	show()
-	for _, err := range changes {
+	for _, err := range cache.Changes(ctx) {
 		if err != nil {
 			return err
 		}
-		show()
+		phase, _ := cache.Get("app/config/phase")
+		fmt.Printf("config %s\n", phase)
 	}
 	return nil
 }

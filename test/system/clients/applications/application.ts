@@ -18,9 +18,7 @@ process.on("SIGTERM", () => {
 const PROGRAMS: Record<string, () => Promise<unknown>> = {
   async config() {
     const config = await kv.cache({ prefix: "app/config/", waitForCluster: true });
-    const changes = config.changes();
-    console.log(`config ${config.get("app/config/phase")?.value}`);
-    for await (const _ of changes) console.log(`config ${config.get("app/config/phase")?.value}`);
+    for await (const _ of config.changes()) console.log(`config ${config.get("app/config/phase")?.value}`);
   },
   register: () =>
     kv.register(`app/services/${NAME}/${INSTANCE}`, "up", { ttlMs: 3_000, waitForCluster: true }),

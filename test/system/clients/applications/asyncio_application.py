@@ -26,12 +26,10 @@ stopping = asyncio.Event()
 
 async def config() -> None:
     cache = await kv.namespace("app/config/", sundial.codec.TEXT).cache(wait_for_cluster=True)
-    changes = cache.changes()
     with contextlib.suppress(sundial.ClosedError):
-        while True:
+        async for _ in cache.changes():
             phase = cache.get("phase")
             say(f"config {phase and phase.value}")
-            await anext(changes)
 
 
 async def register() -> None:

@@ -26,12 +26,10 @@ stopping = threading.Event()
 
 def config() -> None:
     cache = kv.namespace("app/config/", sundial.codec.TEXT).cache(wait_for_cluster=True)
-    changes = cache.changes()
     with contextlib.suppress(sundial.ClosedError):
-        while True:
+        for _ in cache.changes():
             phase = cache.get("phase")
             say(f"config {phase and phase.value}")
-            next(changes)
 
 
 def register() -> None:

@@ -717,6 +717,17 @@ func hangInSecondRun(ctx context.Context, key string) error {
 	return err
 }
 
+var (
+	cacheCodec = kv.Bytes()
+	// cacheErrors holds the codes that the latest cache has reported, as one string.
+	cacheErrors atomic.Value
+)
+
+func noteCacheError(err error) {
+	code, _ := errors.AsType[kv.Code](err)
+	cacheErrors.Store(strings.TrimSpace(fmt.Sprint(cacheErrors.Load(), " ", string(code))))
+}
+
 func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	numbers, err := kv.WithCodec(client.Namespace(prefix), kv.JSON[int]()).Cache(ctx, kv.Span{}, kv.CacheOptions{})
 	if err != nil {
@@ -835,9 +846,23 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 	case "shared":
 		isShared = true
 	case "cache":
-		if cache, err = client.Cache(ctx, kv.Prefix(key), kv.CacheOptions{MaxBytes: number(w[0]), WaitForCluster: waitForCluster}); err == nil {
+		cacheErrors.Store("")
+		options := kv.CacheOptions{MaxBytes: number(w[0]), WaitForCluster: waitForCluster, OnError: noteCacheError}
+		if cache, err = kv.WithCodec(client.Namespace(""), cacheCodec).Cache(ctx, kv.Prefix(key), options); err == nil {
 			nextChanges, _ = iter.Pull2(cache.Changes(context.Background()))
+			_, err, _ = nextChanges()
 		}
+	case "digits-only":
+		cacheCodec.Decode = func(stored []byte) ([]byte, error) {
+			_, err := strconv.Atoi(string(stored))
+			return stored, err
+		}
+	case "cache-subscribe":
+		nextChanges, _ = iter.Pull2(cache.Changes(context.Background()))
+	case "cache-errors":
+		return cacheErrors.Load(), nil
+	case "cache-close":
+		err = cache.Close()
 	case "cached":
 		return orDash(cache.Get(key))
 	case "cache-entries":

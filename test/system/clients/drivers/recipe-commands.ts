@@ -6,6 +6,7 @@ import {
   type KvCache,
   type KvCallOptions,
   type KvClient,
+  type KvCodec,
   type KvError,
   type KvRegistration,
 } from "../../../../src/kv/index.ts";
@@ -14,6 +15,9 @@ type Commands = Record<string, (...words: string[]) => Promise<unknown>>;
 
 let cache: KvCache;
 let changes: ReturnType<KvCache["changes"]>;
+/** The codes that the latest cache has reported. */
+let cacheErrors: string[] = [];
+let cacheCodec: KvCodec<Buffer<ArrayBuffer>> | undefined;
 let registration: KvRegistration;
 let losses = 0;
 const jobOptions = { waitForCluster: false, shared: false };
@@ -50,17 +54,37 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
     jobOptions.shared = true;
   },
 
-  /** Opens a cache, and subscribes to its changes. */
+  /** Gives all later caches a codec that rejects every value but digits. */
+  async "digits-only"() {
+    cacheCodec = {
+      toBytes: (value) => value,
+      fromBytes(bytes) {
+        const value = Buffer.from(bytes);
+        if (!/^\d+$/.test(String(value))) throw new TypeError("not digits");
+        return value;
+      },
+    };
+  },
+  /** Opens a cache, subscribes to its changes, and skips its first state. */
   async cache(prefix, maxBytes) {
     const { waitForCluster } = jobOptions;
-    cache = await kv().cache({
+    cacheErrors = [];
+    cache = await (cacheCodec === undefined ? kv() : kv().namespace("", { codec: cacheCodec })).cache({
+      onError: ({ code }) => cacheErrors.push(code),
       prefix,
       waitForCluster,
       ...limits(),
       maxBytes: Number(maxBytes) || undefined,
     });
     changes = cache.changes();
+    await changes.next();
   },
+  /** Subscribes again, so that `cache-next` starts with the state. */
+  async "cache-subscribe"() {
+    changes = cache.changes();
+  },
+  "cache-errors": async () => cacheErrors.join(" "),
+  "cache-close": async () => cache.close(),
   async cached(key) {
     try {
       return cache.get(key)?.value;
@@ -82,12 +106,12 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
       () => true,
       () => false,
     ),
-  /** The next notification, with its words sorted. */
   /** Loops over the cache's changes until the command is cancelled. `runs` counts them. */
   async "cache-follow"() {
     runs = 0;
     for await (const _ of cache.changes({ signal: limits().signal })) runs += 1;
   },
+  /** The next notification, with its words sorted. */
   async "cache-next"() {
     const batch = (await changes.next()).value!;
     return batch.changes

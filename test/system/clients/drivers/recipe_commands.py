@@ -39,6 +39,8 @@ class RecipeCommands:
         self.losses: list[sundial.Error] = []
         self.wait_for_cluster = False
         self.shared = False
+        self.cache_codec: sundial.codec.Codec[bytes] | None = None
+        self.cache_errors: list[sundial.Error] = []
         self.runs = 0
         self.resumed = asyncio.Event()
         self.resumed.set()
@@ -51,10 +53,24 @@ class RecipeCommands:
                 self.shared = True
             case ["cache", prefix, *limit]:
                 options = {"max_bytes": int(limit[0])} if limit else {}
+                self.cache_errors = []
                 self.cache = await call(
-                    kv.cache, Span.prefix(prefix), wait_for_cluster=self.wait_for_cluster, **options
+                    (kv if self.cache_codec is None else kv.namespace("", self.cache_codec)).cache,
+                    Span.prefix(prefix),
+                    wait_for_cluster=self.wait_for_cluster,
+                    on_error=self.cache_errors.append,
+                    **options,
                 )
                 self.changes = self.cache.changes()
+                await next_of(self.changes)
+            case ["digits-only"]:
+                self.cache_codec = sundial.codec.Codec(bytes, lambda stored: b"%d" % int(stored))
+            case ["cache-subscribe"]:
+                self.changes = self.cache.changes()
+            case ["cache-errors"]:
+                return " ".join(error.code for error in self.cache_errors)
+            case ["cache-close"]:
+                await call(self.cache.close)
             case ["cached", key]:
                 try:
                     return value_of(self.cache.get(key))

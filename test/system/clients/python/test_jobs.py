@@ -43,6 +43,7 @@ class Caches(WithClient):
         slow.put("0", b"")
         cache = slow.cache()
         changes = cache.changes()
+        self.assertEqual(next(changes).updated, cache.entries())
         for index in range(30):
             last = slow.txn(Branch(then=[op.delete(str(index)), op.put(str(index + 1), "")])).revision
         cache.wait_for(last)
@@ -69,7 +70,9 @@ class Caches(WithClient):
     def test_a_wait_can_time_out(self) -> None:
         cache = self.kv.cache(Span.key("quiet"))
         self.assertRaises(sundial.WaitTimeoutError, cache.wait_for, 2**40, timeout=0.01)
-        self.assertRaises(sundial.WaitTimeoutError, next, cache.changes(timeout=0.01))
+        changes = cache.changes(timeout=0.01)
+        next(changes)
+        self.assertRaises(sundial.WaitTimeoutError, next, changes)
 
     def test_a_forked_child_does_not_read_a_frozen_copy(self) -> None:
         cache = self.kv.cache(Span.key("quiet"))
@@ -78,6 +81,7 @@ class Caches(WithClient):
             self.kv.put("quiet", "before the first read")
             self.assertEqual([pair.value for pair in cache.entries()], [b"before the first read"])
             changes = cache.changes(timeout=60)
+            next(changes)
             self.kv.delete("quiet")
             self.assertEqual(next(changes).deleted, [b"quiet"])
 

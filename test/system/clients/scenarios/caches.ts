@@ -123,21 +123,68 @@ export const CACHE_SCENARIOS: Scenarios = {
     assert.ok(polls.length <= 4, `${polls.length} polls`);
   },
 
-  async "13.4: a cache ends visibly beyond its size limit, and in another cluster"({ drive, proxy, kv }) {
+  async "13.2: a loop over a cache's changes starts with its state, even if that is empty"({ drive, kv }) {
     const client = drive();
-    const hasEnded = async (code: string): Promise<void> => {
-      for (const command of ["cache-next", "cached grown/k", "cache-wait 1"])
-        await client.says(`${command} → error ${code}`);
-      await client.says("cache-current → false");
-    };
+    await client.says("cache gap/ → -", "cache-subscribe → -");
+    const { revision } = await kv.txn().put("gap/a", "1").put("gap/b", "1").commit();
+    await client.says(`cache-wait ${revision} → -`);
+    assert.is(await client.ask("cache-next"), "");
+    await client.says("cache-next → put,gap/a put,gap/b", "cache-subscribe → -");
+    await kv.delete("gap/a");
+    await client.says("cache-next → put,gap/a put,gap/b", "cache-next → delete,gap/a");
+  },
+
+  async "13.4: a cache ends visibly beyond its size limit"({ drive, kv }) {
+    const client = drive();
     await client.says("cache grown/ 1000 → -");
     await kv.put("grown/k", Buffer.alloc(1_000));
-    await hasEnded("OUT_OF_LIMITS");
-    await client.says("cache grown/ 1000 → error OUT_OF_LIMITS", "cache grown/ → -");
+    for (const command of ["cache-next", "cached grown/k", "cache-wait 1"])
+      await client.says(`${command} → error OUT_OF_LIMITS`);
+    await repeatUntil(client, "cache-errors", /^OUT_OF_LIMITS$/);
+    await client.says("cache-current → false", "cache grown/ 1000 → error OUT_OF_LIMITS", "cache grown/ → -");
+  },
+
+  async "13.4: in another cluster, a cache ends visibly, and its last values stay readable"({
+    drive,
+    proxy,
+    kv,
+  }) {
+    const client = drive();
+    await kv.put("restored/k", "old");
+    await client.says("cache restored/ → -");
     await withLocalServer(async ({ addresses }) => {
       proxy.redirect(Number(addresses[0]!.split(":")[1]));
-      await hasEnded("OTHER_CLUSTER");
+      await client.says("cache-next → error OTHER_CLUSTER", "cache-wait 1 → error OTHER_CLUSTER");
     });
+    await repeatUntil(client, "cache-errors", /^OTHER_CLUSTER$/);
+    await client.says("cache-state restored/k → false old", "cache-entries → restored/k=old");
+    await client.says("cache-close → -", "cached restored/k → error OTHER_CLUSTER");
+  },
+
+  async "13.8: an invalid value is reported once, and replaces no valid value, even in a reload"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive();
+    await kv.txn().put("valid/a", "1").put("valid/b", "1").put("valid/never", "x").commit();
+    await client.says("digits-only → -", "cache valid/ → -", "cached valid/never → error UNDECODABLE");
+    await kv.txn().put("valid/a", "x").put("valid/b", "2").commit();
+    await client.says("cache-next → put,valid/b", "cached valid/a → 1");
+    await repeatUntil(client, "cache-errors", /^UNDECODABLE UNDECODABLE$/);
+
+    proxy.redirect(undefined);
+    await repeatUntil(client, "cache-current", /false/);
+    await kv.txn().put("valid/b", "x").put("valid/c", "3").commit();
+    await kv.compact((await kv.put("uncached", "")).revision);
+    proxy.redirect(port);
+    await client.says("cache-next → put,valid/c", "cached valid/a → 1", "cached valid/b → 2");
+
+    await kv.txn().put("valid/a", "4").delete("valid/b").put("valid/never", "5").commit();
+    await client.says("cache-next → delete,valid/b put,valid/a put,valid/never");
+    await client.says("cache-entries → valid/a=4 valid/c=3 valid/never=5");
+    await repeatUntil(client, "cache-errors", /^UNDECODABLE UNDECODABLE UNDECODABLE$/);
   },
 
   async "13.6: a cache is not current after a pause of its process, until a new poll is answered"({
