@@ -1,9 +1,10 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { debounced } from "../../../src/cli/kv-client/job/debounce.ts";
+import { eventually } from "../../support/eventually.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -72,8 +73,11 @@ test("watch --debounce runs its command once, with all changes of a burst", () =
   withLocalServer(async (server) => {
     for (const value of ["a", "b", "c"]) await server.kv.put("k", value);
     const file = join(scratchDirectory(), "input");
-    const job = ["sh", "-c", '{ cat; echo $SUNDIAL_REVISION; } >> "$0"; exit 1', file];
-    await runKvClient(server, ["watch", "k", "--from=1", "--debounce=500ms", "--", ...job]);
+    const job = ["sh", "-c", '{ cat; echo $SUNDIAL_REVISION; } >> "$0"; touch "$0.done"', file];
+    const interrupt = eventually("the command has run", () => existsSync(`${file}.done`) || undefined);
+    await runKvClient(server, ["watch", "k", "--from=1", "--debounce=500ms", "--", ...job], {
+      interrupt: interrupt.then(() => {}),
+    });
     assert.is(readFileSync(file, "utf8"), "put\t1\tk\ta\nput\t2\tk\tb\nput\t3\tk\tc\n3\n");
     assert.is((await runKvClient(server, ["watch", "k", "--debounce=1s"])).exitCode, 2);
   }));

@@ -18,7 +18,9 @@ With a command after --, run the command for each change instead. It receives th
   SUNDIAL_KIND, SUNDIAL_REVISION
   SUNDIAL_KEY, SUNDIAL_VALUE                set only if they are text
   SUNDIAL_KEY_BASE64, SUNDIAL_VALUE_BASE64  a value above 64 KiB is omitted
-  SUNDIAL_POSITION                          pass it to --after to resume after this run`,
+  SUNDIAL_POSITION                          pass it to --after to resume after this run
+
+If the command fails, the watch exits with 1, so that no change is skipped. With --with-state or --debounce, it reports the failure instead, and runs the command again after a pause or at the next change.`,
     )
     .option("--prefix <prefix>", "watch the keys with this prefix")
     .addOption(withLocksOption())
