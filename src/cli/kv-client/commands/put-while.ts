@@ -3,10 +3,12 @@ import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { FULL_STORE_PAUSE_MS } from "../../../kv/client/policy.ts";
 import { LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
+import { Deadline } from "../../../kv/platform/deadline.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { type CheckOptions, HealthCheck } from "../job/health-check.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
 import { runJob } from "../job/job-runner.ts";
 
@@ -20,6 +22,8 @@ export interface RegisteredKey {
 }
 
 const CHECK_EVERY_MAX_MS = 60_000;
+/** The longest time that the key's removal delays a stop signal. During an outage, the command still needs time to stop. */
+const REMOVAL_WAIT_MS = 2_000;
 
 /**
  * Keeps a leased key alive while a command runs. Unlike `KvRegistration`, it needs no read permission, and gives up a
@@ -31,7 +35,9 @@ class Registration {
   private readonly leased: LeasedKey;
   /** The lease of the last successful put. */
   private held: string | undefined;
+  private wasPut = false;
   private wasDeleted = false;
+  private ending: Promise<void> | undefined;
 
   constructor(kv: KvClient, target: RegisteredKey) {
     this.kv = kv;
@@ -39,27 +45,57 @@ class Registration {
     this.leased = new LeasedKey(kv, target.ttlMs);
   }
 
-  async register(put: RegisteredKey["put"]): Promise<void> {
-    await this.leased.put(put);
+  async register(signal?: AbortSignal): Promise<void> {
+    await this.leased.put(this.wasPut ? this.target.putAgain : this.target.put, { signal });
     this.held = this.leased.lease;
+    this.wasPut = true;
   }
 
-  async keep({ note }: CommandContext, signal: AbortSignal): Promise<void> {
+  /** Puts the key if necessary, and keeps it until `signal` is aborted. Resolves earlier if it gives the key up. */
+  async keep(context: CommandContext, signal: AbortSignal): Promise<void> {
+    const over = new AbortController();
+    const either = AbortSignal.any([signal, over.signal]);
+    const renewing = this.renew(context, either);
+    const polling = this.detectDeletion(either).then(() => renewing);
+    await Promise.race([renewing, polling]).finally(() => over.abort());
+  }
+
+  /** Keeps the key only while the check succeeds. */
+  async keepWhile(check: HealthCheck, context: CommandContext, signal: AbortSignal): Promise<void> {
+    while (await check.untilSuccess(signal)) {
+      if (this.wasPut) await context.note("the check has succeeded again");
+      const healthy = new AbortController();
+      const either = AbortSignal.any([signal, healthy.signal]);
+      const keeping = this.keep(context, either).then(() => undefined);
+      const failure = await Promise.race([check.untilFailure(either), keeping]).finally(() =>
+        healthy.abort(),
+      );
+      await keeping;
+      if (failure === undefined) return;
+      await context.note(`${failure}; the key is removed until the check succeeds`);
+      this.held = undefined;
+      await this.kv.core.outages.outlastFullStore({ signal }, () => this.leased.revoke());
+    }
+  }
+
+  private async renew({ note }: CommandContext, signal: AbortSignal): Promise<void> {
     for (let isFull = false; ;) {
-      if (this.held === this.leased.lease) await this.leased.renewUntilGone(signal);
+      const wasHeld = this.held !== undefined;
+      if (wasHeld && this.held === this.leased.lease) await this.leased.renewUntilGone(signal);
       if (signal.aborted) return;
       if (this.wasDeleted) return note("another client deleted the key, so it is not written again");
       try {
-        await this.register(this.target.putAgain);
+        await this.register(signal);
         isFull = false;
-        await note("the key had expired, and was written again");
+        if (wasHeld) await note("the key had expired, and was written again");
       } catch (error) {
+        if (signal.aborted) return;
         if (!(error instanceof KvError)) throw error;
         if (error.code === "CONFLICT")
           return note("another client wrote the key, so it is not written again");
         if (error.code === "NO_SPACE") {
-          if (!isFull)
-            await note(`the key has expired, and will be written when there is space: ${error.message}`);
+          const state = wasHeld ? "has expired, and will" : "will";
+          if (!isFull) await note(`the key ${state} be written when there is space: ${error.message}`);
           isFull = true;
           await this.kv.core.outages.pause(FULL_STORE_PAUSE_MS, signal);
           continue;
@@ -74,12 +110,13 @@ class Registration {
    * Polls for a deletion of the key by another client. A deletion can be distinguished from an expiry only while the
    * lease exists.
    */
-  async detectDeletion(signal: AbortSignal): Promise<void> {
+  private async detectDeletion(signal: AbortSignal): Promise<void> {
     const { kv, target } = this;
     while (!this.wasDeleted) {
       await sleep(processClock, Math.min(target.ttlMs / 3, CHECK_EVERY_MAX_MS), signal);
-      signal.throwIfAborted();
-      const id = this.held!;
+      if (signal.aborted) return;
+      const id = this.held;
+      if (id === undefined) continue;
       try {
         if ((await kv.get(target.key)) === undefined)
           this.wasDeleted = (await kv.leases.renew(id)) !== undefined;
@@ -90,31 +127,46 @@ class Registration {
     }
   }
 
-  async end(): Promise<void> {
-    await this.leased.end();
+  /** Removes the key. If no server responds, it expires after its TTL. */
+  end(): Promise<void> {
+    this.ending ??= this.leased.end();
+    return this.ending;
   }
 }
 
 /**
  * Keeps a key for as long as a command runs, and exits with the command's exit code. A key that has expired
- * is put again; if that is refused permanently, the command is ended.
+ * is put again; if that is refused permanently, the command is ended. The key is removed before the command gets a
+ * stop signal, so that nobody is sent to a server that is draining.
  */
 export async function runRegistered(
   context: CommandContext,
   kv: KvClient,
   target: RegisteredKey,
   toRun: readonly string[],
+  checkOptions: CheckOptions | undefined,
 ): Promise<void> {
   requireOneCluster(context.options);
   const registration = new Registration(kv, target);
   const ended = new AbortController();
   const lost = new AbortController();
+  const end = (): Promise<void> => {
+    ended.abort();
+    return registration.end();
+  };
   try {
-    await registration.register(target.put);
-    Promise.all([registration.keep(context, ended.signal), registration.detectDeletion(ended.signal)]).catch(
-      (error: unknown) => lost.abort(error),
-    );
-    const { code } = await runJob(context, toRun, { stop: lost.signal });
+    if (checkOptions === undefined) await registration.register();
+    const keeping =
+      checkOptions === undefined
+        ? registration.keep(context, ended.signal)
+        : registration.keepWhile(new HealthCheck(context, checkOptions), context, ended.signal);
+    keeping.catch((error: unknown) => {
+      if (!ended.signal.aborted) lost.abort(error);
+    });
+    const { code } = await runJob(context, toRun, {
+      stop: lost.signal,
+      onInterrupt: () => new Deadline(processClock, REMOVAL_WAIT_MS).race(end()),
+    });
     if (lost.signal.aborted)
       throw new CommandFailure(
         ExitCode.LOCK_LOST,
@@ -122,7 +174,6 @@ export async function runRegistered(
       );
     if (code !== 0) throw new CommandEnd(code);
   } finally {
-    ended.abort();
-    await registration.end();
+    await end();
   }
 }

@@ -27,6 +27,9 @@ export interface PutOptions {
   /** The key expires after this many milliseconds. */
   readonly ttl?: number;
   readonly keepTtl?: boolean;
+  /** A shell command that must succeed for the key to exist. */
+  readonly check?: string;
+  readonly checkInterval?: number;
   /** How long to wait until all servers have the write, in milliseconds, or false to skip counting replicas. */
   readonly wait: number | false;
 }
@@ -44,11 +47,7 @@ export async function put(
   const toRun = commandAfterDashes(command, words);
   const { io } = context;
   const { hex, output } = context.options;
-  if (toRun.length > 0 && options.ttl === undefined)
-    throw new CommandFailure(
-      ExitCode.USAGE,
-      "put with a command needs --ttl, which sets how long the key remains if kv_client is killed",
-    );
+  requireJobOptions(options, toRun);
   const key = Buffer.from(parseData(keyText, hex));
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
   const ifRevision = options.ifAbsent === true ? 0 : await resolveCondition(context, key, options.ifRevision);
@@ -65,7 +64,9 @@ export async function put(
       if (ifExists) throw new CommandFailure(ExitCode.NO, CANNOT_CREATE);
       return ifRevision === undefined ? kv.put(key, value, { lease: own, ifRevision: 0 }) : putFirst(own);
     };
-    return runRegistered(context, kv, { key, ttlMs: ttlMs!, put: putFirst, putAgain }, toRun);
+    const { check: line, checkInterval: intervalMs } = options;
+    const check = line === undefined ? undefined : { line, intervalMs, timeoutMs: ttlMs! };
+    return runRegistered(context, kv, { key, ttlMs: ttlMs!, put: putFirst, putAgain }, toRun, check);
   }
   const startMs = performance.now();
   const ok = await putWith({
@@ -98,6 +99,17 @@ export async function put(
     }),
   });
   await io.stdout.write(text);
+}
+
+function requireJobOptions({ ttl, check, checkInterval }: PutOptions, toRun: readonly string[]): void {
+  const refuse = (problem: string): never => {
+    throw new CommandFailure(ExitCode.USAGE, problem);
+  };
+  if (toRun.length > 0 && ttl === undefined)
+    refuse("put with a command needs --ttl, which sets how long the key remains if kv_client is killed");
+  if (check !== undefined && toRun.length === 0) refuse("--check needs a command after --");
+  if (check?.trim() === "") refuse("--check is empty; give a shell command");
+  if (checkInterval !== undefined && check === undefined) refuse("--check-interval needs --check");
 }
 
 /** The result of counting the servers that have a write. */

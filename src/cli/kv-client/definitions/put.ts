@@ -9,6 +9,8 @@ import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { ifRevisionOption } from "./shared-options.ts";
 
+const CHECK_INTERVAL_MAX_MS = 3_600_000;
+
 export function addPut(program: Command, run: Runner): void {
   program
     .command("put")
@@ -43,6 +45,17 @@ export function addPut(program: Command, run: Runner): void {
         "--keep-ttl",
         "keep the key's expiry, which a plain put removes; fails if the key is missing or has expired",
       ).conflicts(["ttl", "lease", "ifAbsent"]),
+    )
+    .addOption(
+      new Option(
+        "--check <command>",
+        "with a command after --, keep the key only while this shell command succeeds; it fails if it takes longer than --ttl",
+      ).conflicts(["ifExists", "ifRevision"]),
+    )
+    .option(
+      "--check-interval <time>",
+      "the pause between two checks (default: 1s)",
+      durationParser(1, CHECK_INTERVAL_MAX_MS),
     )
     .action(run(() => import("../commands/put.ts"), "put"));
 }

@@ -1,8 +1,10 @@
 /**
  * A separate process, in its own session, that kills a job if `kv_client` exits or stays stopped until its lock
- * expires. Each line of standard input is a `GuardedJob`. The input ends when `kv_client` exits.
+ * expires. Each line of standard input is a `GuardedJob`. The input ends when `kv_client` exits. `kv_server --dev`
+ * has a guardian too.
  */
 import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { type JobIdentity, JobProcesses } from "../../../base/os/job-processes.ts";
 import { readLines } from "../../../base/read-lines.ts";
 import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
@@ -12,6 +14,8 @@ export interface GuardedJob {
   readonly job?: JobIdentity;
   /** When to kill the job, on the clock of `process.hrtime`, which all processes share. Defaults to never. */
   readonly deadlineMs?: number;
+  /** A temporary directory to delete when the input ends. */
+  readonly directory?: string;
 }
 
 const POLL_MS = 20;
@@ -47,3 +51,4 @@ kill();
 // If the command's pid is still unknown, repeat the kill shortly. A process that is being spawned does not yet have the
 // environment that identifies it.
 if (guarded?.job !== undefined && guarded.job.target === undefined) setTimeout(kill, POLL_MS);
+if (guarded?.directory !== undefined) rmSync(guarded.directory, { recursive: true, force: true });

@@ -1,14 +1,12 @@
 /**
- * This folder runs and supervises jobs. A job is the external command after `--` in lock, elect, put or watch, together
+ * This folder runs and supervises jobs. A job is the external command after `--` in lock, elect, put, run or watch, together
  * with the processes that it starts. Start reading at `JobRunner.run`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync } from "node:fs";
-import type { Socket } from "node:net";
+import { closeSync } from "node:fs";
 import { constants } from "node:os";
 import { isatty } from "node:tty";
-import { fileURLToPath } from "node:url";
 import { hasControllingTerminal, isUnderNohup } from "../../../base/nohup.ts";
 import {
   isInForeground,
@@ -17,14 +15,13 @@ import {
   requireConfinement,
 } from "../../../base/os/job-processes.ts";
 import { IS_WINDOWS } from "../../../base/os/platform.ts";
-import { resolverFlags } from "../../../base/resolver-flags.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
-import type { GuardedJob } from "./guardian.ts";
+import { Guardian } from "./guardian-process.ts";
 import { jobVariables } from "./job-cluster.ts";
 
 /** The lock that a job must not outlive. */
@@ -48,6 +45,8 @@ export interface JobOptions {
   readonly leaveBackground?: boolean;
   /** Aborted when the job is to get SIGTERM. */
   readonly stop?: AbortSignal;
+  /** Called when the user interrupts `kv_client`. The job gets SIGTERM when it has resolved. */
+  readonly onInterrupt?: () => Promise<void>;
 }
 
 export interface JobEnd {
@@ -73,7 +72,7 @@ export class JobRunner {
   private readonly context: CommandContext;
   private readonly command: readonly string[];
   private readonly clusterVariables: NodeJS.ProcessEnv;
-  private readonly guardian: Socket;
+  private readonly guardian: Guardian;
 
   constructor(context: CommandContext, command: readonly string[]) {
     if (command[0] === "")
@@ -87,14 +86,7 @@ export class JobRunner {
     this.context = context;
     this.command = command;
     this.clusterVariables = jobVariables(context.options);
-    const env = { ...process.env, NODE_OPTIONS: "" };
-    const child = spawn(process.execPath, [...resolverFlags(), guardianFile()], {
-      env,
-      detached: true,
-      stdio: ["pipe", "ignore", "ignore"],
-    });
-    child.on("error", () => {}).unref();
-    this.guardian = (child.stdin as Socket).on("error", () => {}).unref();
+    this.guardian = new Guardian();
   }
 
   /** Runs the command once, and waits for the job to end. Rejects with a `CommandFailure` if it cannot be started. */
@@ -109,7 +101,7 @@ export class JobRunner {
       return await this.supervise(job, this.start(job, markFile, options), options);
     } finally {
       clearInterval(tracking);
-      this.sendToGuardian({});
+      this.guardian.guard({});
       job.release();
       if (markFile !== undefined) closeSync(markFile.own);
     }
@@ -147,7 +139,7 @@ export class JobRunner {
   private async supervise(
     job: JobProcesses,
     child: ChildProcess,
-    { input, lock, leaveBackground, stop }: JobOptions,
+    { input, lock, leaveBackground, stop, onInterrupt }: JobOptions,
   ): Promise<JobEnd> {
     let isTerminating = false;
     const terminate = (): void => {
@@ -173,7 +165,12 @@ export class JobRunner {
         return end;
       });
       const end = await this.context.io.orInterrupted(ended, leaveCtrlCToCommand);
-      if (end === undefined) terminate();
+      if (end === undefined) {
+        // Set this first, so that the rest of the job is awaited even if the command exits in the meantime.
+        isTerminating = true;
+        await onInterrupt?.();
+        terminate();
+      }
       return { ...(end ?? (await ended)), wasInterrupted: end === undefined };
     } finally {
       over.abort();
@@ -197,16 +194,12 @@ export class JobRunner {
 
   private guard(job: JobProcesses, lock: JobLock | undefined): void {
     const deadline = lock && { deadlineMs: Number(process.hrtime.bigint()) / 1e6 + lock.leftMs };
-    this.sendToGuardian({ job: job.identity, ...deadline });
-  }
-
-  private sendToGuardian(guarded: GuardedJob): void {
-    if (this.guardian.writable) this.guardian.write(`${JSON.stringify(guarded)}\n`);
+    this.guardian.guard({ job: job.identity, ...deadline });
   }
 
   /** Lets the guardian exit. Call this after the last run. */
   close(): void {
-    this.guardian.end();
+    this.guardian.close();
   }
 
   private endOf(child: ChildProcess): Promise<Omit<JobEnd, "wasInterrupted">> {
@@ -257,12 +250,6 @@ function orRefuse(confine: () => void): void {
 function whenAborted(cause: AbortSignal | undefined, act: () => void, until: AbortSignal): void {
   if (cause?.aborted) act();
   else cause?.addEventListener("abort", act, { signal: until });
-}
-
-/** Returns the path of the guardian script in `dist/`, whether this code runs bundled or, in tests, from `src/`. */
-function guardianFile(): string {
-  const paths = ["./job/guardian.js", "../../../../dist/cli/kv-client/job/guardian.js"];
-  return paths.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync)!;
 }
 
 /** Runs a command once. */

@@ -1,0 +1,37 @@
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import type { Socket } from "node:net";
+import { fileURLToPath } from "node:url";
+import { resolverFlags } from "../../../base/resolver-flags.ts";
+import type { GuardedJob } from "./guardian.ts";
+
+/** Starts and instructs the process of `guardian.ts`, which cleans up if this process is killed. */
+export class Guardian {
+  private readonly input: Socket;
+
+  constructor() {
+    const child = spawn(process.execPath, [...resolverFlags(), guardianFile()], {
+      env: { ...process.env, NODE_OPTIONS: "" },
+      detached: true,
+      stdio: ["pipe", "ignore", "ignore"],
+    });
+    child.on("error", () => {}).unref();
+    this.input = (child.stdin as Socket).on("error", () => {}).unref();
+  }
+
+  /** Replaces what the guardian guards. */
+  guard(guarded: GuardedJob): void {
+    if (this.input.writable) this.input.write(`${JSON.stringify(guarded)}\n`);
+  }
+
+  /** Lets the guardian clean up what it still guards, and exit. */
+  close(): void {
+    this.input.end();
+  }
+}
+
+/** Returns the path of the guardian script in `dist/`, whether this code runs in a program's bundle or, in tests, from `src/`. */
+function guardianFile(): string {
+  const paths = ["../kv-client/job/guardian.js", "../../../../dist/cli/kv-client/job/guardian.js"];
+  return paths.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync)!;
+}
