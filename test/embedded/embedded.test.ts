@@ -148,7 +148,7 @@ test("invalid options are rejected before anything is created", async () => {
 test("startServer has an option for every flag that configures a running kv_server", () => {
   const flags = buildServerProgram(async () => {}).options.map((option) => option.attributeName());
   assert.equal(
-    [...Object.keys(SERVER_OPTIONS), "version", "inspect", "salvage", "logFormat"].sort(),
+    [...Object.keys(SERVER_OPTIONS), "version", "dev", "inspect", "salvage", "logFormat"].sort(),
     [...flags, "onLog", "onError"].sort(),
   );
 });

@@ -103,6 +103,11 @@ export class JobProcesses {
     return this.scan(new Set());
   }
 
+  /** Sends a signal to the command, and to its process group if it leads one. */
+  signalCommand(name: NodeJS.Signals): void {
+    if (this.identity.target !== undefined) signal(this.identity.target, name);
+  }
+
   /** Asks the processes to exit. Windows has no such request, so they are killed there. */
   terminate(): void {
     if (IS_WINDOWS) this.kill();

@@ -31,7 +31,7 @@ const DISK_RESERVE_MIB_MAX = 1 << 20;
 
 /** Defines the command line of `kv_server`. `start` is called with the validated options. */
 export function buildServerProgram(
-  start: (options: EngineOptions, run: ServerRun) => Promise<void>,
+  start: (options: EngineOptions, run: ServerRun) => Promise<unknown>,
 ): Command {
   const program = new Command("kv_server")
     .description(
@@ -63,7 +63,8 @@ export function buildServerProgram(
       "--advertise <host:port>",
       "address that other servers use to reach this server (default: --host and --port)",
     )
-    .option("--data-dir <directory>", "data directory (default: ./kv_data/server-<id>)");
+    .option("--data-dir <directory>", "data directory (default: ./kv_data/server-<id>)")
+    .option("--dev", "run the command after -- against a temporary server, and exit with its exit code");
   return addMonitoring(addLimits(addEtcdFlags(addRecovery(program))))
     .option(
       "--compatible-with <release>",
@@ -89,13 +90,22 @@ export function buildServerProgram(
     )
     .option("--rpcbind", "register with the local rpcbind (only one server per machine can register)")
     .addHelpText("after", HELP)
-    .allowExcessArguments(false)
+    .usage("[options] [--dev -- <command...>]")
+    .argument("[command...]")
     .configureOutput({ outputError: () => {} })
-    .action((flags: ServerFlags) => {
+    .action(async (command: string[], flags: ServerFlags) => {
+      if (flags.dev === true) {
+        const { serveCommand } = await import("./dev.ts");
+        return serveCommand(program, command, runOf);
+      }
+      if (command.length > 0)
+        program.error(
+          `error: too many arguments. Expected 0 arguments but got ${command.length}: ${command.join(", ")}.`,
+        );
       requireFlagsOf(flags.engine, program);
       if (flags.inspect === true || flags.salvage !== undefined) return examine(flags);
       const run = runOf(flags);
-      return start(flags.engine === "etcd" ? gatewayOptions(flags) : serverOptions(flags), run);
+      await start(flags.engine === "etcd" ? gatewayOptions(flags) : serverOptions(flags), run);
     });
 }
 
@@ -200,6 +210,9 @@ function addLimits(program: Command): Command {
 }
 
 const HELP = `
+Tests against a temporary server, which they find through SUNDIAL_SERVERS:
+  kv_server --dev -- pytest
+
 Three servers on one machine:
   kv_server --id=1 --port=9001 --peers=localhost:9001,localhost:9002,localhost:9003
   kv_server --id=2 --port=9002 --peers=localhost:9001,localhost:9002,localhost:9003

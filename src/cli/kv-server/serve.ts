@@ -43,12 +43,19 @@ export interface ServerRun {
   readonly http: HttpSettings | undefined;
   readonly logFormat: LogFormat;
   readonly audit: string | undefined;
+  /** True for `--dev`. Only warnings and errors are printed, and the caller handles the stop signals. */
+  readonly isDev?: boolean;
+}
+
+export interface RunningServer {
+  /** Stops the server, but does not exit the process. */
+  close(): Promise<void>;
 }
 
 /** Starts the server, logs its events, and exits the process on a signal or a fatal error. */
-export async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
+export async function serve(options: EngineOptions, run: ServerRun): Promise<RunningServer> {
   const { rpcbind, http } = run;
-  const { observation, log } = observationAndLog(options, run.logFormat);
+  const { observation, log } = observationAndLog(options, run);
   const say = (text: string): void => log.say({ text });
   const audit = openAudit(run.audit, log, observation);
   logToStandardError();
@@ -95,7 +102,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     say("stopped");
     process.exit(0);
   };
-  onStop(stop);
+  if (!run.isDev) onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
   const reservedFiles = api?.connectionsLimit.limit ?? 0;
   const heapGrowth = await tuneMemory(memory, onEvent);
@@ -108,12 +115,13 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   tellServiceManager("READY=1", say);
   heapGrowth?.adaptToLoad();
   if (http !== undefined) say(whereText(http, options.certs));
-  if (!rpcbind || isStopping) return;
-  await listing.begin(server.port.address!).catch(async (error: unknown) => {
-    isStopping = true;
-    await server.stop().catch(fail);
-    fail(error);
-  });
+  if (rpcbind && !isStopping)
+    await listing.begin(server.port.address!).catch(async (error: unknown) => {
+      isStopping = true;
+      await server.stop().catch(fail);
+      fail(error);
+    });
+  return { close };
 }
 
 function logToStandardError(): void {
@@ -153,13 +161,14 @@ function exitAfter(error: unknown, options: EngineOptions, log: ServerLog): neve
 
 function observationAndLog(
   options: EngineOptions,
-  format: LogFormat,
+  { logFormat, isDev = false }: ServerRun,
 ): { observation: Observation; log: ServerLog } {
   const observation = newObservation((call) =>
     log.say({ text: describeSlowCall(call), event: "slowCall", isPrivate: true }),
   );
   const server = "id" in options ? (options.isIdAutomatic ? null : options.id) : 0;
-  const log = new ServerLog(server, format, realClock, sayLine, observation.journal);
+  const log = new ServerLog(server, logFormat, realClock, sayLine, observation.journal);
+  log.isQuiet = isDev;
   return { observation, log };
 }
 

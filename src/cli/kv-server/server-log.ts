@@ -38,6 +38,8 @@ export interface LogLine {
 export class ServerLog {
   /** The server's id. It is 0 for an etcd gateway, and null until the cluster has assigned an id. */
   server: number | null;
+  /** If true, only warnings and errors are written. The journal still gets every line. */
+  isQuiet: boolean = false;
   private readonly format: LogFormat;
   private readonly clock: Pick<Clock, "nowMs" | "timeOfDayMs">;
   private readonly write: (line: string) => void;
@@ -78,7 +80,7 @@ export class ServerLog {
     else if (!isFrequent) this.lastNews = this.lines;
     const note = repeats.times === REPEATS_MAX ? " (repeated often; suppressed for the next 10 minutes)" : "";
     if (!isPrivate) this.journal.add(`${text}${note}`, severity);
-    this.write(this.lineOf(`${text}${note}`, severity, event));
+    if (isProblem || !this.isQuiet) this.write(this.lineOf(`${text}${note}`, severity, event));
   }
 
   /** Counts an occurrence of a message, and returns its current window. */

@@ -22,6 +22,7 @@ import type { LogFormat } from "./server-log.ts";
 
 /** The parsed flags of `kv_server`. `program.ts` describes each flag. */
 export interface ServerFlags extends EtcdFlags {
+  readonly dev?: true;
   readonly id?: number | "auto";
   readonly port?: number;
   readonly peers?: string;
