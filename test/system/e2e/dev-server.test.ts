@@ -8,7 +8,7 @@ import { KV_CLIENT, KV_SERVER, type RunningProgram, start } from "../../support/
 import { eventually } from "../../support/eventually.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
-function dev(args: readonly string[], env: NodeJS.ProcessEnv): RunningProgram {
+function dev(args: readonly string[], env: Record<string, string>): RunningProgram {
   return start([process.execPath, KV_SERVER, "--dev", ...args], { env });
 }
 
