@@ -86,6 +86,7 @@ export type {
   KvTypedHistoryPage,
 } from "./client/recipes/namespace.ts";
 export type { KvRegisterOptions, KvRegistration } from "./client/recipes/registration.ts";
+export type { KvConfig, KvConfigOptions } from "./client/recipes/settings.ts";
 export type { KvUpdate } from "./client/recipes/update-attempt.ts";
 export type { KvBatch, KvChange, KvWatchOptions } from "./client/watches/watch.ts";
 export {

@@ -192,14 +192,14 @@ export class KvLostError extends KvError {
   }
 }
 
-/** The codec of a namespace rejected a stored value. `cause` is the codec's error. */
+/** The codec of a namespace rejected a stored value, or live settings are invalid. `cause` is the reason. */
 export class KvDecodeError extends KvError {
   override readonly name: string = "KvDecodeError";
   override readonly code = "UNDECODABLE";
 
-  constructor(key: Buffer, cause: unknown) {
+  constructor(key: Buffer, cause: unknown, subject: string = `the value of ${key}`) {
     super(
-      `the value of ${key} cannot be decoded: ${cause instanceof Error ? cause.message : cause}`,
+      `${subject} cannot be decoded: ${cause instanceof Error ? cause.message : cause}`,
       undefined,
       cause,
     );

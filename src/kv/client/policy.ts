@@ -127,6 +127,8 @@ assertPolicy(OUTAGE_PAUSE_MS <= REJECTED_PAUSE_MAX_MS, "the pause after a reject
 export const WATCH_WAIT_MS = 20_000;
 /** How long a response may take beyond the long poll's wait, before the watch fails over to another server. */
 export const WATCH_ANSWER_MS = 5_000;
+/** The default limit for the keys and values of a cache, or of live settings. */
+export const CACHE_MAX_BYTES: number = 64 << 20;
 /** How long a cache's poll waits. It is short, because only a missing response shows that the process was paused. */
 export const CACHE_WAIT_MS = 5_000;
 /** A cache is not current if it has processed no response for this long (rule 13.6). */

@@ -26,7 +26,7 @@ export interface KvJsonOptions {
 /** The type that a write accepts: `KvBytes` without a codec, and otherwise the codec's type. */
 export type KvInput<Value> = unknown extends Value ? Value : [Value] extends [Buffer] ? KvBytes : Value;
 
-/** A synchronous validator that implements Standard Schema, such as a schema of Zod, Valibot or ArkType. */
+/** A validator that implements Standard Schema, such as a schema of Zod, Valibot or ArkType. `json` needs a synchronous one. */
 export interface KvSchema<Value> {
   readonly "~standard": {
     readonly validate: (value: unknown) => Validation<Value> | Promise<Validation<Value>>;
@@ -34,8 +34,12 @@ export interface KvSchema<Value> {
 }
 
 type Validation<Value> =
-  | { readonly value: Value; readonly issues?: undefined }
-  | { readonly issues: readonly { readonly message: string }[] };
+  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
+
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
 
 const JSON_NAMES: OptionNames<KvJsonOptions> = { dropUnknown: "flag" };
 

@@ -22,7 +22,7 @@ import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, KvError, KvUnavailableError } from "../errors.ts";
 import type { KvPair } from "../keys/results.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
-import { WATCH_WAIT_MS } from "../policy.ts";
+import { CACHE_MAX_BYTES, WATCH_WAIT_MS } from "../policy.ts";
 import { leavable } from "../watches/leavable.ts";
 import { CacheFeed, type InvalidValue } from "./cache-feed.ts";
 import { type CachedChange, type CachedPair, fromCached } from "./cached-pairs.ts";
@@ -56,7 +56,6 @@ export interface KvCacheChanges<Value = Buffer<ArrayBuffer>> {
 
 const CHANGES_OPTIONS: KnownOptions = knownOptions<Pick<KvCallOptions, "signal">>({ signal: "value" });
 
-const DEFAULT_MAX_BYTES = 64 << 20;
 /** The pause between polls for a revision that the store has not reached. */
 const POLL_PAUSE_MS = 100;
 
@@ -106,7 +105,7 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
     this.feed = new CacheFeed(store, {
       job: this.job,
       range: { ...this.bounds, withLocks: includesLocks(options) },
-      maxBytes: checkedInteger("maxBytes", options.maxBytes ?? DEFAULT_MAX_BYTES),
+      maxBytes: checkedInteger("maxBytes", options.maxBytes ?? CACHE_MAX_BYTES),
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),
       decodeError: (pair) => scope.decodeError(() => fromCached(pair)),

@@ -1,9 +1,10 @@
 /**
- * The client's recipes, which each do a whole job on top of its basic calls: caches, registrations, leaders, updates and
- * namespaces. Start reading at `KvNamespace`, through which `KvClient` reaches the other recipes too. The larger
- * recipes are loaded on first use, so that one-shot commands start quickly.
+ * The client's recipes, which each do a whole job on top of its basic calls: caches, live settings, registrations,
+ * leaders, updates and namespaces. Start reading at `KvNamespace`, through which `KvClient` reaches the other recipes too.
+ * The larger recipes are loaded on first use, so that one-shot commands start quickly.
  */
 
+import { Buffer } from "node:buffer";
 import { kindOf } from "../../../base/options.ts";
 import type { Codec } from "../../../xdr/codec.ts";
 import { KV_STAMPS, type KvDeleteOk, type KvPutOk } from "../../gen/kv.ts";
@@ -17,7 +18,7 @@ import type {
   KvReadOptions,
   KvWriteOptions,
 } from "../arguments/call-options.ts";
-import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
+import { boundBytes, type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import {
   CALL_NAMES,
   CALL_OPTIONS,
@@ -32,7 +33,7 @@ import {
   SPAN_NAMES,
 } from "../arguments/known-options.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
-import { codecOf, type KvCodec, type KvInput } from "../keys/codecs.ts";
+import { codecOf, type KvCodec, type KvInput, type KvSchema } from "../keys/codecs.ts";
 import {
   ENTRIES_OPTIONS,
   type KvEntriesOptions,
@@ -62,6 +63,7 @@ import { type KvBatch, type KvWatchOptions, WATCH_OPTIONS } from "../watches/wat
 import type { KvCache, KvCacheOptions } from "./cache.ts";
 import { type KvLeadOptions, lead } from "./lead.ts";
 import type { KvRegisterOptions, KvRegistration } from "./registration.ts";
+import type { KvConfig, KvConfigOptions } from "./settings.ts";
 import type { Store } from "./store.ts";
 import type { KvUpdate } from "./update-attempt.ts";
 
@@ -82,10 +84,17 @@ export interface KvTypedHistoryPage<Value = Buffer<ArrayBuffer>> extends Omit<Kv
   readonly changes: readonly KvTypedChange<Value>[];
 }
 
-// These two tables are not beside their types, whose modules are loaded on first use.
+// These tables are not beside their types, whose modules are loaded on first use.
 const CACHE_OPTIONS: KnownOptions = knownOptions<KvCacheOptions>({
   ...SPAN_NAMES,
   ...LOCK_FILTER_NAMES,
+  maxBytes: "value",
+  onError: "value",
+  waitForCluster: "flag",
+  ...CALL_NAMES,
+});
+const CONFIG_OPTIONS: KnownOptions = knownOptions<KvConfigOptions>({
+  fallbackFile: "value",
   maxBytes: "value",
   onError: "value",
   waitForCluster: "flag",
@@ -305,6 +314,18 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
     const range = this.scope.range(CACHE_OPTIONS, CACHE_OPTIONS.copy(options));
     const { KvCache } = await import("./cache.ts");
     return KvCache.open(this.store, this.scope, range);
+  }
+
+  /** Follows the document under `prefix` as one validated value, without using the codec. The prefix may be empty. */
+  async config<Settings>(
+    prefix: KvBytes,
+    schema: KvSchema<Settings>,
+    options: KvConfigOptions = {},
+  ): Promise<KvConfig<Settings>> {
+    const whole = Buffer.from(boundBytes("prefix", this.scope.prefixed("prefix", prefix)));
+    const copy = CONFIG_OPTIONS.copy(CONFIG_OPTIONS.check(options));
+    const { KvConfig } = await import("./settings.ts");
+    return KvConfig.open(this.store, whole, schema, copy);
   }
 
   /** Keeps `key` in the store while the program runs. */

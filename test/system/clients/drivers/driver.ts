@@ -13,7 +13,8 @@ import {
 } from "../../../../src/kv/index.ts";
 import { hookCommands } from "./hook-commands.ts";
 import { logCommands } from "./log-commands.ts";
-import { recipeCommands } from "./recipe-commands.ts";
+import { jobOptions, recipeCommands } from "./recipe-commands.ts";
+import { settingsCommands } from "./settings-commands.ts";
 import { valueCommands } from "./value-commands.ts";
 
 const [servers = "", timeoutMs, tryTimeoutMs, certs = ""] = process.argv.slice(2);
@@ -48,6 +49,11 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   ...recipeCommands(
     () => kv,
     () => limits,
+  ),
+  ...settingsCommands(
+    () => kv,
+    () => limits,
+    jobOptions,
   ),
   ...logCommands(() => kv, scope),
   ...valueCommands(() => kv),

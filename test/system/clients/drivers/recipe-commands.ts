@@ -20,7 +20,10 @@ let cacheErrors: string[] = [];
 let cacheCodec: KvCodec<Buffer<ArrayBuffer>> | undefined;
 let registration: KvRegistration;
 let losses = 0;
-const jobOptions = { waitForCluster: false, shared: false };
+export const jobOptions: { waitForCluster: boolean; shared: boolean } = {
+  waitForCluster: false,
+  shared: false,
+};
 /** How often the callback of the latest `lead`, `steps` or `backlog` command has started. */
 let runs = 0;
 let resume: (() => void) | undefined;
@@ -45,7 +48,7 @@ function increment(kv: KvClient, key: string, beforePut?: (run: number) => unkno
 }
 
 export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions): Commands => ({
-  /** Sets the option for all later `cache` and `register` commands. */
+  /** Sets the option for all later `cache`, `settings` and `register` commands. */
   async "wait-for-cluster"() {
     jobOptions.waitForCluster = true;
   },

@@ -1,0 +1,136 @@
+/** What the shared scenarios of live settings leave to TypeScript: Standard Schemas, arguments and messages. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { z } from "zod";
+import { readSettings } from "../../../../src/kv/client/recipes/settings-value.ts";
+import { json, type KvSchema } from "../../../../src/kv/index.ts";
+import { simulated } from "../stage.ts";
+
+function read<Value>(schema: KvSchema<Value>, values: readonly (readonly [string, string])[]) {
+  const state = values.map(([name, value]) => ({
+    key: `s/${name}`,
+    value: Buffer.from(value).toString("latin1"),
+  }));
+  return readSettings(Buffer.from("s/"), state, schema);
+}
+
+async function problemOf(...args: Parameters<typeof read>): Promise<{ message: string; summary: string }> {
+  const reading = await read(...args);
+  if (!("error" in reading)) throw new Error("the settings are valid");
+  return { message: reading.error.message, summary: reading.summary };
+}
+
+test("a value keeps the document's type if the schema accepts it, and large numbers stay text", async () => {
+  const values = [
+    [".sundial-types", '{"none":"null","quoted":"string"}'],
+    ["ids", "[1,12345678901234567890,1e999]"],
+    ["name", "Zoë"],
+    ["none", ""],
+    ["on", "TRUE"],
+    ["quoted", "1"],
+  ] as const;
+  assert.equal(await read(z.unknown(), values), {
+    value: { ids: [1, "12345678901234567890", "1e999"], name: "Zoë", none: null, on: true, quoted: "1" },
+  });
+});
+
+test("a null does not become an empty string", async () => {
+  const values = [
+    [".sundial-types", '{"host":"null"}'],
+    ["host", ""],
+  ] as const;
+  assert.match((await problemOf(z.object({ host: z.string() }), values)).message, "s/host: ");
+});
+
+test("the name __proto__ changes no prototype", async () => {
+  const reading = await read(z.unknown(), [["__proto__/admin", "true"]]);
+  assert.is(JSON.stringify(reading), '{"value":{"__proto__":{"admin":true}}}');
+});
+
+test("a schema that reports one issue at a time, with path objects, gets every second reading", async () => {
+  const allStrings: KvSchema<unknown> = {
+    "~standard": {
+      validate(value) {
+        const [key] = Object.entries(value as object).find(([, field]) => typeof field !== "string") ?? [];
+        return key === undefined ? { value } : { issues: [{ message: "no string", path: [{ key }] }] };
+      },
+    },
+  };
+  assert.equal(
+    await read(allStrings, [
+      ["a", "1.10"],
+      ["b", "false"],
+    ]),
+    { value: { a: "1.10", b: "false" } },
+  );
+});
+
+test("an error has the messages for both readings, and its summary has none", async () => {
+  const schema = z.object({ port: z.int("no integer").max(65_535, "too large") });
+  assert.equal(await problemOf(schema, [["port", "70000"]]), {
+    message: "the settings under s/ cannot be decoded: s/port: too large (as text: no integer)",
+    summary: "the schema rejects s/port",
+  });
+  const many = Array.from({ length: 12 }, (_, at) => [`k${at}`, "text"] as const);
+  assert.match((await problemOf(z.record(z.string(), z.int()), many)).summary, /s\/k9, and 2 more$/);
+});
+
+test("a schema that throws makes the state invalid", async () => {
+  const schema = z.object({ url: z.string().transform((text) => new URL(text)) });
+  assert.is((await problemOf(schema, [["url", "s3cret"]])).summary, "the schema has thrown an exception");
+});
+
+simulated("a namespace's settings need no further prefix, and ignore its codec", async ({ kv }) => {
+  const schema = z.object({ host: z.string().default("localhost") });
+  await using settings = await kv.namespace("shop/", { codec: json() }).config("", schema);
+  const hosts = [];
+  for await (const { host } of settings) {
+    hosts.push(host);
+    if (host === "db1") break;
+    await kv.put("shop/host", "db1");
+  }
+  assert.equal(hosts, ["localhost", "db1"]);
+});
+
+simulated("a slow asynchronous schema never brings an older value back", async ({ kv }) => {
+  const started = Promise.withResolvers<void>();
+  const resumed = Promise.withResolvers<void>();
+  const schema = z.object({ n: z.int().default(0) }).refine(async ({ n }) => {
+    if (n !== 1) return true;
+    started.resolve();
+    await resumed.promise;
+    return true;
+  });
+  await using settings = await kv.config("slow/", schema);
+  const cache = await kv.cache({ prefix: "slow/" });
+  await kv.put("slow/n", "1");
+  await started.promise;
+  await cache.waitFor((await kv.put("slow/n", "2")).revision);
+  assert.equal([settings.value, settings.isCurrent], [{ n: 0 }, false]);
+  resumed.resolve();
+  for await (const { n } of settings) if (n === 2) break;
+  await kv.get("slow/n");
+  assert.equal([settings.value, settings.isCurrent], [{ n: 2 }, true]);
+});
+
+simulated("leaving a loop that waits ends it at once", async ({ kv }) => {
+  await using settings = await kv.config("quiet/", z.object({}));
+  const loop = settings.values();
+  await loop.next();
+  const waiting = loop.next();
+  await loop.return();
+  assert.ok((await waiting).done);
+});
+
+simulated("wrong arguments are rejected by name", async ({ kv }) => {
+  const schema = z.object({});
+  const messageOf = (call: Promise<unknown>): Promise<string> => call.then(() => "accepted", String);
+  assert.match(await messageOf(kv.config("s/", {} as never)), "takes a Standard Schema");
+  assert.match(await messageOf(kv.config("s/", schema, { prefix: "x" } as never)), "prefix");
+  assert.match(await messageOf(kv.config("s/", schema, { onError: 1 as never })), "onError must be");
+  assert.match(await messageOf(kv.config("s/", schema, { fallbackFile: "" })), "fallbackFile is empty");
+  assert.match(await messageOf(kv.config("s/", schema, { fallbackFile: "." })), "is not a copy of settings");
+  assert.match(await messageOf(kv.config("s/", schema, { signal: AbortSignal.abort() })), "KvCancelledError");
+});
+
+test.run();
