@@ -160,7 +160,7 @@ paths:
       parameters:
         - name: contains
           in: query
-          description: The text to find, in any letter case. If it is not UTF-8, its bytes must match exactly.
+          description: The text to find, in any letter case and Unicode normalization form. If it is not UTF-8, its bytes must match exactly.
           schema: { type: string }
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/withLocks"

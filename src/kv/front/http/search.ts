@@ -115,11 +115,12 @@ class NameScan {
   }
 }
 
-/** Returns a test for whether a name contains `part`. The test ignores letter case if `part` is valid UTF-8. */
+/** Returns a test for whether a name contains `part`. If `part` is valid UTF-8, letter case and Unicode normalization are ignored. */
 function nameMatcher(part: Buffer): (name: Buffer) => boolean {
   if (!isUtf8(part)) return (name) => name.includes(part);
   // Compare in upper case, because a letter's lower case can depend on its position in the word, as with the Greek
   // sigma.
-  const text = part.toString().toUpperCase();
-  return (name) => name.toString().toUpperCase().includes(text);
+  const folded = (bytes: Buffer): string => bytes.toString().toUpperCase().normalize("NFD");
+  const text = folded(part);
+  return (name) => folded(name).includes(text);
 }

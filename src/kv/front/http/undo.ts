@@ -4,6 +4,7 @@ import { SiblingCheck } from "../../bulk/separators.ts";
 import { isTooLarge } from "../../bulk/step-writer.ts";
 import type { RestoreObstacle } from "../../bulk/write-rules.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
+import { mayRead } from "../../protocol/model/allowance.ts";
 import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
@@ -97,7 +98,8 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   const reversal = await AtomicUndo.plan(kv, revision, keys);
   if (reversal === undefined) throw tooLarge(revision);
   requireNoSibling(prefix, reversal);
-  const mayHaveHiddenKeys = (await denialOf(kv, ALL_KEYS)) !== undefined;
+  // Trying to read all keys would be logged as a denial, although the undo is permitted.
+  const mayHaveHiddenKeys = !mayRead(await kv.access.whoami(), { start: ALL_KEYS, end: ALL_KEYS });
   return { reversal, otherKeys: changed.length - keys.length, mayHaveHiddenKeys };
 }
 
