@@ -56,7 +56,8 @@ function writeWarnings(report: UpReport): string[] {
     .map(({ cause, seconds }) => {
       const { title, advice } = WRITE_WAITS[cause];
       const time = `${Math.round(seconds)} s of the last minute`;
-      return `at ${nameOf(report)}, writes have waited for ${title} (${cause}) during ${time}; if that lasts, ${advice}`;
+      const reason = title.endsWith(cause) ? title : `${title} (${cause})`;
+      return `at ${nameOf(report)}, writes have waited for ${reason} during ${time}; if that lasts, ${advice}`;
     });
 }
 

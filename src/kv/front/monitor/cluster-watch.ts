@@ -27,8 +27,8 @@ export interface ObservedMember extends MemberView {
   readonly metrics: readonly KvMetric[];
   /** The member's latest journal lines, which are kept when it stops answering. */
   readonly lines: readonly KvLine[];
-  /** The time of the first poll at which the member stopped responding. */
-  readonly downSinceMs?: number;
+  /** The time of the first poll at which the member stopped responding. It is undefined if no poll has reached the member. */
+  readonly downSinceMs?: number | undefined;
 }
 
 /** The servers' figures at one point in time, by server id. */
@@ -154,8 +154,9 @@ export class ClusterWatch {
     } catch (cause) {
       const { reason } = failureOfError(cause);
       const error = new KvUnavailableError(`${address}: ${reason}`, [{ server: address, reason }], undefined);
-      const { lines = [], downSinceMs = this.parts.clock.timeOfDayMs() } =
-        this.seen.find((member) => member.seat?.server === seat.server) ?? {};
+      const earlier = this.seen.find((member) => member.seat?.server === seat.server);
+      const downSinceMs = earlier?.report.up ? this.parts.clock.timeOfDayMs() : earlier?.downSinceMs;
+      const lines = earlier?.lines ?? [];
       return { seat, report: { up: false, address, reason, error }, metrics: [], lines, downSinceMs };
     }
   }

@@ -3,8 +3,11 @@ import { isWrite, type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 
 /** A server's activity between two polls, for charts. Times are 99th percentiles. */
 export interface Figures {
+  /** The requests per second that succeeded. */
   readonly writes: number;
   readonly reads: number;
+  readonly failedWrites: number;
+  readonly failedReads: number;
   readonly writeMs: number | null;
   readonly readMs: number | null;
   /** The time to sync the log to disk. */
@@ -27,6 +30,9 @@ export const MONITORING_PROCEDURES: ReadonlySet<string> = new Set<KvName>([
   "members",
 ]);
 
+/** A missing key and a condition that does not hold are ordinary answers of a working store. */
+const SUCCESS = /status="(OK|NOT_FOUND|CONFLICT)"/;
+
 /** Computes rates and latencies from two polls of a server's metrics, taken `seconds` apart. */
 export function figuresBetween(before: Metrics, after: Metrics, seconds: number): Figures {
   const growth = growthOf(before, after);
@@ -38,11 +44,24 @@ export function figuresBetween(before: Metrics, after: Metrics, seconds: number)
     );
   const sum = (name: string, has: (labels: string) => boolean = () => true): number =>
     growth.reduce((all, one) => (one.name === name && has(one.labels) ? all + one.value : all), 0);
+  const traffic = (
+    has: (labels: string) => boolean,
+  ): { served: number; failed: number; ms: number | null } => {
+    const served = sum("sundial_calls_total", (labels) => has(labels) && SUCCESS.test(labels)) / seconds;
+    const failed = sum("sundial_calls_total", (labels) => has(labels) && !SUCCESS.test(labels)) / seconds;
+    // The histogram includes failures, whose times alone would suggest a working store.
+    const ms = served === 0 && failed > 0 ? null : p99Ms(growth, "sundial_call_seconds_bucket", has);
+    return { served, failed, ms };
+  };
+  const writes = traffic(writing);
+  const reads = traffic(reading);
   return {
-    writes: sum("sundial_calls_total", writing) / seconds,
-    reads: sum("sundial_calls_total", reading) / seconds,
-    writeMs: p99Ms(growth, "sundial_call_seconds_bucket", writing),
-    readMs: p99Ms(growth, "sundial_call_seconds_bucket", reading),
+    writes: writes.served,
+    reads: reads.served,
+    failedWrites: writes.failed,
+    failedReads: reads.failed,
+    writeMs: writes.ms,
+    readMs: reads.ms,
     syncMs: p99Ms(growth, "sundial_log_sync_seconds_bucket", () => true),
     busy: Math.min(1, sum("sundial_busy_seconds_total") / seconds),
   };

@@ -1,4 +1,4 @@
-import { isGateway } from "../../client/admin/server-report.ts";
+import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
 import {
   KV_ALARM_AT_LIMIT,
   KV_ALARM_DISK_RESERVE,
@@ -33,6 +33,11 @@ export interface PageData {
   /** The sentences on the feature level. */
   readonly notes: readonly string[];
   readonly servers: readonly ServerData[];
+  /**
+   * The id of the server whose totals are the cluster's: the leader, or a gateway whose etcd has one. It is undefined
+   * without a quorum, because the servers that still respond may lack any number of writes.
+   */
+  readonly currentServer?: number | undefined;
   readonly resources: readonly ResourceData[];
   /** The times of `charts`, oldest first. */
   readonly times: readonly number[];
@@ -49,15 +54,15 @@ export interface ServerData {
   readonly role: string;
   /** Why the server is considered down. */
   readonly reason?: string;
-  /** When polling first found the server down. */
+  /** When polling first found the server down, or undefined if it has been down for as long as it was polled. */
   readonly downSinceMs?: number | undefined;
   readonly version?: string;
   readonly health?: Health;
   /** Whether the server refuses requests at a limit. */
   readonly isRefusing?: boolean;
   readonly revision?: number;
-  /** The number of committed log entries that the server has not applied yet. */
-  readonly behind?: number;
+  /** The number of committed log entries that the server has not applied yet, or undefined without a leader. */
+  readonly behind?: number | undefined;
   readonly startedMs?: number;
   /** Whether the size limit keeps the history shorter than its configured age. */
   readonly isHistoryShort?: boolean;
@@ -131,7 +136,7 @@ export function pageData(
 ): PageData {
   const members = isAdmin ? watch.members : watch.members.map(withoutHolders);
   const moments = watch.moments.filter(({ timeMs }) => timeMs > sinceMs);
-  const last = Math.max(0, ...members.map(({ report }) => (report.up ? report.status.commitIndex : 0)));
+  const current = currentReport(members, self);
   const ids = [...new Set(watch.moments.flatMap(({ figures }) => [...figures.keys()]))];
   const chart = (figure: keyof Figures): Record<string, (number | null)[]> =>
     Object.fromEntries(
@@ -145,11 +150,14 @@ export function pageData(
     warnings: [...levelWarnings(members), ...resourceWarnings(members)],
     notes: levelNotes(members),
     resources: resourceData(members),
-    servers: members.map((member) => serverData(member, last)),
+    servers: members.map((member) => serverData(member, current)),
+    currentServer: current?.header.server,
     times: moments.map(({ timeMs }) => timeMs),
     charts: {
       writes: chart("writes"),
       reads: chart("reads"),
+      failedWrites: chart("failedWrites"),
+      failedReads: chart("failedReads"),
       syncMs: chart("syncMs"),
       busy: chart("busy"),
       writeMs: chart("writeMs"),
@@ -159,6 +167,20 @@ export function pageData(
   };
 }
 
+/** Returns the report of a server that is known to have every committed write of this server's cluster. */
+function currentReport(members: readonly ObservedMember[], self: number): UpReport | undefined {
+  const reports = members.map(({ report }) => report).filter((report) => report.up);
+  const cluster = reports.find(({ header }) => header.server === self)?.header.cluster;
+  const peers = reports.filter(({ header }) => header.cluster === cluster);
+  // A leader that has been replaced may not know that yet.
+  const term = Math.max(...peers.map(({ header }) => header.term));
+  return peers.find((report) =>
+    isGateway(report)
+      ? report.status.leader !== 0
+      : report.status.role === KvRole.KV_LEADER && report.header.term === term,
+  );
+}
+
 function withoutHolders(member: ObservedMember): ObservedMember {
   const { report } = member;
   if (!report.up) return member;
@@ -166,7 +188,10 @@ function withoutHolders(member: ObservedMember): ObservedMember {
   return { ...member, report: { ...report, resources } };
 }
 
-function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last: number): ServerData {
+function serverData(
+  { seat, report, metrics, downSinceMs }: ObservedMember,
+  current: UpReport | undefined,
+): ServerData {
   const { server, address, standing } = seat!;
   if (!report.up) return { server, address, role: "down", reason: report.reason, downSinceMs, values: {} };
   const { header, status } = report;
@@ -182,7 +207,7 @@ function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last
     isRefusing: (status.alarms & REFUSING_ALARMS) !== 0,
     revision: header.revision,
     role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),
-    behind: Math.max(0, last - status.appliedIndex),
+    behind: current && Math.max(0, current.status.commitIndex - status.appliedIndex),
     isHistoryShort: (status.alarms & KV_ALARM_HISTORY_SHORT) !== 0,
     ...(started !== undefined && { startedMs: started * 1_000 }),
     ownMemoryBytes: ownMemoryOf(report),
