@@ -1,6 +1,8 @@
 import { ActivityEntry } from "./activity-entry.js";
 import { ask, Refusal, sentenceOf } from "./api.js";
+import { BulkNote } from "./bulk-note.js";
 import { button, byId, element } from "./elements.js";
+import { withOffset } from "./words.js";
 
 /** @typedef {{ prefix: string, since: string, user: string }} Filter */
 
@@ -20,6 +22,8 @@ export class Activity {
   newest = undefined;
   /** The revision at which older changes continue. @type {number | undefined} */
   next = undefined;
+  /** The note on the last revisions in the list, and the first of their items. @type {{ note: BulkNote, item: Element } | undefined} */
+  bulk = undefined;
 
   /** @param {Filter} filter @param {import("./api.js").Rights} rights */
   constructor(filter, rights) {
@@ -39,6 +43,7 @@ export class Activity {
     this.running = new AbortController();
     this.newest = undefined;
     this.next = undefined;
+    this.bulk = undefined;
     this.newer.hidden = true;
     this.older.hidden = true;
     this.list.replaceChildren();
@@ -52,7 +57,7 @@ export class Activity {
       throw new Refusal("DENIED", "there are no keys here that you may read");
     return ask(
       "log",
-      { prefix, since: since.trim() || undefined, user: user || undefined, ...range },
+      { prefix, since: withOffset(since.trim()) || undefined, user: user || undefined, ...range },
       { signal },
     );
   }
@@ -82,12 +87,19 @@ export class Activity {
       signal.throwIfAborted();
       this.newest ??= page.revision;
       this.next = page.next;
-      for (const entry of page.entries)
-        this.list.append(new ActivityEntry(entry, this.filter.prefix, this.rights, () => this.reload()).node);
+      for (const entry of page.entries) this.append(entry);
       limit -= page.entries.length;
       const pauses = requests === REQUESTS_MAX || performance.now() >= pauseAtMs;
       if (page.next === undefined || limit === 0 || pauses) return page.cutOff;
     }
+  }
+
+  /** @param {import("./bulk-note.js").LogEntry} entry */
+  append(entry) {
+    const item = new ActivityEntry(entry, this.filter.prefix, this.rights, () => this.reload()).node;
+    this.list.append(item);
+    if (this.bulk?.note.add(entry)) this.bulk.item.before(this.bulk.note.node);
+    else this.bulk = { note: new BulkNote(entry), item };
   }
 
   /** @param {boolean} isCutOff */

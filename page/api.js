@@ -2,13 +2,15 @@ import { bytesOfArray, encoded, field, hexOf } from "./bytes.js";
 
 /** A refusal of the server. */
 export class Refusal extends Error {
-  /** @param {string} code @param {string} detail */
-  constructor(code, detail) {
+  /** @param {string} code @param {string} detail @param {object} fields  the further fields of the response */
+  constructor(code, detail, fields = {}) {
     super(detail);
     this.code = code;
+    this.fields = fields;
   }
 }
 
+const UNKNOWN_OUTCOME = "the change may or may not have been made";
 /** A server that hangs accepts the request. */
 const ANSWER_MS = 40_000;
 
@@ -40,7 +42,7 @@ export async function ask(path, query = {}, request = {}) {
     if (isWrite && ["UNAVAILABLE", "BUSY"].includes(refusal.code)) {
       const cause =
         refusal.message.replace(/(^|; )nothing was (changed|written)/i, "") || "the request failed";
-      throw new Refusal("UNCERTAIN", `${cause}; the change may or may not have been made`);
+      throw new Refusal("UNCERTAIN", `${cause}; ${UNKNOWN_OUTCOME}`);
     }
     throw refusal;
   }
@@ -57,8 +59,10 @@ export async function resultOf(response) {
   const { status } = response;
   const type = response.headers.get("content-type") ?? "";
   if (type.startsWith("application/problem+json")) {
-    const { code, detail } = await response.json();
-    throw new Refusal(code, detail.trim());
+    const { code, detail, ...fields } = await response.json();
+    // The server's text advises the authors of RPC clients.
+    if (code === "UNCERTAIN") throw new Refusal(code, `the write was not confirmed; ${UNKNOWN_OUTCOME}`);
+    throw new Refusal(code, detail.trim(), fields);
   }
   if (status === 413) throw new Refusal("TOO_LARGE", "the request is too large for a proxy (HTTP 413)");
   const text = type.startsWith("text/plain") ? (await response.text()).trim() : "";
@@ -73,6 +77,11 @@ export function newIdempotencyKey() {
 /** Makes a listing continue at the current revision, instead of its first. @param {string | undefined} cursor */
 export function atCurrentRevision(cursor) {
   return cursor?.replace(/^\d+/, "0");
+}
+
+/** Whether a write that failed may have been applied. @param {unknown} error */
+export function isUncertain(error) {
+  return error instanceof Refusal && error.code === "UNCERTAIN";
 }
 
 /** For `catch`: these refusals give undefined. @param {...string} codes */

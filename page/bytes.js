@@ -2,7 +2,9 @@
 
 /** @param {string} bytes */
 export function arrayOf(bytes) {
-  return Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
+  const array = new Uint8Array(bytes.length);
+  for (let at = 0; at < array.length; at++) array[at] = bytes.charCodeAt(at);
+  return array;
 }
 
 /** @param {Uint8Array} array */
@@ -54,20 +56,36 @@ export const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point
 
 const ESCAPED = new RegExp(String.raw`${INVISIBLE.source}|\\(?=x[0-9a-fA-F]{2})`, "gu");
 
-/** Returns bytes as one line of text. Invisible characters, and spaces at either end, are written as `\xff`. @param {string} bytes */
-export function shown(bytes) {
+/** Writes invisible characters, spaces at either end and bytes that are not text as `\xff`. @param {string} bytes */
+export function escaped(bytes) {
   const line =
     textOf(bytes)?.replace(ESCAPED, (one) => hexOf(bytesOfText(one), "\\x")) ??
     bytes.replace(/[^ -~]|\\/g, (one) => hexOf(one, "\\x"));
   return line.replace(/^ +|(?<! ) +$/g, (spaces) => hexOf(spaces, "\\x"));
 }
 
-/** Whether typed text has characters that `shown` would make visible. @param {string} text */
-export function hasInvisible(text) {
-  return INVISIBLE.test(text) || text !== text.trim();
+/** The reverse of `escaped`. @param {string} text */
+export function unescaped(text) {
+  return bytesOfText(text).replace(/\\x([0-9a-fA-F]{2})/g, (_all, digits) => bytesOfHex(digits));
 }
 
-/** The reverse of `shown`. @param {string} text */
-export function typed(text) {
-  return bytesOfText(text).replace(/\\x([0-9a-fA-F]{2})/g, (_all, digits) => bytesOfHex(digits));
+/** Whether `unescaped` would read a part of the text as a byte. @param {string} text */
+export function hasEscape(text) {
+  return /\\x[0-9a-fA-F]{2}/.test(text);
+}
+
+/**
+ * Returns bytes as one line of text, which differs from that of all other bytes. Visible text such as `bin\x64` is left
+ * alone, unless it is the escaped form of another name.
+ * @param {string} bytes
+ */
+export function shown(bytes) {
+  const text = textOf(bytes);
+  if (text === undefined || hasInvisible(text)) return escaped(bytes);
+  return hasEscape(text) && escaped(unescaped(text)) === text ? escaped(bytes) : text;
+}
+
+/** Whether text has characters that `escaped` would make visible. @param {string} text */
+export function hasInvisible(text) {
+  return INVISIBLE.test(text) || text !== text.trim();
 }

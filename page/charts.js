@@ -4,10 +4,19 @@ import { nameOf, scale, time } from "./words.js";
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
 /** @typedef {keyof PageData["charts"]} Figure */
 
-/** `top`: the minimum height of the scale. @type {readonly { figure: Figure, title: string, format: (value: number) => string, top: number }[]} */
+/**
+ * @typedef {object} Chart
+ * @property {Figure} figure  drawn as a line for each server
+ * @property {Figure} [failures]  drawn as one further line, for all servers together
+ * @property {string} title
+ * @property {(value: number) => string} format
+ * @property {number} top  the minimum height of the scale
+ */
+
+/** @type {readonly Chart[]} */
 const CHARTS = [
-  { figure: "writes", title: "Writes per second", format: scale, top: 1 },
-  { figure: "reads", title: "Reads per second", format: scale, top: 1 },
+  { figure: "writes", failures: "failedWrites", title: "Writes per second", format: scale, top: 1 },
+  { figure: "reads", failures: "failedReads", title: "Reads per second", format: scale, top: 1 },
   { figure: "writeMs", title: "Write latency, p99", format: time, top: 10 },
   { figure: "readMs", title: "Read latency, p99", format: time, top: 10 },
   { figure: "syncMs", title: "Disk sync latency, p99", format: time, top: 10 },
@@ -28,7 +37,7 @@ const LEGEND_DASHES = ["solid", "dashed", "dotted", "dashed", "dashed"];
 
 /** @type {Pick<PageData, "times" | "charts"> | undefined} */
 let past;
-/** @type {{ plot: import("uplot"), figure: Figure }[]} */
+/** @type {{ plot: import("uplot"), chart: Chart }[]} */
 let plots = [];
 let drawnFor = "";
 
@@ -45,7 +54,7 @@ export function drawCharts(data) {
   if (drawnFor !== ids.join()) {
     drawnFor = ids.join();
     drawAnew();
-  } else for (const { plot, figure } of plots) plot.setData(valuesOf(figure));
+  } else for (const { plot, chart } of plots) plot.setData(valuesOf(chart));
 }
 
 /** Rebuilds the charts after the colours or the servers have changed. */
@@ -55,16 +64,16 @@ export function drawAnew() {
   const ids = drawnFor.split(",");
   const places = CHARTS.map(({ title }) => element("figure", { tabindex: "0", "aria-label": title }));
   byId("charts").replaceChildren(...places);
-  plots = CHARTS.map(({ figure, title, format, top }, i) => {
+  plots = CHARTS.map((chart, i) => {
     const place = /** @type {HTMLElement} */ (places[i]);
-    place.append(element("figcaption", {}, title));
+    place.append(element("figcaption", {}, chart.title));
     const plot = new /** @type {any} */ (globalThis).uPlot(
-      optionsOf(ids, format, top, place),
-      valuesOf(figure),
+      optionsOf(ids, chart, place),
+      valuesOf(chart),
       place,
     );
     place.addEventListener("keydown", (event) => moveCursor(event, plot));
-    return { plot, figure };
+    return { plot, chart };
   });
 }
 
@@ -101,24 +110,31 @@ function joined(before, more, ids) {
   const all = [...(before?.times ?? []), ...more.times];
   const first = all.findIndex((ms) => ms > more.timeMs - HOUR_MS);
   const values = (/** @type {Figure} */ figure, /** @type {string} */ id) => {
-    const earlier = before?.charts[figure][id] ?? (before?.times ?? []).map(() => null);
+    const earlier = before?.charts[figure]?.[id] ?? (before?.times ?? []).map(() => null);
     const later = more.charts[figure][id] ?? more.times.map(() => null);
     return [...earlier, ...later].slice(Math.max(0, first));
   };
-  const charts = CHARTS.map(({ figure }) => [
+  const figures = /** @type {Figure[]} */ (Object.keys(more.charts));
+  const charts = figures.map((figure) => [
     figure,
     Object.fromEntries(ids.map((id) => [id, values(figure, id)])),
   ]);
   return { times: all.slice(Math.max(0, first)), charts: Object.fromEntries(charts) };
 }
 
-/** @param {Figure} figure */
-function valuesOf(figure) {
+/** @param {Chart} chart */
+function valuesOf({ figure, failures }) {
   const { times, charts } = /** @type {NonNullable<typeof past>} */ (past);
   return /** @type {any} */ ([
     times.map((ms) => ms / 1_000),
     ...drawnFor.split(",").map((id) => charts[figure][id]),
+    ...(failures === undefined ? [] : [times.map((_, at) => failuresAt(charts[failures], at))]),
   ]);
+}
+
+/** Returns null if nothing failed, so that a healthy chart has no red line. @param {PageData["charts"][Figure]} byServer @param {number} at */
+function failuresAt(byServer, at) {
+  return Object.values(byServer ?? {}).reduce((all, values) => all + (values[at] ?? 0), 0) || null;
 }
 
 /** @param {HTMLElement} place */
@@ -129,12 +145,11 @@ function widthOf(place) {
 
 /**
  * @param {readonly string[]} ids
- * @param {(value: number) => string} format
- * @param {number} top
+ * @param {Chart} chart
  * @param {HTMLElement} place
  * @returns {import("uplot").Options}
  */
-function optionsOf(ids, format, top, place) {
+function optionsOf(ids, { failures, format, top }, place) {
   const styles = getComputedStyle(document.documentElement);
   const colour = (/** @type {string} */ name) => styles.getPropertyValue(name).trim();
   const axis = {
@@ -143,10 +158,22 @@ function optionsOf(ids, format, top, place) {
     ticks: { stroke: colour("--line"), width: 1 },
     font: "11px system-ui, sans-serif",
   };
+  const lines = ids.map((id, i) => ({
+    label: nameOf(id),
+    stroke: colour(`--server-${i % DASHES.length}`),
+    width: 1.75,
+    dash: DASHES[i % DASHES.length] ?? [],
+  }));
+  const failed = { label: "failed", stroke: colour("--failed"), fill: colour("--failed-area"), width: 2.5 };
   return {
     width: widthOf(place),
     height: HEIGHT,
-    legend: { markers: { width: 2, dash: (_plot, i) => LEGEND_DASHES[(i - 1) % DASHES.length] ?? "solid" } },
+    legend: {
+      markers: {
+        width: 2,
+        dash: (_plot, i) => (i <= ids.length && LEGEND_DASHES[(i - 1) % DASHES.length]) || "solid",
+      },
+    },
     cursor: { sync: { key: "sundial" }, points: { size: 7 }, drag: { x: false, y: false } },
     scales: { y: { range: (_plot, _least, most) => [0, Math.max(most ?? 0, top) * 1.05] } },
     axes: [
@@ -159,11 +186,8 @@ function optionsOf(ids, format, top, place) {
     ],
     series: [
       { label: "Time", value: (_plot, seconds) => (seconds === null ? "now" : moment(seconds, 1)) },
-      ...ids.map((id, i) => ({
-        label: nameOf(id),
-        stroke: colour(`--server-${i % DASHES.length}`),
-        width: 1.75,
-        dash: DASHES[i % DASHES.length] ?? [],
+      ...[...lines, ...(failures === undefined ? [] : [failed])].map((line, i) => ({
+        ...line,
         points: { show: false, size: 5, filter: alone },
         value: (/** @type {import("uplot")} */ plot, /** @type {number | null} */ value) =>
           value === null ? latest(plot, i + 1, format) : format(value),

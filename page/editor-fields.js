@@ -1,8 +1,9 @@
 import { bytesOfArray, bytesOfHex, bytesOfText, textOf } from "./bytes.js";
 import { DURATION_UNITS, parseDuration } from "./duration.js";
 import { button, element } from "./elements.js";
-import { formattedJson, isJsonDocument, jsonOnOneLine } from "./json-text.js";
-import { formsOf, inForm } from "./values.js";
+import { inLayoutOf } from "./json-layout.js";
+import { formattedJson, isJsonDocument } from "./json-text.js";
+import { inForm, whyNotText } from "./values.js";
 import { count } from "./words.js";
 
 /** @typedef {{ nodes: HTMLElement[], read: () => Promise<string> }} ValueField */
@@ -11,14 +12,18 @@ import { count } from "./words.js";
 const VALUE_MAX_BYTES = 1 << 20;
 const TTL_MIN_MS = 2_000;
 const TTL_MAX_MS = 30 * 86_400_000;
+const BYTE_ORDER_MARK = "\ufeff";
 
 /** Lets the user type a value or choose a file. @param {string} value @returns {ValueField} */
 export function valueField(value) {
   // A text field turns each line end into a newline.
   const isCrLf = value.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(value);
-  const isHex = !formsOf(value).includes("Text") || (value.includes("\r") && !isCrLf);
+  const obstacle =
+    whyNotText(value) ??
+    (value.includes("\r") && !isCrLf ? "has line endings that a text field would change" : undefined);
   const input = element("textarea", { spellcheck: "false" });
-  const field = isHex ? hexField(input, value) : textField(input, textOf(value) ?? "", isCrLf);
+  const field =
+    obstacle === undefined ? textField(input, textOf(value) ?? "", isCrLf) : hexField(input, value, obstacle);
   const typing = element("div", { class: "stack" }, ...field.nodes);
   const upload = element("input", { type: "file" });
   const remove = button("Remove file", () => {
@@ -39,10 +44,14 @@ export function valueField(value) {
   return { nodes: [typing, element("label", {}, "Upload a file", upload), remove], read };
 }
 
-/** @param {HTMLTextAreaElement} input @param {string} value @returns {ValueField} */
-function hexField(input, value) {
+/** @param {HTMLTextAreaElement} input @param {string} value @param {string} obstacle @returns {ValueField} */
+function hexField(input, value, obstacle) {
   input.value = inForm(value, "Hex");
-  return { nodes: [element("label", {}, "Value, in hex", input)], read: async () => parseHex(input.value) };
+  const reason = element("p", {}, `The value is edited in hex, because it ${obstacle}.`);
+  return {
+    nodes: [element("label", {}, "Value, in hex", input), reason],
+    read: async () => parseHex(input.value),
+  };
 }
 
 /**
@@ -51,12 +60,14 @@ function hexField(input, value) {
  */
 function textField(input, stored, isCrLf) {
   const formatted = stored.trim().includes("\n") ? undefined : formattedJson(stored);
-  input.value = formatted ?? stored;
+  const mark = stored.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : "";
+  input.value = formatted ?? stored.slice(mark.length);
   const oneLine = element("input", { type: "checkbox" });
   oneLine.checked = formatted !== undefined;
   const format = button("Format JSON", () => {
+    const start = input.value.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : "";
     const lineEnd = input.value.endsWith("\n") ? "\n" : "";
-    input.value = (formattedJson(input.value) ?? input.value) + lineEnd;
+    input.value = start + (formattedJson(input.value) ?? input.value.trim()) + lineEnd;
     offerFormat();
     input.focus();
   });
@@ -67,9 +78,9 @@ function textField(input, stored, isCrLf) {
   offerFormat();
   const read = async () => {
     if (oneLine.checked && input.value === formatted) return bytesOfText(stored);
-    if (oneLine.checked && isJsonDocument(input.value))
-      return bytesOfText(jsonOnOneLine(input.value, stored));
-    return bytesOfText(isCrLf ? input.value.replaceAll("\n", "\r\n") : input.value);
+    if (oneLine.checked && isJsonDocument(input.value)) return bytesOfText(inLayoutOf(input.value, stored));
+    const text = isCrLf ? input.value.replaceAll("\n", "\r\n") : input.value;
+    return bytesOfText(mark + text);
   };
   const choice = element("label", { class: "choice" }, oneLine, "Save JSON on one line, as it is stored now");
   /** @type {HTMLElement[]} */
@@ -78,6 +89,7 @@ function textField(input, stored, isCrLf) {
     element("div", { class: "row" }, oneLine.checked ? choice : "", format),
   ];
   if (isCrLf) nodes.push(element("p", {}, "This text is saved with CRLF line endings."));
+  if (mark !== "") nodes.push(element("p", {}, "This text is saved with a byte order mark at its start."));
   return { nodes, read };
 }
 

@@ -109,6 +109,12 @@ export function button(label, onClick, attributes = {}) {
   return made;
 }
 
+/** Removes what `show` has drawn, because it belongs to a view that the user has left. @param {string} id */
+export function clear(id) {
+  forget(id);
+  show(id, "cleared", () => []);
+}
+
 /** The next `show` of it draws. @param {string} id */
 export function forget(id) {
   shown.delete(id);

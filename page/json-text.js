@@ -38,21 +38,6 @@ export function formattedJson(text) {
   });
 }
 
-/**
- * Returns valid JSON on one line, in the style of another line of JSON.
- * @param {string} text
- * @param {string} model  supplies the spaces after commas and colons, and any byte order mark and line ending
- */
-export function jsonOnOneLine(text, model) {
-  const structure = model.replace(TOKEN, (token) => (token.startsWith('"') ? "" : token));
-  const space = /[,:] /.test(structure) ? " " : "";
-  const line = text.replace(TOKEN, (token) =>
-    token === "," || token === ":" ? token + space : withoutSpace(token),
-  );
-  const start = model.length - model.trimStart().length;
-  return model.slice(0, start) + line + model.slice(model.trimEnd().length);
-}
-
 /** @param {string} token */
 function withoutSpace(token) {
   return token.startsWith('"') ? token : token.replace(/\s+/g, "");

@@ -1,7 +1,8 @@
-import { ask, newIdempotencyKey, Refusal, sentenceOf, unless } from "./api.js";
-import { arrayOf, field, hasInvisible, shown, typed } from "./bytes.js";
+import { ask, isUncertain, newIdempotencyKey, sentenceOf, unless } from "./api.js";
+import { arrayOf, field, hasInvisible, shown } from "./bytes.js";
 import { parseTtl, valueField } from "./editor-fields.js";
 import { button, element } from "./elements.js";
+import { NameField } from "./name-field.js";
 import { breaksJson, differences } from "./values.js";
 
 /** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean, isLock: boolean }} KeyState */
@@ -21,7 +22,7 @@ export function stateOf(key, entry = undefined) {
 
 /** A form that writes a key with a compare-and-swap. It keeps the user's input until the write succeeds. */
 export class KeyEditor {
-  name = element("input", { required: "", spellcheck: "false" });
+  name = new NameField(element("input", { required: "", spellcheck: "false" }));
   ttl = element("input", { placeholder: "Never expires", spellcheck: "false" });
   failure = element("p", { class: "failure", role: "alert" });
   conflict = element("div", { id: "conflict" });
@@ -32,6 +33,8 @@ export class KeyEditor {
   warnedValue = undefined;
   /** The last write, if its outcome is unknown. @type {{ content: string, idempotencyKey: string } | undefined} */
   uncertain = undefined;
+  /** The values of all writes whose outcome is unknown. @type {Set<string | undefined>} */
+  maybeWritten = new Set();
 
   /**
    * @param {KeyState} state
@@ -41,16 +44,18 @@ export class KeyEditor {
   constructor(state, done, restored) {
     /** The state that the user has seen, and that a write expects. */
     this.seen = state;
+    /** The state from which the user's input started. A save overwrites every change since then. */
+    this.opened = state;
     this.done = done;
     this.value = restored === undefined ? valueField(state.value ?? "") : restoredField(state, restored);
-    this.name.value = shown(state.key);
+    this.name.fill(state.key);
     const isMissing = state.modRevision === 0;
     this.hasNameField = isMissing && restored === undefined;
     const cancel = button("Cancel", () => done(undefined));
     this.fields.append(
-      this.hasNameField
-        ? element("label", {}, "Key", this.name)
-        : element("h2", { class: "data" }, shown(state.key)),
+      ...(this.hasNameField
+        ? [element("label", {}, "Key", this.name.input), this.name.choice]
+        : [element("h2", { class: "data" }, shown(state.key))]),
       ...this.value.nodes,
       isMissing ? element("label", {}, "Time to live, such as 90s or 7d", this.ttl) : "",
       this.failure,
@@ -65,7 +70,7 @@ export class KeyEditor {
 
   focus() {
     /** @type {HTMLElement} */ (this.form.querySelector("input, textarea, button")).focus();
-    this.name.selectionStart = this.name.value.length;
+    this.name.input.selectionStart = this.name.input.value.length;
   }
 
   async submit() {
@@ -82,14 +87,16 @@ export class KeyEditor {
   }
 
   async write() {
-    const key = this.hasNameField ? typed(this.name.value) : this.seen.key;
+    const key = this.hasNameField ? this.name.bytes : this.seen.key;
     if (key !== this.seen.key) {
       this.seen = stateOf(key);
+      this.opened = this.seen;
+      this.maybeWritten.clear();
       this.conflict.replaceChildren();
       this.save.textContent = "Save";
     }
-    if (this.hasNameField && hasInvisible(this.name.value)) {
-      this.name.value = shown(key);
+    if (this.hasNameField && hasInvisible(this.name.input.value)) {
+      this.name.rewrite(key);
       this.save.textContent = "Save anyway";
       throw new Error(
         "not saved: the key has invisible characters, or a space at its start or end. They are now shown as \\x and two hex digits",
@@ -111,12 +118,25 @@ export class KeyEditor {
         "not saved: this lock key was released or has expired. Creating it again would block the lock",
       );
     this.seen = current;
-    this.conflict.replaceChildren(
-      element("h3", {}, before.modRevision === 0 ? "The existing value" : "The other change"),
-      differences(before.value, this.seen.value),
-    );
+    this.showChanges();
     this.save.textContent = "Save anyway";
-    throw new Error(`not saved: ${conflictText(before, this.seen)}`);
+    if (this.maybeWritten.has(current.value))
+      throw new Error("not saved: the key has the value of your earlier save, which was not confirmed");
+    throw new Error(`not saved: ${conflictText(before, current)}`);
+  }
+
+  /** Shows everything that a save would overwrite. */
+  showChanges() {
+    const { opened, seen } = this;
+    if (opened.value === undefined && seen.value === undefined) return this.conflict.replaceChildren();
+    this.conflict.replaceChildren(
+      element(
+        "h3",
+        {},
+        opened.modRevision === 0 ? "The existing value" : "The changes since you opened the key",
+      ),
+      differences(opened.value, seen.value),
+    );
   }
 
   /** Repeating a write whose outcome is unknown applies it once. @param {string} value @param {number} [ttlMs] */
@@ -131,8 +151,8 @@ export class KeyEditor {
     try {
       return await ask("keys/", query, { method: "PUT", headers, body: arrayOf(value) });
     } catch (error) {
-      const isUncertain = error instanceof Refusal && error.code === "UNCERTAIN";
-      this.uncertain = isUncertain ? { content, idempotencyKey } : undefined;
+      this.uncertain = isUncertain(error) ? { content, idempotencyKey } : undefined;
+      if (isUncertain(error)) this.maybeWritten.add(value);
       throw error;
     }
   }

@@ -3,7 +3,7 @@ import { ask, sentenceOf, unless } from "./api.js";
 import { field } from "./bytes.js";
 import { button, element } from "./elements.js";
 import { authorNode, timeNode, verbOf } from "./stamps.js";
-import { differences } from "./values.js";
+import { differences, withoutPredecessor } from "./values.js";
 
 /** @typedef {{ kind: "put" | "delete", modRevision: number, keyVersion?: number } & import("./stamps.js").Stamp} Change */
 /** @typedef {{ changes: Change[], next?: number, cutOff: boolean }} Page */
@@ -112,7 +112,8 @@ export class KeyHistory {
     const showDifferences = async () => {
       const value = await this.valueAfter(change, newer);
       const before = older && (await this.valueAfter(older, change).catch(unless("COMPACTED")));
-      content.replaceChildren(differences(before, value));
+      if (before === undefined && what !== "created") content.replaceChildren(...withoutPredecessor(value));
+      else content.replaceChildren(differences(before, value));
     };
     if (restore !== undefined && kind === "put" && newer !== undefined) {
       const startRestore = async () => {

@@ -1,7 +1,7 @@
 import { linkTo } from "./address.js";
 import { ask, atCurrentRevision } from "./api.js";
 import { field, shown } from "./bytes.js";
-import { button, element, show } from "./elements.js";
+import { button, byId, clear, element, show } from "./elements.js";
 import { size } from "./words.js";
 
 const PAGE_KEYS = 200;
@@ -20,12 +20,15 @@ function visibleFields({ createRevision, modRevision, keyVersion, lease, ...visi
 export class KeyList {
   /** Where each page after the first begins, up to the one that is shown. @type {string[]} */
   cursors = [];
+  /** The number of the page that is on the screen. @type {number | undefined} */
+  shownPage = undefined;
 
   /** @param {string} prefix @param {import("./api.js").Rights} rights @param {() => void} redraw */
   constructor(prefix, rights, redraw) {
     this.prefix = prefix;
     this.rights = rights;
     this.redraw = redraw;
+    for (const id of ["entries", "pages"]) clear(id);
   }
 
   /** @param {string | undefined} chosen @param {AbortSignal} signal @returns {Promise<number | undefined>} the revision that is shown */
@@ -47,14 +50,15 @@ export class KeyList {
       rows.push(...[...others].map((level) => ({ level, isOwn: true })));
       note = `There are no keys here that you may read.${others.size > 0 ? " You can access these prefixes:" : ""}`;
     }
-    const mayBeDeleted = !isPartial && rows.length === 0 && prefix !== levelOf(prefix);
     show("entries", [rows, prefix, chosen, note], () => [
       ...(note ? [element("li", { class: "faint" }, note)] : []),
       ...rows.map((/** @type {any} */ row) => this.row(row, chosen)),
-      ...(mayBeDeleted
-        ? [element("li", {}, element("a", { href: linkTo(prefix, prefix) }, "Show this key's history"))]
-        : []),
     ]);
+    if (this.shownPage !== cursors.length) {
+      byId("entries").scrollTo(0, 0);
+      if (this.shownPage !== undefined) byId("levels").scrollIntoView({ block: "nearest" });
+      this.shownPage = cursors.length;
+    }
     const next = atCurrentRevision(page.cursor);
     show("pages", [prefix, cursors, next], () => this.pages(next));
     return page.revision;

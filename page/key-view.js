@@ -1,10 +1,10 @@
-import { ask, sentenceOf, unless } from "./api.js";
+import { ask, isUncertain, newIdempotencyKey, sentenceOf, unless } from "./api.js";
 import { arrayOf, shown } from "./bytes.js";
-import { button, byId, element, forget, show } from "./elements.js";
+import { button, byId, clear, element, forget, show } from "./elements.js";
 import { KeyEditor, stateOf } from "./key-editor.js";
 import { KeyHistory } from "./key-history.js";
 import { authorNode, timeNode } from "./stamps.js";
-import { formsOf, inForm, withMarks } from "./values.js";
+import { formsOf, inForm, whyNotText, withMarks } from "./values.js";
 import { count, size, span } from "./words.js";
 
 /** @typedef {import("./key-editor.js").KeyState} KeyState */
@@ -12,6 +12,8 @@ import { count, size, span } from "./words.js";
 
 /** How long the browser has to start a download. */
 const DOWNLOAD_MS = 60_000;
+/** A browser takes seconds to draw the largest values in hex. */
+const HEX_SHOWN_BYTES = 64 << 10;
 
 /** The chosen key: its value, its facts and its history; or the form that changes it. */
 export class KeyView {
@@ -22,6 +24,8 @@ export class KeyView {
   state = undefined;
   /** @type {KeyHistory | undefined} */
   history = undefined;
+  /** The last deletion, if its outcome is unknown. Repeating it returns its first result. @type {{ modRevision: number, idempotencyKey: string } | undefined} */
+  uncertain = undefined;
 
   /**
    * @param {string | undefined} key
@@ -32,9 +36,8 @@ export class KeyView {
     this.key = key;
     this.rights = rights;
     this.redraw = redraw;
-    forget("key");
     // The previous key's buttons must not stay usable while this key loads, or if it fails to load.
-    byId("key").replaceChildren();
+    clear("key");
   }
 
   /** @param {AbortSignal} signal */
@@ -59,7 +62,10 @@ export class KeyView {
     signal.throwIfAborted();
     if (this.isEditing) return;
     const mayWrite = this.rights.mayWrite(key);
-    const restore = (/** @type {OldVersion} */ version) => this.edit(state, version);
+    const restore = (/** @type {OldVersion} */ version) => {
+      // The user may have opened a form while the version was loading.
+      if (!this.isEditing) this.edit(state, version);
+    };
     show("key", [state.modRevision, history.changes, history.wanted, this.form, mayWrite], () => [
       ...this.value(state, entry),
       element("h3", {}, "History"),
@@ -84,13 +90,13 @@ export class KeyView {
 
   /** @param {KeyState} state @param {OldVersion} [restored] */
   edit(state, restored) {
-    if (this.isEditing) return;
     this.isEditing = true;
     forget("key");
     const close = (/** @type {string | undefined} */ written) => {
       // The user may have left the form while it was saving.
       if (!editor.form.isConnected) return;
       this.isEditing = false;
+      clear("key");
       byId("key").focus();
       this.redraw(written);
     };
@@ -133,12 +139,17 @@ export class KeyView {
     const choices = forms.map((form) =>
       button(form, choose(form), { "aria-pressed": String(form === chosen) }),
     );
-    const shownValue = element("pre", { id: "value", tabindex: "0" }, ...withMarks(inForm(value, chosen)));
+    const part = chosen === "Hex" ? value.slice(0, HEX_SHOWN_BYTES) : value;
+    const shownValue = element("pre", { id: "value", tabindex: "0" }, ...withMarks(inForm(part, chosen)));
+    const notes = [
+      forms.includes("Text") ? "" : `The value ${whyNotText(value)}.`,
+      part === value ? "" : `Only the first ${size(part.length)} are shown. Download it to see the rest.`,
+    ];
     return [
       head,
       element("dl", { class: "facts" }, ...facts),
       failure,
-      element("div", { class: "row" }, ...choices),
+      element("div", { class: "row" }, ...choices, element("small", {}, notes.join(" ").trim())),
       shownValue,
     ];
   }
@@ -149,12 +160,16 @@ export class KeyView {
       ? " This key belongs to a lock. Another client could acquire the lock while its holder is still working."
       : "";
     if (!confirm(`Delete ${shown(key)}?${warning}`)) return;
+    const idempotencyKey =
+      this.uncertain?.modRevision === modRevision ? this.uncertain.idempotencyKey : newIdempotencyKey();
     try {
-      const request = { method: "DELETE", headers: { "if-match": `"${modRevision}"` } };
+      const headers = { "if-match": `"${modRevision}"`, "idempotency-key": idempotencyKey };
+      const request = { method: "DELETE", headers };
       if (!(await ask("keys/", { key }, request).catch(unless("CONFLICT"))))
         alert("Not deleted: another client has changed the key since you opened it.");
       this.redraw();
     } catch (error) {
+      if (isUncertain(error)) this.uncertain = { modRevision, idempotencyKey };
       failure.replaceChildren(sentenceOf(error));
     }
   }

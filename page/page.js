@@ -1,7 +1,8 @@
 import { absoluteUrl, Refusal, resultOf, sentenceOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { refreshClients } from "./clients.js";
-import { bar, byId, element, show } from "./elements.js";
+import { bar, byId, clear, element, show } from "./elements.js";
+import { refresh } from "./freshness.js";
 import { drawResources } from "./resources.js";
 import { capital, count, counted, dateTime, nameOf, size, span, time } from "./words.js";
 
@@ -16,28 +17,39 @@ const FIRST_LOOKS_MS = 1_000;
 
 /** @param {PageData} data */
 function draw(data) {
-  const { problems, sentence, servers, events } = data;
+  const { problems, servers, events } = data;
   const state =
     problems.length === 0 ? "well" : problems.some(({ isSerious }) => isSerious) ? "bad" : "worry";
   byId("health").className = state;
   document.title = `${{ well: "✓", worry: "!", bad: "✕" }[state]} Sundial`;
   show("asked", data.self, () => [`Reported by ${data.self === 0 ? "this gateway" : nameOf(data.self)}`]);
-  // The server's sentence describes the first problem.
-  const verdict = {
-    well: healthySummary(servers),
-    worry: `${sentence} The cluster still serves reads and writes.`,
-    bad: sentence,
-  }[state];
+  const [worst] = problems;
+  const outcome = state === "worry" ? " The cluster still serves reads and writes." : "";
+  const verdict = worst === undefined ? healthySummary(servers) : `${capital(worst.text)}.${outcome}`;
   show("verdict", verdict, () => [verdict]);
+  show("advice", worst?.advice ?? "", () => (worst === undefined ? [] : adviceNodes(worst.advice)));
   show("problems", problems.slice(1), () =>
     problems.slice(1).map(({ text, advice }) => element("li", {}, `${capital(text)}; ${advice}.`)),
   );
-  show("totals", totalsOf(data), () => totalsOf(data).flatMap(total));
-  show("servers", servers.map(cardKey), () => servers.map((server) => card(server, data)));
+  const totals = [...trafficOf(data), ...contentsOf(data)];
+  show("totals", totals, () => totals.flatMap(total));
+  show(
+    "servers",
+    servers.map((server) => cardKey(server, data)),
+    () => servers.map((server) => card(server, data)),
+  );
   show("events", events, () => events.map(event));
   drawResources(data);
   drawCharts(data);
   void refreshClients(data.mayListClients === true);
+}
+
+/** Shows the first step, and folds the rest away. @param {string} advice */
+function adviceNodes(advice) {
+  const [first = "", ...rest] = `${capital(advice)}.`.split(/(?<=\.) (?=[A-Z])/);
+  if (rest.length === 0) return [first];
+  const more = element("p", {}, rest.join(" "));
+  return [first, element("details", {}, element("summary", {}, "If that does not help"), more)];
 }
 
 /** @param {readonly ServerData[]} servers */
@@ -55,41 +67,59 @@ function healthySummary(servers) {
   return `Healthy. All ${servers.length} servers are responding. ${tolerance}`;
 }
 
-/** @typedef {{ label: string, value: string, note?: string, used?: number, limit?: number }} Total */
+/** @typedef {{ label: string, value: string, note?: string, failures?: string, used?: number, limit?: number }} Total */
+
+/** The charts of the latest response that had a sample. @type {PageData["charts"] | undefined} */
+let sampled;
 
 /** @param {PageData} data @returns {Total[]} */
-function totalsOf({ charts, servers }) {
-  const now = (/** @type {keyof PageData["charts"]} */ figure) =>
-    Object.values(charts[figure]).map((values) => values.at(-1) ?? null);
-  const sum = (/** @type {(number | null)[]} */ values) =>
-    values.reduce((/** @type {number} */ all, one) => all + (one ?? 0), 0);
-  const most = (/** @type {(number | null)[]} */ values) => Math.max(...values.map((one) => one ?? 0), 0);
-  const leader = servers.find(({ role }) => role === "leader") ?? servers.find(({ role }) => role !== "down");
-  const values = leader?.values ?? {};
-  if (Object.values(charts.writes).some((one) => one.length > 0)) {
-    rates = { writes: sum(now("writes")), reads: sum(now("reads")), writeMs: most(now("writeMs")) };
-  }
+function trafficOf({ charts, times }) {
+  if (times.length > 0) sampled = charts;
+  const latest = (/** @type {keyof PageData["charts"]} */ figure) =>
+    Object.values(sampled?.[figure] ?? {}).flatMap((values) => values.at(-1) ?? []);
+  const sum = (/** @type {number[]} */ values) => values.reduce((all, one) => all + one, 0);
+  const rate = (
+    /** @type {string} */ label,
+    /** @type {number[]} */ served,
+    /** @type {number[]} */ failed,
+  ) => ({
+    label,
+    value: served.length === 0 ? "–" : count(sum(served)),
+    ...(sum(failed) > 0 && { failures: `and ${count(sum(failed))} failed` }),
+  });
+  const latencies = latest("writeMs");
   return [
-    { label: "Writes per second", value: rates === undefined ? "–" : count(rates.writes) },
-    { label: "Reads per second", value: rates === undefined ? "–" : count(rates.reads) },
+    rate("Writes per second", latest("writes"), latest("failedWrites")),
+    rate("Reads per second", latest("reads"), latest("failedReads")),
     {
       label: "Write latency",
-      value: rates === undefined || rates.writeMs === 0 ? "–" : time(rates.writeMs),
+      value: latencies.length === 0 ? "–" : time(Math.max(...latencies)),
       note: "99th percentile",
     },
+  ];
+}
+
+/** @param {PageData} data @returns {Total[]} */
+function contentsOf({ servers, currentServer }) {
+  const current = servers.find(({ server }) => server === currentServer);
+  const values = current?.values ?? {};
+  const totals = [
     { label: "Keys", value: count(values["keys"] ?? 0) },
-    ...(leader?.role === "gateway"
+    ...(servers.some(({ role }) => role === "gateway")
       ? []
       : [
           sized("Data", values["live_bytes"], values["quota_bytes"]),
           sized("History", values["history_bytes"], values["history_limit_bytes"]),
-          historyReach(values, leader?.isHistoryShort === true),
+          historyReach(values, current?.isHistoryShort === true),
         ]),
   ];
+  if ("keys" in values) return totals;
+  return totals.map(({ label }) => ({
+    label,
+    value: "unknown",
+    ...(current === undefined && { note: "without a leader" }),
+  }));
 }
-
-/** From the latest sample. @type {{ writes: number, reads: number, writeMs: number } | undefined} */
-let rates;
 
 /** @param {string} label @param {number | undefined} used @param {number | undefined} limit @returns {Total} */
 function sized(label, used = 0, limit) {
@@ -109,18 +139,21 @@ function historyReach(values, isShort) {
 }
 
 /** @param {Total} total */
-function total({ label, value, note, used, limit }) {
+function total({ label, value, note, failures, used, limit }) {
   const detail = element("dd", {}, element("strong", {}, value));
   if (note !== undefined) detail.append(" ", element("small", {}, note));
+  if (failures !== undefined) detail.append(" ", element("small", { class: "failures" }, failures));
   if (used !== undefined && limit !== undefined) detail.append(bar(used, limit, label));
   return [element("div", {}, element("dt", {}, label), detail)];
 }
 
-/** What a card shows, without the values that change on every poll. @param {ServerData} server */
-function cardKey(server) {
-  const { values, revision: _, startedMs: __, ownMemoryBytes: ___, ...rest } = server;
+/** What a card shows, without the values that change on every poll. @param {ServerData} server @param {PageData} data */
+function cardKey(server, { timeMs }) {
+  const { values, revision, startedMs = timeMs, ownMemoryBytes: _, ...rest } = server;
   return [
     rest,
+    rest.behind === undefined && revision,
+    span(timeMs - startedMs),
     memoryText(server),
     size(values["disk_free_bytes"] ?? 0),
     values["connections"],
@@ -134,6 +167,14 @@ function memoryText({ ownMemoryBytes }) {
 }
 
 /** @param {ServerData} server */
+function logRows({ role, behind, revision }) {
+  if (role === "gateway") return [];
+  if (behind === undefined)
+    return [row("Log", "unknown without a leader"), row("Own revision", String(revision))];
+  return [row("Log", behind === 0 ? "up to date" : `${counted(behind, "entry", "entries")} behind`)];
+}
+
+/** @param {ServerData} server */
 function healthRows({ role, health, isRefusing }) {
   if (isRefusing && health?.state === "fit") return [row("Health", "refusing requests at a limit")];
   if (role === "gateway" || health === undefined) return [];
@@ -143,7 +184,7 @@ function healthRows({ role, health, isRefusing }) {
 
 /** @param {ServerData} server @param {PageData} data */
 function card(server, { timeMs }) {
-  const { role, address, reason, values, behind = 0, startedMs, version } = server;
+  const { role, address, reason, values, downSinceMs, startedMs, version } = server;
   const head = element(
     "h3",
     {},
@@ -155,15 +196,15 @@ function card(server, { timeMs }) {
     const since = element(
       "p",
       {},
-      `Not responding since ${dateTime(new Date(server.downSinceMs ?? timeMs))}`,
+      downSinceMs === undefined
+        ? "Not responding. It is not known since when."
+        : `Not responding since ${dateTime(new Date(downSinceMs))}`,
     );
     return element("li", { class: "down" }, head, place, since, element("p", {}, reason ?? ""));
   }
   const disk = (values["file_bytes"] ?? 0) + (values["disk_free_bytes"] ?? 0);
   const rows = [
-    ...(role === "gateway"
-      ? []
-      : [row("Log", behind === 0 ? "up to date" : `${counted(behind, "entry", "entries")} behind`)]),
+    ...logRows(server),
     ...healthRows(server),
     row("Memory", memoryText(server)),
     ...(disk === 0
@@ -203,23 +244,27 @@ function event({ timeMs, server, severity, text }) {
   return element("li", { class: severity }, when, " ", who, " ", element("span", {}, text));
 }
 
+async function fetchAndDraw() {
+  const signal = AbortSignal.timeout(ANSWER_MS);
+  const response = await fetch(absoluteUrl(`cluster.json?since=${knownMs()}`), { signal });
+  draw(await resultOf(response));
+}
+
 async function look() {
   try {
-    const signal = AbortSignal.timeout(ANSWER_MS);
-    const response = await fetch(absoluteUrl(`cluster.json?since=${knownMs()}`), { signal });
-    draw(await resultOf(response));
-    document.body.classList.remove("lost");
+    await refresh(fetchAndDraw);
   } catch (error) {
     const isSilent = error instanceof TypeError || error instanceof DOMException;
     const why = isSilent ? "no response" : String(error).replace(/^Error: /, "");
     byId("health").className = "bad";
-    document.body.classList.add("lost");
+    for (const id of ["advice", "problems", "warnings"]) clear(id);
     document.title = "✕ Sundial";
     // The server has rejected the certificate, and would log each retry.
     if (error instanceof Refusal && error.code === "DENIED")
       return show("verdict", why, () => [`${sentenceOf(error)} Reload the page to try again.`]);
-    const text = `Cannot reach the server of this page: ${why.trim()}. The last known state is shown below. Any other server that runs with --http also shows the cluster.`;
+    const text = `Cannot reach the server of this page: ${why.trim()}.`;
     show("verdict", text, () => [text]);
+    show("advice", "lost", () => ["Any other server that runs with --http also shows the cluster."]);
   }
   setTimeout(look, knownMs() === 0 ? FIRST_LOOKS_MS : LOOK_MS);
 }

@@ -6,11 +6,13 @@ import { field, hexOf } from "./bytes.js";
 /** This many keys fit into one transaction with etcd's default limits. */
 const BATCH_KEYS = 100;
 
-/** Deletes the keys with a prefix, except those that were written after they were first listed. */
+/** Deletes the keys with a prefix that its first listing returned, unless they have been written since. */
 export class PrefixDeletion {
   deleted = 0;
   /** The keys that the latest listing left out, by reason. */
   skipped = { locks: 0, readOnly: 0, changed: 0 };
+  /** The keys that any listing has left out. They stay out, even if the user's permissions change. @type {Map<string, "locks" | "readOnly">} */
+  excluded = new Map();
   /** The store's revision when the first listing started. @type {number | undefined} */
   revision = undefined;
 
@@ -33,8 +35,10 @@ export class PrefixDeletion {
       const keys = [];
       for (const entry of page.entries) {
         const key = field(entry, "key");
-        if (entry.isLock) this.skipped.locks += 1;
-        else if (!this.rights.mayWrite(key)) this.skipped.readOnly += 1;
+        if (entry.isLock) this.excluded.set(key, "locks");
+        else if (!this.rights.mayWrite(key)) this.excluded.set(key, "readOnly");
+        const reason = this.excluded.get(key);
+        if (reason !== undefined) this.skipped[reason] += 1;
         else if (entry.modRevision > this.revision) this.skipped.changed += 1;
         else keys.push({ key, revision: entry.modRevision });
       }

@@ -1,6 +1,9 @@
-import { ask, newIdempotencyKey, Refusal, sentenceOf } from "./api.js";
+import { linkTo } from "./address.js";
+import { ask, isUncertain, newIdempotencyKey, Refusal, sentenceOf } from "./api.js";
+import { rollbackAdvice } from "./bulk-note.js";
 import { field, shown } from "./bytes.js";
 import { button, element } from "./elements.js";
+import { levelOf } from "./key-list.js";
 import { counted } from "./words.js";
 
 const KEYS_LISTED = 5;
@@ -17,6 +20,7 @@ export class UndoDialog {
   status = element("p", { role: "status" }, "Checking for later changes…");
   plan = element("div", { class: "stack" });
   failure = element("p", { class: "failure", role: "alert" });
+  nextSteps = element("p", {});
   cancel = button("Cancel", () => this.dialog.close(), { autofocus: "" });
   confirm = button("Undo", () => void this.undo(), { class: "main", hidden: "" });
   /** All attempts use one key, so that repeating an undo with an unknown outcome applies it once. */
@@ -32,6 +36,7 @@ export class UndoDialog {
       this.status,
       this.plan,
       this.failure,
+      this.nextSteps,
       element("div", { class: "row" }, this.cancel, this.confirm),
     );
     this.dialog.addEventListener("close", () => {
@@ -51,8 +56,10 @@ export class UndoDialog {
         ? "There is nothing to undo."
         : "The undo is one transaction, which adds a new revision.";
     } catch (error) {
-      this.status.textContent = "This revision cannot be undone.";
-      this.failure.textContent = sentenceOf(error);
+      this.status.textContent = isUnavailable(error)
+        ? "The revision could not be checked."
+        : "This revision cannot be undone.";
+      this.showFailure(error);
     }
   }
 
@@ -68,11 +75,27 @@ export class UndoDialog {
       const { revision } = await ask("undo", this.query, { method: "POST", headers });
       this.status.textContent = `Revision ${this.query.revision} was undone by revision ${revision}.`;
     } catch (error) {
-      const isUncertain = error instanceof Refusal && error.code === "UNCERTAIN";
-      this.status.textContent = isUncertain ? "It is safe to choose Undo again." : "Nothing was changed.";
-      this.failure.textContent = sentenceOf(error);
-      this.confirm.hidden = !isUncertain;
+      this.status.textContent = isUncertain(error)
+        ? "It is safe to choose Undo again."
+        : "Nothing was changed.";
+      this.showFailure(error);
+      this.confirm.hidden = !isUncertain(error);
     }
+  }
+
+  /** Shows an error, and what to do about a key that has changed again. @param {unknown} error */
+  showFailure(error) {
+    this.failure.textContent = sentenceOf(error);
+    const key = error instanceof Refusal && error.code === "CONFLICT" ? field(error.fields, "key") : "";
+    if (key === "") return;
+    const link = element("a", { class: "data", href: linkTo(levelOf(key), key) }, shown(key));
+    link.addEventListener("click", () => this.dialog.close());
+    this.nextSteps.replaceChildren(
+      "Open ",
+      link,
+      " to restore a version from its history. ",
+      ...rollbackAdvice("To discard the later changes too", this.query.revision),
+    );
   }
 
   /** @param {{ restored: any[], deleted: any[], skipped: any[], otherKeys: number, mayHaveHiddenKeys: boolean }} plan */
@@ -109,4 +132,9 @@ export class UndoDialog {
       items.push(element("li", {}, `and ${counted(entries.length - KEYS_LISTED, "more key")}`));
     this.plan.append(element("div", {}, `${title}:`, element("ul", { class: "faint" }, ...items)));
   }
+}
+
+/** @param {unknown} error */
+function isUnavailable(error) {
+  return error instanceof Refusal && ["UNAVAILABLE", "BUSY"].includes(error.code);
 }

@@ -1,21 +1,31 @@
 import { hexOf, INVISIBLE, textOf } from "./bytes.js";
-import { element } from "./elements.js";
+import { button, element } from "./elements.js";
+import { differInLayout } from "./json-layout.js";
 import { formattedJson, isJsonDocument, jsonErrorIn } from "./json-text.js";
+import { size } from "./words.js";
 
 /** @typedef {"Text" | "JSON" | "Hex"} Form */
 
 /** Beyond so many lines that differ, both values are shown whole. */
 const EDITS_MAX = 1_000;
+/** Larger values are compared only on request, because the page does not respond meanwhile. @type {Record<Form, number>} */
+const COMPARED_BYTES = { Text: 256 << 10, JSON: 256 << 10, Hex: 32 << 10 };
 /** The most invisible characters that are marked in one text. */
 const MARKS_MAX = 1_000;
 /** Whitespace at the end of a line, or an invisible character other than a tab or a line ending. */
 const MARKED = new RegExp(String.raw`(?<![ \t])[ \t]+(?=\r?$)|(?![\t\n]|\r\n)${INVISIBLE.source}`, "gmu");
 
+/** Completes the sentence "The value …", or returns undefined for text. @param {string} bytes */
+export function whyNotText(bytes) {
+  const text = textOf(bytes);
+  if (text === undefined) return "is not UTF-8 text";
+  return /[^\P{Cc}\t\r\n]/u.test(text) ? "has control characters" : undefined;
+}
+
 /** The forms in which a value can be shown, the best first. @param {string} bytes @returns {Form[]} */
 export function formsOf(bytes) {
-  const text = textOf(bytes);
-  if (text === undefined || /[^\P{Cc}\t\r\n]/u.test(text)) return ["Hex"];
-  return formattedJson(text) === undefined ? ["Text", "Hex"] : ["JSON", "Text", "Hex"];
+  if (whyNotText(bytes) !== undefined) return ["Hex"];
+  return formattedJson(textOf(bytes) ?? "") === undefined ? ["Text", "Hex"] : ["JSON", "Text", "Hex"];
 }
 
 /** @param {string} bytes @param {Form} form */
@@ -56,6 +66,38 @@ export function breaksJson(before, after) {
 export function differences(before, after) {
   const forms = [before, after].flatMap((bytes) => (bytes === undefined ? [] : [formsOf(bytes)]));
   const form = forms[0]?.find((one) => forms.every((others) => others.includes(one))) ?? "Hex";
+  const made = element("div", {});
+  const compare = () => {
+    made.replaceChildren(differencesIn(form, before, after));
+    if (form !== "JSON" || before === undefined || after === undefined) return;
+    // Formatting both documents hides the changes of their whitespace.
+    if (differInLayout(textOf(before) ?? "", textOf(after) ?? ""))
+      made.append(
+        element("small", {}, "The whitespace has changed. As stored:"),
+        differencesIn("Text", before, after),
+      );
+  };
+  const bytes = Math.max(before?.length ?? 0, after?.length ?? 0);
+  if (bytes <= COMPARED_BYTES[form]) compare();
+  else
+    made.append(
+      element("p", { class: "deferred" }, button(`Show the differences in ${size(bytes)}`, compare)),
+    );
+  return made;
+}
+
+/** Shows a version whose predecessor is not known, so that no part of it appears as added. @param {string | undefined} value */
+export function withoutPredecessor(value) {
+  const note = element("small", {}, "The previous value has been compacted, so the change is unknown.");
+  if (value === undefined) return [note];
+  const form = formsOf(value)[0] ?? "Hex";
+  const part =
+    value.length > COMPARED_BYTES[form] ? `The value has ${size(value.length)}.` : inForm(value, form);
+  return [note, element("pre", {}, ...withMarks(part))];
+}
+
+/** @param {Form} form @param {string | undefined} before @param {string | undefined} after */
+function differencesIn(form, before, after) {
   const [old = "", now = ""] = [before, after].map((bytes) =>
     bytes === undefined ? "" : `${inForm(bytes, form)}\n`,
   );

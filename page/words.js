@@ -31,13 +31,17 @@ export function time(ms) {
   return ms < 1_000 ? `${short.format(ms)} ms` : `${short.format(ms / 1_000)} s`;
 }
 
-/** How long ago, or for how long. @param {number} ms */
+/** How long ago, or for how long, in up to two units, such as "1 min 50 s". @param {number} ms */
 export function span(ms) {
-  const minutes = Math.floor(ms / 60_000);
-  if (minutes < 1) return `${Math.max(0, Math.floor(ms / 1_000))} s`;
-  if (minutes < 60) return `${minutes} min`;
+  const seconds = Math.max(0, Math.floor(ms / 1_000));
+  const minutes = Math.floor(seconds / 60);
   const hours = Math.floor(minutes / 60);
-  return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} days`;
+  const rest = (/** @type {number} */ amount, /** @type {string} */ unit) =>
+    amount === 0 ? "" : ` ${amount} ${unit}`;
+  if (minutes < 1) return `${seconds} s`;
+  if (hours < 1) return `${minutes} min${rest(seconds % 60, "s")}`;
+  if (hours < 48) return `${hours} h${rest(minutes % 60, "min")}`;
+  return `${Math.floor(hours / 24)} days${rest(hours % 24, "h")}`;
 }
 
 /**
@@ -50,6 +54,17 @@ export function dateTime(date) {
   const local = new Date(date.getTime() + offsetMs).toISOString();
   const hoursAndMinutes = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
   return offsetMs === 0 ? local : local.replace("Z", `${offsetMs < 0 ? "-" : "+"}${hoursAndMinutes}`);
+}
+
+/** Adds the browser's offset from UTC to a date or a time of day that has none. Other text is unchanged. @param {string} text */
+export function withOffset(text) {
+  const [, date, clock] = /^(\d{4}-\d\d-\d\d)?[T ]*(\d\d?:\d\d)?(?::\d\d(?:[.,]\d+)?)?$/i.exec(text) ?? [];
+  if (date === undefined && clock === undefined) return text;
+  const now = new Date();
+  const local = new Date(`${date ?? dateTime(now).slice(0, 10)}T${(clock ?? "00:00").padStart(5, "0")}`);
+  // The server explains what is wrong with an invalid time.
+  const moment = Number.isNaN(local.getTime()) ? now : local;
+  return `${text} ${dateTime(moment).replace(/^.*\.\d{3}/, "")}`;
 }
 
 /** A gateway to etcd has no id. @param {number | string} server */

@@ -307,8 +307,8 @@ const MOUSE_TASKS: typeof TASKS = {
     );
     await user.fill("Or since", "2026-12-28T14:30:00.000+05:30");
     await pasted;
-    await user.fill("Or since", "09:00");
-    await user.sees("add Z or an offset.", "#log .failure");
+    await user.fill("Or since", "25:00");
+    await user.sees("no such date or time of day.", "#log .failure");
     assert.not.match((await page.locator("#log .failure").textContent())!, "..");
     await user.fill("Or since", `${revision} `);
     await user.sees("busy", "#revisions");
@@ -367,7 +367,7 @@ const MOUSE_TASKS: typeof TASKS = {
     await page.getByLabel("Save JSON on one line").uncheck();
     await input.fill('{"n":9007199254740993}\n');
     await user.press("Format JSON");
-    assert.is(await save(), '{\r\n  "n": 9007199254740993\r\n}\r\n');
+    assert.is(await save(), '\ufeff{\r\n  "n": 9007199254740993\r\n}\r\n');
   },
 
   async "a lock key is not deleted without a warning, or created again after its release"(user, page, kv) {

@@ -51,7 +51,7 @@ testThatNeeds(
         await open(page, "dos");
         await page
           .locator("#left")
-          .getByText(/^in \d+ min$/)
+          .getByText(/^in \d+ min( \d+ s)?$/)
           .waitFor();
         await press(page, "Edit");
         await page.getByLabel("Value").fill("a\nb\nc");
@@ -68,6 +68,7 @@ testThatNeeds(
 
         await press(page, "New key");
         await page.getByLabel("Key", { exact: true }).fill("cfg/ü\\xff");
+        await page.getByRole("checkbox", { name: "as a byte" }).check();
         await page.getByLabel("Value").fill("new");
         await press(page, "Save");
         await shown("new");

@@ -35,13 +35,12 @@ const LONG_URI = "spiffe://cluster.local/ns/payments/sa/".padEnd(200, "x");
 /** Puts a script wherever there is text. */
 function poisoned(data: PageData): PageData {
   const { servers, events, problems } = data;
+  const problem = { server: 1, text: SCRIPT, advice: SCRIPT, isSerious: true };
   return {
     ...data,
     sentence: SCRIPT,
     warnings: [SCRIPT],
-    problems: [...problems, { server: 1, text: "x", advice: "x", isSerious: true }].concat([
-      { server: 1, text: SCRIPT, advice: SCRIPT, isSerious: true },
-    ]),
+    problems: [problem, ...problems, problem],
     servers: servers.map((server) => ({
       ...server,
       address: SCRIPT,
@@ -91,6 +90,11 @@ testThatNeeds(
           .waitFor();
         first!.signal("SIGSTOP");
         await page.getByRole("status").getByText(": no response.").waitFor();
+        await page
+          .locator(".stale #age")
+          .getByText(/^Last updated \d+ s ago/)
+          .waitFor();
+        assert.is(await page.locator("#health").getByText("start it again").count(), 0);
         first!.signal("SIGCONT");
         await page
           .getByRole("status")
@@ -137,7 +141,7 @@ testThatNeeds(
           await route.fulfill({ response, json: poisoned(await response.json()) });
         });
         await page.getByRole("status").getByText(SCRIPT).waitFor();
-        for (const id of ["problems", "warnings", "servers", "events", "clients"])
+        for (const id of ["advice", "problems", "warnings", "servers", "events", "clients"])
           await page.locator(`#${id}`).getByText(SCRIPT).first().waitFor();
         await page.locator("#servers").getByText("expired 1970-01-02").first().waitFor();
         assert.is(await page.title(), "✕ Sundial");
