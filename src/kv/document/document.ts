@@ -24,9 +24,10 @@ export interface DocumentValue {
   readonly mark: string | undefined;
 }
 
+/** A key and its value, as bytes or as text that is already decoded. */
 export interface DocumentPair {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
+  readonly key: Uint8Array | string;
+  readonly value: Uint8Array | string;
   readonly isLock?: boolean | undefined;
 }
 
@@ -48,7 +49,7 @@ const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
  * @throws DocumentError
  */
 export function documentOf(prefix: Uint8Array | string, pairs: Iterable<DocumentPair>): DocumentMap {
-  const start = (typeof prefix === "string" ? prefix : textOf(prefix, prefix)).length;
+  const start = textOf(prefix, prefix).length;
   const marks = new Map<string, Marks>();
   const values: [key: string, text: string][] = [];
   for (const pair of pairs) {
@@ -136,7 +137,8 @@ function requirePlaceholder({ key, text }: DocumentValue): void {
   );
 }
 
-function textOf(bytes: Uint8Array, key: Uint8Array): string {
+function textOf(bytes: Uint8Array | string, key: Uint8Array | string): string {
+  if (typeof bytes === "string") return bytes;
   if (!isUtf8(bytes))
     throw new DocumentError(
       "NOT_TEXT",

@@ -29,6 +29,7 @@ export type Reading<Value> = { readonly value: Value } | InvalidSettings;
 type Rejections = Map<string, { readonly node: DocumentNode | undefined; readonly messages: Set<string> }>;
 
 const NAMED_KEYS_MAX = 10;
+const NOT_ASCII = /[\x80-\xff]/;
 /** Only a number with many digits or a large exponent can be too large for a float. */
 const LONG_NUMBER = /\d{16}|\d[eE]\+?\d{3}/;
 
@@ -39,12 +40,17 @@ export async function readSettings<Value>(
   schema: KvSchema<Value>,
 ): Promise<Reading<Value>> {
   try {
-    const pairs = state.map(({ key, value }) => ({ key: fromLatin1(key), value: fromLatin1(value) }));
+    const pairs = state.map(({ key, value }) => ({ key: textOrBytes(key), value: textOrBytes(value) }));
     return await validate(prefix, documentOf(prefix, pairs), schema);
   } catch (cause) {
     const summary = cause instanceof DocumentError ? cause.message : "the schema has thrown an exception";
     return invalid(prefix, cause, summary);
   }
+}
+
+/** ASCII needs no decoding, which would be a large part of the time that a change takes. */
+function textOrBytes(latin1: string): string | Uint8Array {
+  return NOT_ASCII.test(latin1) ? fromLatin1(latin1) : latin1;
 }
 
 /** A Standard Schema does not reveal its types. So each value that it rejects is offered again, in its second reading. */
