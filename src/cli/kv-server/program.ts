@@ -29,10 +29,10 @@ const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
 const DISK_RESERVE_MIB_MAX = 1 << 20;
 
+type Start = (options: EngineOptions, run: ServerRun) => Promise<unknown>;
+
 /** Defines the command line of `kv_server`. `start` is called with the validated options. */
-export function buildServerProgram(
-  start: (options: EngineOptions, run: ServerRun) => Promise<unknown>,
-): Command {
+export function buildServerProgram(start: Start): Command {
   const program = new Command("kv_server")
     .description(
       "Runs one server of Sundial, a replicated key-value store that speaks ONC RPC (see idl/kv.x).",
@@ -93,20 +93,26 @@ export function buildServerProgram(
     .usage("[options] [--dev -- <command...>]")
     .argument("[command...]")
     .configureOutput({ outputError: () => {} })
-    .action(async (command: string[], flags: ServerFlags) => {
-      if (flags.dev === true) {
-        const { serveCommand } = await import("./dev.ts");
-        return serveCommand(program, command, runOf);
-      }
-      if (command.length > 0)
-        program.error(
-          `error: too many arguments. Expected 0 arguments but got ${command.length}: ${command.join(", ")}.`,
-        );
-      requireFlagsOf(flags.engine, program);
-      if (flags.inspect === true || flags.salvage !== undefined) return examine(flags);
-      const run = runOf(flags);
-      await start(flags.engine === "etcd" ? gatewayOptions(flags) : serverOptions(flags), run);
+    .action(async (command: string[]) => {
+      await act(program, command, start);
     });
+}
+
+/** Does what the parsed command line asks for. */
+async function act(program: Command, command: readonly string[], start: Start): Promise<unknown> {
+  const flags = program.opts<ServerFlags>();
+  if (flags.dev === true) {
+    const { serveCommand } = await import("./dev.ts");
+    return serveCommand(program, command, runOf);
+  }
+  if (command.length > 0)
+    program.error(
+      `error: too many arguments. Expected 0 arguments but got ${command.length}: ${command.join(", ")}.`,
+    );
+  requireFlagsOf(flags.engine, program);
+  if (flags.inspect === true || flags.salvage !== undefined) return examine(flags);
+  const run = runOf(flags);
+  return start(flags.engine === "etcd" ? gatewayOptions(flags) : serverOptions(flags), run);
 }
 
 function runOf(flags: ServerFlags): ServerRun {
