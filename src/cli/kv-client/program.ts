@@ -55,6 +55,7 @@ import { addPut } from "./definitions/put.ts";
 import { addRange } from "./definitions/range.ts";
 import { addRelay } from "./definitions/relay.ts";
 import { addRollback } from "./definitions/rollback.ts";
+import { addRun } from "./definitions/run.ts";
 import { addSettings } from "./definitions/settings.ts";
 import { addShell } from "./definitions/shell.ts";
 import { addSnapshot } from "./definitions/snapshot.ts";
@@ -81,7 +82,7 @@ const COMMAND_GROUPS = {
     addSettings,
   ],
   "Security:": [addAccess, addWhoami, addCert, addRelay],
-  "Tools:": [addShell, addContext, addCompletion, addMount, addBench],
+  "Tools:": [addRun, addShell, addContext, addCompletion, addMount, addBench],
 };
 
 /** The options whose last value counts, because aliases and wrapper scripts set defaults for them. */
@@ -212,6 +213,7 @@ Examples:
   kv_client import cfg.jsonl              also reads exports of etcd and Consul
   kv_client watch --prefix user/          print a line for each change
   kv_client watch mykey -- ./changed.sh   run a command for each change
+  kv_client run --env cfg/ -- ./server    pass keys as environment variables
   kv_client lock locks/jobs -- ./work.sh  run on one machine at a time
   kv_client put web/1 10.0.0.7:80 --ttl 30s -- ./serve.sh
   kv_client snapshot save backup.sundial

@@ -59,7 +59,11 @@ const ROWS: readonly Row[] = [
   { line: "export", output: "required" },
   { line: "import", stdin: '{"key":"imported","value":"1"}', creates: "imported" },
   { line: "watch a --with-state", until: "reader" },
-  { line: "watch a --with-state -- false", code: 1, output: "none" },
+  { line: "watch a --from=1 -- false", code: 1, output: "none" },
+  { line: "put app/port 80", creates: "app/port" },
+  { line: "run --env app/ -- true", output: "none" },
+  { line: "run --env app/ --restart -- false", code: 1, output: "none" },
+  { line: "run --env missing/ -- true", code: 1, output: "none" },
   { line: "elect office me --ttl=1h", until: "interrupt", output: "required" },
   // This also shows that elect has released its lock.
   { line: "lock office --wait=0 -- true", output: "none" },

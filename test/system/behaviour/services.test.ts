@@ -16,6 +16,59 @@ function shell(script: string, ...args: readonly string[]): string[] {
 }
 
 onBothEngines({
+  async "watch --format json passes whole documents, and outlasts invalid keys and a failing command"(site) {
+    const kv = site.client();
+    const script = `in=$(cat); echo "$in"; [ "$in" != {} ]`;
+    const watch = site.command("watch", "--prefix=web/", "--format=json", ...shell(script));
+    await printed(watch, /^\{\}\n\{\}\n/);
+    await kv.txn().put("web/port", "80").put("web/db/host", "db1").commit();
+    await printed(watch, /^(\{\}\n)+\{"db":\{"host":"db1"\},"port":80\}\n/);
+    await kv.put("web/db", "both");
+    await printed(watch, /the command is not run for revision \d+: the key "web\/db" has a value/);
+    await kv.delete("web/db/host");
+    await printed(watch, /^(\{\}\n)+.*"db1".*\n\{"db":"both","port":80\}\n/);
+    watch.process.kill("SIGTERM");
+    assert.is((await watch.ended).code, 0);
+  },
+
+  async "run --restart restarts only for a valid change of the variables, and outlasts an outage"(site) {
+    const kv = site.client();
+    await kv.txn().put("shop/a", "1").put("shop/b", "1").commit();
+    const script = `trap 'echo stop; exit 5' TERM; echo start $A \${B-none}; while :; do sleep 1 & wait; done`;
+    const run = site.command("run", "--env=shop/", "--restart", ...shell(script));
+    await printed(run, /^start 1 1\n/);
+    await kv.put("shop/a", "1");
+    for (const [key, value, problem] of [
+      ["shop/ld/preload", "x.so", /would set LD_PRELOAD/],
+      ["shop/nul", "a\0b", /has a NUL character/],
+      ["shop/large", "x".repeat(200_000), /too large for this system/],
+    ] as const) {
+      await kv.put(key, value);
+      await printed(run, problem);
+      await kv.delete(key);
+    }
+    await site.engine.fail();
+    await printed(run, /waiting for the servers/);
+    await site.engine.recover();
+    await kv.txn().put("shop/a", "2").delete("shop/b").commit();
+    await printed(run, /start 2 none\n/);
+    run.process.kill("SIGTERM");
+    const { code, stdout } = await run.ended;
+    assert.equal([code, stdout], [5, "start 1 1\nstop\nstart 2 none\nstop\n"]);
+  },
+
+  async "a restart kills a command that ignores SIGTERM"(site) {
+    const kv = site.client();
+    await kv.put("deaf/n", "1");
+    const script = `trap '' TERM; echo $N; [ $N = 2 ] || exec sleep 600`;
+    const run = site.command("run", "--env=deaf/", "--restart", "--stop-timeout=50ms", ...shell(script));
+    await printed(run, /^1\n/);
+    await kv.put("deaf/n", "2");
+    const { code, stdout, stderr } = await run.ended;
+    assert.equal([code, stdout], [0, "1\n2\n"]);
+    assert.match(stderr, /has not stopped within 50 ?ms, and is killed/);
+  },
+
   async "a failed run for one key is repeated, holds back no other key, and is not skipped by a position"(
     site,
   ) {

@@ -7,10 +7,12 @@ import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { debounced } from "../job/debounce.ts";
+import { parseDocumentPrefix } from "../job/prefix-states.ts";
 import { WatchRuns } from "../job/watch-runs.ts";
 import { changeLines } from "../output/change-lines.ts";
 import { resolveFirstRevision } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
+import { watchDocument } from "./watch-document.ts";
 
 export interface WatchOptions {
   readonly prefix?: string;
@@ -23,6 +25,7 @@ export interface WatchOptions {
   readonly batch?: boolean;
   /** The quiet period that ends a burst of changes, in milliseconds. */
   readonly debounce?: number;
+  readonly format?: "json";
 }
 
 /**
@@ -42,11 +45,15 @@ export async function watch(
     from,
     marks,
     debounce,
+    format,
     batch: isBatched = debounce !== undefined,
     ...begin
   } = checked(wanted, command);
+  const selected = parseKeys(keys, prefix, options.hex);
+  if (format !== undefined)
+    return watchDocument(context, parseDocumentPrefix(prefix!, options.hex), command, debounce);
   const source = context.connect().watchBatches({
-    ...parseKeys(keys, prefix, options.hex),
+    ...selected,
     ...(from !== undefined && { from: await resolveFirstRevision(context, from) }),
     ...begin,
     ...options.limit,
@@ -83,7 +90,7 @@ export async function watch(
 }
 
 function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions {
-  const { from, after, withState, batch, debounce, marks } = wanted;
+  const { from, after, withState, batch, debounce, marks, format, prefix } = wanted;
   const refuse = (problem: string): never => {
     throw new CommandFailure(ExitCode.USAGE, problem);
   };
@@ -91,6 +98,8 @@ function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions
   if (from !== undefined && after !== undefined) refuse("give either --from or --after, not both");
   if (batch === true && command.length === 0) refuse("--batch needs a command after --");
   if (debounce !== undefined && command.length === 0) refuse("--debounce needs a command after --");
+  if (format !== undefined && (prefix === undefined || command.length === 0))
+    refuse("--format needs --prefix, and a command after --; to print changes as JSON, use --output json");
   if (marks === true && command.length > 0)
     refuse("--marks cannot be used with a command; read the position from SUNDIAL_POSITION instead");
   try {

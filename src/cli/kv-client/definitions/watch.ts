@@ -1,5 +1,5 @@
 import { durationParser } from "../arguments/option-values.ts";
-import type { Command } from "../arguments/typed-commander.ts";
+import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
 import { withLocksOption, withoutLocksOption } from "./shared-options.ts";
@@ -20,7 +20,7 @@ With a command after --, run the command for each change instead. It receives th
   SUNDIAL_KEY_BASE64, SUNDIAL_VALUE_BASE64  a value above 64 KiB is omitted
   SUNDIAL_POSITION                          pass it to --after to resume after this run
 
-If the command fails, the watch exits with 1, so that no change is skipped. With --with-state or --debounce, it reports the failure instead, and runs the command again after a pause or at the next change.`,
+If the command fails, the watch exits with 1, so that no change is skipped. With --with-state, --debounce or --format, it reports the failure instead, and runs the command again after a pause or at the next change.`,
     )
     .option("--prefix <prefix>", "watch the keys with this prefix")
     .addOption(withLocksOption())
@@ -44,6 +44,14 @@ If the command fails, the watch exits with 1, so that no change is skipped. With
       "--debounce <time>",
       "like --batch, but run the command once per burst: when no change has arrived for this time, or after ten times this time at the latest",
       durationParser(1, DEBOUNCE_MAX_MS),
+    )
+    .addOption(
+      new Option(
+        "--format <format>",
+        "give the command the whole document under --prefix on standard input, at the start and after each change",
+      )
+        .choices(["json"])
+        .conflicts(["from", "after", "withLocks"]),
     )
     .action(run(() => import("../commands/watch.ts"), "watch"));
 }

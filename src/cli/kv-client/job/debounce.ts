@@ -1,4 +1,3 @@
-import type { KvBatch } from "../../../kv/client/watches/watch.ts";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 
@@ -8,15 +7,21 @@ const MAX_PERIODS = 10;
 const MAX_BURST_BYTES = 32 << 20;
 const CHANGE_OVERHEAD_BYTES = 256;
 
+/** A batch of a watch or a cache. Only those of the kind `changes` are merged. */
+interface Batch {
+  readonly kind: string;
+  readonly changes: readonly { readonly key: Uint8Array; readonly value?: Uint8Array | undefined }[];
+}
+
 /**
  * Merges each burst of changes into one batch, which has the revision and position of the burst's end. A burst ends
  * when no change has arrived for `quietMs`. The caller remains responsible for closing `source`.
  */
-export async function* debounced(
-  source: AsyncIterator<KvBatch, void>,
+export async function* debounced<Item extends Batch>(
+  source: AsyncIterator<Item, void>,
   quietMs: number,
-): AsyncGenerator<KvBatch, void> {
-  let pending: Promise<IteratorResult<KvBatch, void>> | undefined;
+): AsyncGenerator<Item, void> {
+  let pending: Promise<IteratorResult<Item, void>> | undefined;
   for (;;) {
     const { value: first } = await (pending ?? source.next());
     pending = undefined;
@@ -35,6 +40,8 @@ export async function* debounced(
       const next = await earlier.race(pending).catch(() => undefined);
       // End the burst after a timeout, an error or the end of the source. The outer loop then awaits `pending` again.
       if (next?.value === undefined) break;
+      // A new state replaces the burst's result, so it must follow it.
+      if (next.value.kind === "state") break;
       pending = undefined;
       if (next.value.kind !== "changes") continue;
       burst.push(next.value);
@@ -45,6 +52,9 @@ export async function* debounced(
   }
 }
 
-function sizeOf({ changes }: KvBatch): number {
-  return changes.reduce((sum, { key, value }) => sum + key.length + value.length + CHANGE_OVERHEAD_BYTES, 0);
+function sizeOf({ changes }: Batch): number {
+  return changes.reduce(
+    (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + CHANGE_OVERHEAD_BYTES,
+    0,
+  );
 }

@@ -45,6 +45,8 @@ export interface JobOptions {
   readonly leaveBackground?: boolean;
   /** Aborted when the job is to get SIGTERM. */
   readonly stop?: AbortSignal;
+  /** Aborted when the job is to be killed. */
+  readonly kill?: AbortSignal;
   /** Called when the user interrupts `kv_client`. The job gets SIGTERM when it has resolved. */
   readonly onInterrupt?: () => Promise<void>;
 }
@@ -139,7 +141,7 @@ export class JobRunner {
   private async supervise(
     job: JobProcesses,
     child: ChildProcess,
-    { input, lock, leaveBackground, stop, onInterrupt }: JobOptions,
+    { input, lock, leaveBackground, stop, kill, onInterrupt }: JobOptions,
   ): Promise<JobEnd> {
     let isTerminating = false;
     const terminate = (): void => {
@@ -156,7 +158,7 @@ export class JobRunner {
     };
     const over = new AbortController();
     for (const cause of [lock?.warning, stop]) whenAborted(cause, terminate, over.signal);
-    whenAborted(lock?.signal, () => job.kill(), over.signal);
+    for (const cause of [lock?.signal, kill]) whenAborted(cause, () => job.kill(), over.signal);
     try {
       const ended = this.endOf(child).then(async (end) => {
         // After Ctrl-C, send SIGTERM too, because a script's background processes ignore SIGINT.

@@ -1,0 +1,141 @@
+import { isDeepStrictEqual } from "node:util";
+import type { Command } from "commander";
+import { durationText } from "../../../base/duration.ts";
+import { processClock } from "../../../kv/platform/process-clock.ts";
+import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
+import { typedWords } from "../arguments/dashes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { type Environment, type EnvironmentOptions, environmentOf } from "../job/document-environment.ts";
+import { type JobEnd, JobRunner } from "../job/job-runner.ts";
+import { type PrefixState, parseDocumentPrefix, prefixStates } from "../job/prefix-states.ts";
+
+export interface RunOptions {
+  /** The prefix of the document. */
+  readonly env?: string;
+  readonly allow?: readonly string[];
+  readonly omit?: readonly string[];
+  readonly restart?: boolean;
+  /** The quiet period that ends a burst of changes, in milliseconds. */
+  readonly debounce?: number;
+  /** The time between SIGTERM and SIGKILL in a restart, in milliseconds. */
+  readonly stopTimeout?: number;
+}
+
+const DEFAULT_STOP_TIMEOUT_MS = 30_000;
+
+/** Runs a command with a document as its environment, and exits with the command's exit code. */
+export async function run(
+  context: CommandContext,
+  command: readonly string[],
+  options: RunOptions,
+  typed: Command,
+): Promise<void> {
+  const wanted = checked(context, command, options, typed);
+  const runner = new JobRunner(context, command);
+  const over = new AbortController();
+  try {
+    const states = prefixStates(context, wanted.prefix, {
+      debounceMs: options.debounce,
+      signal: over.signal,
+    });
+    const { value: first } = (await context.io.orInterrupted(states.next())) ?? {};
+    if (first === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
+    const program = new Program(context, runner, environmentOf(first.pairs, wanted));
+    if (options.restart === true) void program.follow(states, wanted, over.signal);
+    else over.abort();
+    const { code } = await program.run(options.stopTimeout ?? DEFAULT_STOP_TIMEOUT_MS);
+    if (code !== 0) throw new CommandEnd(code);
+  } finally {
+    over.abort();
+    runner.close();
+  }
+}
+
+function checked(
+  context: CommandContext,
+  command: readonly string[],
+  { env, allow = [], omit = [], restart, debounce, stopTimeout }: RunOptions,
+  typed: Command,
+): EnvironmentOptions {
+  const refuse = (problem: string): never => {
+    throw new CommandFailure(ExitCode.USAGE, problem);
+  };
+  // Without the dashes, the command's own options could be taken for those of kv_client.
+  if (command.length === 0 || typedWords(typed).at(-command.length - 1) !== "--")
+    refuse("give a command after --, as in kv_client run --env shop/ -- ./server");
+  if (!env) refuse("run needs --env with the prefix of a document, such as --env shop/");
+  if (restart !== true && debounce !== undefined) refuse("--debounce needs --restart");
+  if (restart !== true && stopTimeout !== undefined) refuse("--stop-timeout needs --restart");
+  const both = allow.find((name) => omit.includes(name));
+  if (both !== undefined) refuse(`--allow and --omit both name ${both}; remove one of them`);
+  return { prefix: parseDocumentPrefix(env!, context.options.hex), allow, omit, command };
+}
+
+/** A command that is restarted whenever its variables change. */
+class Program {
+  private readonly context: CommandContext;
+  private readonly runner: JobRunner;
+  /** The latest valid variables. */
+  private environment: Environment;
+  /** Aborted when the running job's variables are outdated. */
+  private outdated = new AbortController();
+
+  constructor(context: CommandContext, runner: JobRunner, environment: Environment) {
+    this.context = context;
+    this.runner = runner;
+    this.environment = environment;
+  }
+
+  /** Resolves when the command has exited by itself, or after the user has interrupted it. */
+  async run(stopTimeoutMs: number): Promise<JobEnd> {
+    for (;;) {
+      this.outdated = new AbortController();
+      const stop = this.outdated.signal;
+      const overdue = new AbortController();
+      let cancelKill = (): void => {};
+      stop.addEventListener("abort", () => {
+        cancelKill = processClock.after(stopTimeoutMs, () => {
+          void this.context.note(
+            `the command has not stopped within ${durationText(stopTimeoutMs)}, and is killed`,
+          );
+          overdue.abort();
+        });
+      });
+      const end = await this.runner
+        .run({ env: this.environment, stop, kill: overdue.signal })
+        .finally(() => cancelKill());
+      if (end.wasInterrupted || !stop.aborted) return end;
+    }
+  }
+
+  /** Applies each valid state until `signal` is aborted. No problem with the store stops the command. */
+  async follow(
+    states: AsyncIterable<PrefixState>,
+    wanted: EnvironmentOptions,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { note } = this.context;
+    try {
+      for await (const state of states) if (!signal.aborted) this.apply(state, wanted);
+    } catch (error) {
+      if (!signal.aborted)
+        await note(
+          `${(error as Error).message}; the command keeps running, but is no longer restarted after a change`,
+        );
+    }
+  }
+
+  private apply({ revision, pairs }: PrefixState, wanted: EnvironmentOptions): void {
+    const { note } = this.context;
+    try {
+      const environment = environmentOf(pairs, wanted);
+      if (isDeepStrictEqual(environment, this.environment)) return;
+      this.environment = environment;
+      void note(`restarting ${wanted.command[0]} for revision ${revision}`);
+      this.outdated.abort();
+    } catch (error) {
+      if (!(error instanceof CommandFailure)) throw error;
+      void note(`revision ${revision} is not applied, and the command keeps its variables: ${error.message}`);
+    }
+  }
+}
