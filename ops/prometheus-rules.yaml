@@ -119,7 +119,7 @@ groups:
         for: 10m
         labels: { severity: look }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the quota is used"
+          summary: "{{ $value | humanizePercentage }} of the quota is used on {{ $labels.instance }}"
           action: "Delete keys (kv_client du shows what uses the space), or raise the quota with kv_client settings quota=…"
       - alert: SundialHistoryShort
         expr: max by (job, cluster) (sundial_alarm{alarm="history_short"}) == 1

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { ServerReport } from "../../../kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../../kv/client/errors.ts";
+import { hasLeader, isUnformed } from "../../../kv/front/diagnosis/cluster-view.ts";
 import { levelNotes, levelWarnings } from "../../../kv/front/diagnosis/level-notes.ts";
 import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
 import { resourceWarnings } from "../../../kv/front/diagnosis/resource-problems.ts";
@@ -28,6 +29,9 @@ export interface StatusOptions {
 
 /** Moves the cursor to the top left corner and clears the screen. */
 const CLEAR = "\x1b[H\x1b[J";
+
+const STALE_ROWS =
+  "Without a leader, the cluster's revision and number of keys are unknown, and each row may be out of date.\n";
 
 export async function status(
   context: CommandContext,
@@ -89,7 +93,8 @@ async function linesBelowTable(context: CommandContext, result: Survey): Promise
   const warnings = await warningsOf(context, result);
   const lines = warnings.map((warning) => (warning === undefined ? "" : `Warning: ${warning}.\n`));
   const notes = levelNotes(members).map((note) => `${note}\n`);
-  return `${notes.join("")}${historyLine(members)}${lines.join("")}`;
+  const mayBeStale = !hasLeader(members) && members.some(({ report }) => report.up && !isUnformed(report));
+  return `${mayBeStale ? STALE_ROWS : ""}${notes.join("")}${historyLine(members)}${lines.join("")}`;
 }
 
 /** Prints the warnings of `linesBelowTable` as notes, for the forms of output that have no table. */

@@ -19,8 +19,13 @@ export function historyWarning(members: readonly MemberView[]): string | undefin
   return `history-size cuts the history${reach} below history-age; raise it with kv_client settings history-size=…`;
 }
 
-/** Returns the leader's report if there is one, because other servers may not have applied the last compaction. */
+/**
+ * Returns the leader's report if there is one, because other servers may not have applied the last compaction. A server
+ * that knows no leader can be out of date by any amount, so its report is never used.
+ */
 function newestReport(members: readonly MemberView[]): UpReport | undefined {
   const up = members.map(({ report }) => report).filter((report) => report.up);
-  return up.find(({ status }) => status.role === KvRole.KV_LEADER) ?? up[0];
+  return (
+    up.find(({ status }) => status.role === KvRole.KV_LEADER) ?? up.find(({ status }) => status.leader !== 0)
+  );
 }

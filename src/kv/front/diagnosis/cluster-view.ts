@@ -111,3 +111,8 @@ export function haveOtherData(report: UpReport, { status: other }: UpReport): bo
   const isCounted = !isGateway(report) && ((alarms | other.alarms) & KV_ALARM_SNAPSHOT) === 0;
   return storeHash !== other.storeHash || (isCounted && keys !== other.keys);
 }
+
+/** Whether any of the servers knows a leader. If none does, they may all lack the latest changes. */
+export function hasLeader(views: readonly MemberView[]): boolean {
+  return views.some(({ report }) => report.up && report.status.leader !== 0);
+}

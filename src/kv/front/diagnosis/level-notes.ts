@@ -5,7 +5,7 @@ import {
   compatibilityText,
   levelOfRelease,
 } from "../../protocol/releases.ts";
-import type { MemberView } from "./cluster-view.ts";
+import { hasLeader, type MemberView } from "./cluster-view.ts";
 
 interface ServerCompatibility extends Compatibility {
   readonly server: number;
@@ -20,7 +20,8 @@ export function levelNotes(views: readonly MemberView[]): string[] {
   const reminders = holdsAmong(all.filter((one) => !isExceeded(one))).map(
     (hold) => `The level is held by ${hold}; remove the flag when you no longer need to go back.`,
   );
-  return [`The ${compatibilityText(newest)}.`, ...reminders];
+  const subject = hasLeader(views) ? "The" : `On server ${newest.server}, which may be out of date, the`;
+  return [`${subject} ${compatibilityText(newest)}.`, ...reminders];
 }
 
 /** Returns a warning for each hold that has come too late. */

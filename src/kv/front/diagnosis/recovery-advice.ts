@@ -25,5 +25,5 @@ function bestDirectory(survivors: readonly UpReport[]): string {
   const { header, address, storage } = survivors.toSorted(byNewestLog)[0]!;
   const directory = `the data directory of server ${header.server} (${address})`;
   if (storage === undefined) return directory;
-  return `${directory}, which has the newest log (term ${storage.lastTerm}, index ${storage.lastIndex})`;
+  return `${directory}, which has the newest log (term ${storage.lastTerm}, index ${storage.lastIndex}) among the servers that answer`;
 }

@@ -74,7 +74,13 @@ export interface HttpOptions {
 
 /** The paths that need no client certificate, because health probes rarely have one. */
 const PROBE_PATHS = ["/livez", "/readyz"];
-const REFUSALS: ReadonlySet<Problem["code"]> = new Set(["BUSY", "NO_SPACE", "DENIED"]);
+const REFUSALS: ReadonlySet<Problem["code"]> = new Set([
+  "BUSY",
+  "NO_SPACE",
+  "DENIED",
+  "UNAVAILABLE",
+  "UNCERTAIN",
+]);
 
 /** Accepts requests, checks who sent them, and passes them to the site or the API in the right order. */
 export class HttpServer {
@@ -176,9 +182,11 @@ export class HttpServer {
       let reply: Reply;
       try {
         reply = await this.answer(service, request);
+        connection.activity.served += 1;
       } catch (error) {
         const problem = this.problemFor(request, error);
         if (REFUSALS.has(problem.code)) connection.activity.refusals += 1;
+        else connection.activity.served += 1;
         reply = service.refusal(request, problem);
       } finally {
         pipeline.leave();

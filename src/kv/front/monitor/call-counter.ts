@@ -3,7 +3,7 @@ import { KvStatus } from "../../gen/kv.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { statusOfAnswer } from "../../protocol/refusal.ts";
 import { SLOW_CALL_MS } from "../policy.ts";
-import { countRefusal } from "./client-activity.ts";
+import { countRefusal, countServed } from "./client-activity.ts";
 import { MONITORING_PROCEDURES } from "./figures.ts";
 import { Histogram } from "./histogram.ts";
 import type { TurnClock, TurnEnder } from "./turn-clock.ts";
@@ -18,7 +18,15 @@ const OUTCOMES: readonly (readonly [Outcome, string])[] = [
 /** The indexes in `counts` of outcomes that have no status. */
 const PLACES: Readonly<Record<Unanswered, number>> = { refused: 61, failed: 62, gone: 63 };
 
-const REFUSALS: ReadonlySet<Outcome> = new Set([KvStatus.KV_BUSY, KvStatus.KV_NO_SPACE, Unanswered.REFUSED]);
+/** The outcomes of calls that the server has not served. */
+const REFUSALS: ReadonlySet<Outcome> = new Set([
+  KvStatus.KV_BUSY,
+  KvStatus.KV_NO_SPACE,
+  KvStatus.KV_UNAVAILABLE,
+  KvStatus.KV_UNCERTAIN,
+  Unanswered.REFUSED,
+  Unanswered.FAILED,
+]);
 
 /** Called for each slow call, except for procedures that are meant to wait. */
 export type SlowListener = (name: KvName, ms: number, outcome: Outcome, context: CallContext) => void;
@@ -54,6 +62,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     const outcome = typeof result === "string" ? (result as Unanswered) : statusOfAnswer(result);
     this.counts[placeOf(outcome)]! += 1;
     if (outcome !== KvStatus.KV_OK && REFUSALS.has(outcome)) countRefusal(context);
+    else if (outcome !== Unanswered.GONE) countServed(context);
     if (!this.isTimed) return;
     const ms = this.turns.endingMs - beganMs;
     if (ms > SLOW_CALL_MS) this.onSlow(this.name, ms, outcome, context);

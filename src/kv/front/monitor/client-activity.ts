@@ -2,7 +2,9 @@ import type { Waiters } from "../../protocol/procedure-row.ts";
 
 /** The counters of one connection. A call only adds to them, and `ClientTable` collects them every few seconds. */
 export class ClientActivity {
+  /** The calls that have arrived. Each of them later counts as served or as refused, unless its caller leaves. */
   calls = 0;
+  served = 0;
   bytes = 0;
   refusals = 0;
   watches = 0;
@@ -19,19 +21,29 @@ export class ClientActivity {
   }
 
   /** Returns the counts since the last call of this method. */
-  take(): Pick<ClientActivity, "calls" | "bytes" | "refusals"> {
-    const { calls, bytes, refusals } = this;
+  take(): Pick<ClientActivity, "calls" | "served" | "bytes" | "refusals"> {
+    const { calls, served, bytes, refusals } = this;
     this.calls = 0;
+    this.served = 0;
     this.bytes = 0;
     this.refusals = 0;
-    return { calls, bytes, refusals };
+    return { calls, served, bytes, refusals };
   }
 }
 
-/** Counts a refusal for the connection of a call. A call within the process has no `ClientBudget`, and is not counted. */
+/** Returns the counters of a call's connection. A call within the process has no `ClientBudget`, and is not counted. */
+function activityOf(context: object): ClientActivity | undefined {
+  return (context as { readonly budget?: { readonly activity?: ClientActivity } }).budget?.activity;
+}
+
+export function countServed(context: object): void {
+  const activity = activityOf(context);
+  if (activity !== undefined) activity.served += 1;
+}
+
 export function countRefusal(context: object): void {
-  const { budget } = context as { readonly budget?: { readonly activity?: ClientActivity } };
-  if (budget?.activity !== undefined) budget.activity.refusals += 1;
+  const activity = activityOf(context);
+  if (activity !== undefined) activity.refusals += 1;
 }
 
 /** The counters of an HTTP connection, whose socket counts the bytes. */

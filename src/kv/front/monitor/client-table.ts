@@ -105,13 +105,13 @@ export class ClientTable {
 
   private collect(connection: ListedConnection, activity: ClientActivity, nowMs: number): void {
     if (connection.isKept) return;
-    const { calls, bytes, refusals } = activity.take();
+    const { calls, served, bytes, refusals } = activity.take();
     const client = clientOf(connection, this.naming);
     const key = clientKey(client);
     // A connection that makes no call, such as a load balancer's probe, is not remembered.
     if (!this.rows.has(key) && calls === 0) return;
     const row: Row = this.rows.get(key) ?? { ...NO_CALLS, ...client };
-    row.calls += calls;
+    row.calls += served;
     row.bytes += bytes;
     row.refusals += refusals;
     row.seenMs = nowMs;

@@ -14,7 +14,10 @@ class Bench {
   readonly table = new ClientTable({ nowMs: () => this.nowMs });
 
   connect(connection: ListedConnection, calls: number): ListedConnection {
-    this.table.add(connection, Object.assign(new ClientActivity(), { calls, bytes: 100 * calls }));
+    this.table.add(
+      connection,
+      Object.assign(new ClientActivity(), { calls, served: calls, bytes: 100 * calls }),
+    );
     return connection;
   }
 
