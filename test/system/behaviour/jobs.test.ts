@@ -3,6 +3,7 @@
 // test-limit-ms: 300000
 /** Commands that `kv_client` runs do not outlive what they run under. */
 import { spawnSync } from "node:child_process";
+import { hostname } from "node:os";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_CLIENT, type RunningProgram } from "../../support/child-programs.ts";
@@ -149,6 +150,31 @@ onBothEngines({
     leader.process.kill("SIGTERM");
     assert.equal(await holders.next(), { value: undefined, done: false });
     assert.equal(alive(pids), []);
+  },
+
+  async "lock and elect record their host and process, unless they are given a value"(site) {
+    const kv = site.client();
+    const cases: readonly (readonly [args: readonly string[], value?: string])[] = [
+      [["lock", "who/1", ...WILLING]],
+      [["lock", "who/2", "--value=nightly", ...WILLING], "nightly"],
+      [["lock", `who/${"long".repeat(126)}`, ...WILLING], ""],
+      [["elect", "who/3"]],
+      [["elect", "who/4", ...WILLING]],
+      [["elect", "who/5", "--value=db3", ...WILLING], "db3"],
+      [["elect", "who/6", "--", "-1", ...WILLING], "-1"],
+    ];
+    for (const [args, value] of cases) {
+      const command = site.command(...args);
+      await printed(command, args.includes("--") ? /pid \d+\n/ : /^\d+\n/);
+      const holders = kv.holders(args[1]!);
+      const { value: holder } = await holders.next();
+      assert.is(holder?.value.toString(), value ?? `${hostname()} pid ${command.process.pid}`);
+      await holders.return();
+      command.process.kill("SIGTERM");
+      await command.ended;
+    }
+    const { code, stderr } = await site.command("elect", "who/7", "a", "--value=b").ended;
+    assert.equal([code, /not both/.test(stderr)], [2, true]);
   },
 
   async "put --ttl keeps its key while the command runs, also one that has expired meanwhile"(site) {

@@ -1,25 +1,29 @@
 import type { Command } from "commander";
 import type { KvHolder } from "../../../kv/client/locks/holders.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
-import { commandAfterDashes } from "../arguments/dashes.ts";
+import { atDashes, commandAfterDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
 import { requireStoppableJobs } from "../job/job-runner.ts";
-import { acquireLock, type LockCommandOptions, removeLingeringEntry, runHeld } from "./lock.ts";
+import { acquireLock, entryValue, type LockCommandOptions, removeLingeringEntry, runHeld } from "./lock.ts";
 
 /** Campaigns in an election, and stays the leader until the user interrupts or the command after `--` exits. */
 export async function elect(
   context: CommandContext,
   name: string,
-  valueText: string,
+  second: string | undefined,
   words: readonly string[],
-  { ttl: ttlMs }: Pick<LockCommandOptions, "ttl">,
+  { ttl: ttlMs, value: option }: Pick<LockCommandOptions, "ttl" | "value">,
   command: Command,
 ): Promise<void> {
-  const toRun = commandAfterDashes(command, words);
+  const { valueText, toRun } = valueAndCommand(
+    command,
+    [name, ...(second === undefined ? [] : [second]), ...words],
+    option,
+  );
   const { io, options } = context;
-  const value = parseData(valueText, options.hex);
+  const value = entryValue(context, name, valueText);
   if (toRun.length > 0) {
     requireStoppableJobs();
     requireOneCluster(options);
@@ -42,6 +46,27 @@ export async function elect(
     if (leadership.signal.aborted) await removeLingeringEntry(context, leadership);
     else await leadership.release();
   }
+}
+
+/**
+ * Finds the optional value and the command among the arguments, which begin with the election's name.
+ * @param option  the value of `--value`
+ */
+function valueAndCommand(
+  command: Command,
+  words: readonly string[],
+  option: string | undefined,
+): { readonly valueText: string | undefined; readonly toRun: readonly string[] } {
+  const { keys, toRun } = atDashes(words, typedWords(command), false);
+  // `--` also introduces a value that begins with a dash. A command then follows a second `--`.
+  const isValueNext = option === undefined && (toRun[0]?.startsWith("-") || toRun[1] === "--");
+  if (keys.length === 1 && !isValueNext) return { valueText: option, toRun };
+  if (option !== undefined)
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "give the value either as an argument or with --value, not both",
+    );
+  return { valueText: words[1], toRun: commandAfterDashes(command, words.slice(2)) };
 }
 
 export async function observe(

@@ -16,6 +16,10 @@ export function addLock(program: Command, run: Runner): void {
     )
     .addOption(ttlOption("time after which an unresponsive holder loses the lock"))
     .option(
+      "--value <value>",
+      "text that identifies this holder on the web page and to observe (default: the host name and process ID)",
+    )
+    .option(
       "--limit <count>",
       `how many clients can hold the lock at once, up to ${KV_LOCK_LIMIT_MAX}; the lowest limit among the holders applies, and fencing tokens do not order them (default: 1)`,
       integerParser(1, KV_LOCK_LIMIT_MAX),

@@ -7,11 +7,9 @@ import type { KeyChange } from "../../protocol/model/pairs.ts";
 import type { ArgsOf, WriteName } from "../../protocol/procedures.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { LeasedState } from "./leases.ts";
+import { PLACE_BYTES_MAX } from "./limits.ts";
 import { decidingKeys, mayGetTooMuch } from "./needed-values.ts";
 import { StoreNow } from "./store-views.ts";
-
-/** The maximum combined size of the name and value in a lock request that a full store still accepts. */
-const PLACE_BYTES_MAX = 512;
 
 /**
  * Returns whether a full store should accept a write because it may help to free space. That applies to a small lock

@@ -98,3 +98,6 @@ export function keepsAllUnasked(machine: Limited): boolean {
 function isLegacyCluster({ hasTime, logTimeMs }: Limited): boolean {
   return hasTime && logTimeMs < BEGINNING_MS;
 }
+
+/** The maximum combined size of the name and value in a lock request that a full store still accepts. */
+export const PLACE_BYTES_MAX = 512;
