@@ -22,7 +22,7 @@
  *     Transactions       KV_TXN
  *     Watches            KV_WATCH
  *     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
- *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+ *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
  *     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
@@ -861,6 +861,39 @@ struct kv_leases_res {
     kv_leases_result result;
 };
 
+/*
+ * KV_LEASE_KEYS returns the times of one lease, and lists its keys in key order. It returns KV_GONE if the lease does not
+ * exist. The caller needs the permissions for KV_LEASE_RENEW, and must be able to read a part of the spans. Keys that it
+ * may not read are only counted. Each response shows the current state, so a listing is no snapshot.
+ */
+const KV_LEASE_KEYS_MAX = 10000;        /* keys in one response */
+
+struct kv_lease_keys_args {
+    kv_lease lease;
+    kv_span spans<KV_SPANS_MAX>;    /* as in KV_RANGE; one span with empty bounds selects all keys */
+    kv_key from;                    /* empty at first; to continue, the previous response's next */
+    kv_consistency consistency;
+};
+
+struct kv_lease_keys_ok {
+    kv_lease_state state;           /* it counts all keys of the lease */
+    unsigned int hidden;            /* how many of them are outside the spans, or not readable for the caller */
+    kv_key keys<KV_LEASE_KEYS_MAX>;
+    kv_key next;                    /* the key to continue at, or empty if the list is complete */
+};
+
+union kv_lease_keys_result switch (kv_status status) {
+case KV_OK:
+    kv_lease_keys_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_lease_keys_res {
+    kv_header header;
+    kv_lease_keys_result result;
+};
+
 /* --- Locks -------------------------------------------------------------------------------------------------------- */
 
 /*
@@ -1173,9 +1206,10 @@ struct kv_client_use {
     unsigned int http_connections;
     unsigned int watches;           /* the key ranges in the watch requests that are waiting now */
     unsigned int lock_waiters;
-    double calls_per_second;
+    double calls_per_second;        /* calls that were served; release 1.4 counts all calls */
     double bytes_per_second;        /* requests and responses */
-    unsigned hyper refusals;        /* calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed */
+    unsigned hyper refusals;        /* calls that were denied, or failed at a limit or for lack of a quorum, since it
+                                       was first listed */
     unsigned hyper absent_ms;       /* the time since the last connection closed; 0 while there is one */
     unsigned hyper *certificate_end_ms;     /* the first expiry among the connections, or that of the last one */
 };
@@ -1705,5 +1739,6 @@ program KV_PROGRAM {
         kv_identity_res KV_IDENTITY(kv_access_args) = 46;
         kv_lock_res KV_LOCK_WITH_LIMIT(kv_lock_with_limit_args) = 47;
         kv_lock_holders_res KV_LOCK_HOLDERS(kv_lock_holders_args) = 48;
+        kv_lease_keys_res KV_LEASE_KEYS(kv_lease_keys_args) = 49;
     } = 1;
 } = 0x20004B56;

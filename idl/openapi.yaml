@@ -434,6 +434,33 @@ paths:
   /leases/{id}:
     parameters:
       - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/LeaseId" } }
+    get:
+      operationId: getLease
+      summary: Show a lease and list its keys
+      description: Requires the permissions to renew the lease. Status 410 means that the lease does not exist.
+      parameters:
+        - $ref: "#/components/parameters/cursor"
+      responses:
+        "200":
+          description: The lease, and one page of the keys that the caller may read.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, ttlMs, leftMs, keys, hidden, entries]
+                properties:
+                  id: { $ref: "#/components/schemas/LeaseId" }
+                  ttlMs: { type: integer }
+                  leftMs: { type: integer }
+                  keys: { type: integer, description: The number of all keys of the lease. }
+                  hidden: { type: integer, description: How many of them the caller may not read. }
+                  entries:
+                    type: array
+                    items:
+                      type: object
+                      properties: { key: { type: string }, keyHex: { $ref: "#/components/schemas/Hex" } }
+                  cursor: { $ref: "#/components/schemas/Cursor" }
+        default: { $ref: "#/components/responses/Problem" }
     post:
       operationId: renewLease
       summary: Renew a lease
@@ -863,7 +890,9 @@ components:
         more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array
-          description: The holders, followed by the waiters. Without a limit, the first entry holds the lock.
+          description: >-
+            The holders, followed by the waiters. Without a limit, the first entry holds the lock. The time and the
+            author show when an entry joined the queue, and for which user.
           items:
             type: object
             required: [ticket, leftMs]
@@ -872,6 +901,8 @@ components:
                 ticket: { type: integer },
                 held: { type: boolean, description: Present only if the lock has a limit. },
                 leftMs: { type: integer },
+                time: { $ref: "#/components/schemas/ChangeTime" },
+                author: { $ref: "#/components/schemas/Author" },
                 value: { type: string },
                 valueHex: { $ref: "#/components/schemas/Hex" },
               }

@@ -34,6 +34,7 @@ import { GatewayFirstRules } from "./first-rules.ts";
 import { GatheredReads } from "./gathered-reads.ts";
 import { EtcdHealth } from "./health.ts";
 import { KeyLeases } from "./key-leases.ts";
+import { leaseKeyAnswers } from "./lease-keys.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
 import { lockHolderAnswers } from "./lock-limits.ts";
 import { LockValidity } from "./lock-validity.ts";
@@ -118,6 +119,7 @@ export class EtcdEngine implements KnownRights {
       ...pairWriteAnswers(parts),
       ...transactionAnswers(parts),
       ...etcdLeaseAnswers(forRenewals),
+      ...leaseKeyAnswers(parts, limits),
       ...lockAnswers(parts, parts.lockWaiters),
       ...lockWaitAnswers({ ...forRenewals, leases, restores, validity }, parts.lockWaiters, waits),
       ...lockHolderAnswers(parts),

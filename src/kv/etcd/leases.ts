@@ -34,7 +34,7 @@ function leaseNameOf(id: bigint): Buffer {
   return name;
 }
 
-function millisecondsOf(seconds: string): number {
+export function millisecondsOf(seconds: string): number {
   return Math.max(0, Number(seconds) * 1_000);
 }
 

@@ -27,7 +27,7 @@
  *     Watches            KV_WATCH
  *     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent
  *     revisions)
- *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+ *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
  *     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
@@ -2638,6 +2638,117 @@ export const kvLeasesResCodec: Codec<KvLeasesRes> = {
 };
 
 /**
+ * KV_LEASE_KEYS returns the times of one lease, and lists its keys in key order. It returns KV_GONE if the
+ * lease does not
+ * exist. The caller needs the permissions for KV_LEASE_RENEW, and must be able to read a part of the spans.
+ * Keys that it
+ * may not read are only counted. Each response shows the current state, so a listing is no snapshot.
+ *
+ * keys in one response
+ */
+export const KV_LEASE_KEYS_MAX = 10000;
+
+/** struct kv_lease_keys_args */
+export interface KvLeaseKeysArgs {
+  readonly lease: KvLease;
+  /** as in KV_RANGE; one span with empty bounds selects all keys */
+  readonly spans: readonly KvSpan[];
+  /** empty at first; to continue, the previous response's next */
+  readonly from: KvKey;
+  readonly consistency: KvConsistency;
+}
+export const kvLeaseKeysArgsCodec: Codec<KvLeaseKeysArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.lease, 8, "kv_lease_keys_args.lease");
+    writer.arrayLength(value.spans, KV_SPANS_MAX, "kv_lease_keys_args.spans");
+    for (const item of value.spans) kvSpanCodec.encode(writer, item);
+    writer.varOpaque(value.from, KV_KEY_MAX, "kv_lease_keys_args.from");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    const lease = reader.fixedOpaque(8, "kv_lease_keys_args.lease");
+    const spans: KvSpan[] = [];
+    for (let left = reader.arrayLength(KV_SPANS_MAX, 8, "kv_lease_keys_args.spans"); left > 0; left--)
+      spans.push(kvSpanCodec.decode(reader));
+    return {
+      lease,
+      spans,
+      from: reader.varOpaque(KV_KEY_MAX, "kv_lease_keys_args.from"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_lease_keys_ok */
+export interface KvLeaseKeysOk {
+  /** it counts all keys of the lease */
+  readonly state: KvLeaseState;
+  /** how many of them are outside the spans, or not readable for the caller */
+  readonly hidden: number;
+  readonly keys: readonly KvKey[];
+  /** the key to continue at, or empty if the list is complete */
+  readonly next: KvKey;
+}
+export const kvLeaseKeysOkCodec: Codec<KvLeaseKeysOk> = {
+  encode(writer, value) {
+    kvLeaseStateCodec.encode(writer, value.state);
+    writer.uint32(value.hidden, "kv_lease_keys_ok.hidden");
+    writer.arrayLength(value.keys, KV_LEASE_KEYS_MAX, "kv_lease_keys_ok.keys");
+    for (const item of value.keys) writer.varOpaque(item, KV_KEY_MAX, "kv_lease_keys_ok.keys");
+    writer.varOpaque(value.next, KV_KEY_MAX, "kv_lease_keys_ok.next");
+  },
+  decode(reader) {
+    const state = kvLeaseStateCodec.decode(reader);
+    const hidden = reader.uint32("kv_lease_keys_ok.hidden");
+    const keys: KvKey[] = [];
+    for (let left = reader.arrayLength(KV_LEASE_KEYS_MAX, 4, "kv_lease_keys_ok.keys"); left > 0; left--)
+      keys.push(reader.varOpaque(KV_KEY_MAX, "kv_lease_keys_ok.keys"));
+    return { state, hidden, keys, next: reader.varOpaque(KV_KEY_MAX, "kv_lease_keys_ok.next") };
+  },
+};
+
+/** union kv_lease_keys_result */
+export type KvLeaseKeysResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeaseKeysOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLeaseKeysResultCodec: Codec<KvLeaseKeysResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLeaseKeysOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_lease_keys_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLeaseKeysOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_keys_result.message") };
+    }
+  },
+};
+
+/** struct kv_lease_keys_res */
+export interface KvLeaseKeysRes {
+  readonly header: KvHeader;
+  readonly result: KvLeaseKeysResult;
+}
+export const kvLeaseKeysResCodec: Codec<KvLeaseKeysRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLeaseKeysResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLeaseKeysResultCodec.decode(reader) };
+  },
+};
+
+/**
  * A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has
  * an entry in
  * the queue, called its place, and a fencing token, called its ticket. Using a lock takes three calls:
@@ -3553,10 +3664,14 @@ export interface KvClientUse {
   /** the key ranges in the watch requests that are waiting now */
   readonly watches: number;
   readonly lockWaiters: number;
+  /** calls that were served; release 1.4 counts all calls */
   readonly callsPerSecond: number;
   /** requests and responses */
   readonly bytesPerSecond: number;
-  /** calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed */
+  /**
+   * calls that were denied, or failed at a limit or for lack of a quorum, since it
+   * was first listed
+   */
   readonly refusals: number;
   /** the time since the last connection closed; 0 while there is one */
   readonly absentMs: number;
@@ -5486,6 +5601,15 @@ export const KV_LOCK_HOLDERS: Procedure<KvLockHoldersArgs, KvLockHoldersRes> = {
   result: kvLockHoldersResCodec,
 };
 
+export const KV_LEASE_KEYS: Procedure<KvLeaseKeysArgs, KvLeaseKeysRes> = {
+  name: "KV_LEASE_KEYS",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 49,
+  args: kvLeaseKeysArgsCodec,
+  result: kvLeaseKeysResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5669,6 +5793,10 @@ export class KvV1Client {
   lockHolders(args: KvLockHoldersArgs, options?: CallOptions): Promise<KvLockHoldersRes> {
     return this.#caller.call(KV_LOCK_HOLDERS, args, options);
   }
+
+  leaseKeys(args: KvLeaseKeysArgs, options?: CallOptions): Promise<KvLeaseKeysRes> {
+    return this.#caller.call(KV_LEASE_KEYS, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5738,6 +5866,7 @@ export interface KvV1Handlers {
   identity(args: KvAccessArgs, context: CallContext): KvIdentityRes | Promise<KvIdentityRes>;
   lockWithLimit(args: KvLockWithLimitArgs, context: CallContext): KvLockRes | Promise<KvLockRes>;
   lockHolders(args: KvLockHoldersArgs, context: CallContext): KvLockHoldersRes | Promise<KvLockHoldersRes>;
+  leaseKeys(args: KvLeaseKeysArgs, context: CallContext): KvLeaseKeysRes | Promise<KvLeaseKeysRes>;
 }
 
 /**
@@ -5801,6 +5930,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
         handlers.lockWithLimit!(args, context),
       ),
       dispatch(KV_LOCK_HOLDERS, "lockHolders", (args, context) => handlers.lockHolders!(args, context)),
+      dispatch(KV_LEASE_KEYS, "leaseKeys", (args, context) => handlers.leaseKeys!(args, context)),
     ]),
   };
 }

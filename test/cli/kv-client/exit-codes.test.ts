@@ -71,6 +71,7 @@ const ROWS: readonly Row[] = [
   { line: "lease grant 1h", output: "required" },
   { line: "lease renew LEASE", output: "none" },
   { line: "lease list" },
+  { line: "lease keys LEASE --output=json" },
   { line: "lease revoke LEASE" },
   { line: "mount DIR/mount", until: "interrupt", output: "optional" },
   { line: "status" },

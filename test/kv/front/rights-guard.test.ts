@@ -65,6 +65,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   leaseRenew: { leases: [LEASE] },
   leaseRevoke: { leases: [LEASE], onlyLate: false },
   leases: { from: LEASE, consistency },
+  leaseKeys: { lease: LEASE, spans: [{ start: KEY, end: NO_KEY }], from: NO_KEY, consistency },
   lock: { ...SESSION, name: KEY, value: NO_KEY, ttlMs: 2_000, onlyIfFree: false },
   lockWithLimit: { ...SESSION, name: KEY, value: NO_KEY, ttlMs: 2_000, onlyIfFree: false, limit: 2 },
   lockHolders: { name: KEY, consistency },

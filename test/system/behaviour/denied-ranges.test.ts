@@ -173,4 +173,15 @@ test("an undo with readableOnly answers the same whether or not the revision cha
   await as("root", "get ann/secrets/pw", 1);
 });
 
+test("lease keys lists the keys that the user may read, and reports the others", async () => {
+  const [id] = await lines("ann", "lease grant 1h");
+  for (const key of ["ann/secrets/leased", "ann/leased"]) await as("root", `put ${key} 1 --lease=${id}`);
+  assert.equal(await lines("root", `lease keys ${id}`), ["ann/leased", "ann/secrets/leased"]);
+  const { stdout, stderr } = await as("ann", `lease keys ${id}`);
+  assert.is(stdout, "ann/leased\n");
+  assert.match(stderr, "the lease also has 1 key that you may not read");
+  await as("ann", `lease revoke ${id}`);
+  assert.match((await as("ann", `lease keys ${id}`, 1)).stderr, `there is no lease ${id}`);
+});
+
 test.run();

@@ -46,6 +46,29 @@ const BEHAVIOURS: Record<string, HttpBehaviour> = {
     );
   },
 
+  async "a lease lists its keys in order, in pages that continue on any server"(a, b) {
+    const { id } = (await a.ask("POST leases", { body: { ttlMs: 600_000 } })).json;
+    // Together, the names exceed the size of a response.
+    const keys = Array.from({ length: 300 }, (_, at) => `leased/${1_000 + at}`.padEnd(4_000, "x"));
+    for (const key of keys.toReversed()) await a.ask(`PUT keys/${key}?lease=${id}`);
+    await a.ask(`PUT keys/${keys.pop()}`);
+    const first = (await a.ask(`GET leases/${id}`)).json;
+    const rest = (await b.ask(`GET leases/${id}?cursor=${first.cursor}`)).json;
+    assert.equal(
+      [first.id, first.ttlMs, first.keys, first.hidden, rest.cursor],
+      [id, 600_000, 299, 0, undefined],
+    );
+    assert.equal(
+      [...first.entries, ...rest.entries].map(({ key }: Json) => key),
+      keys,
+    );
+    await a.ask(`DELETE leases/${id}`);
+    assert.equal(
+      [await b.outcome(`GET leases/${id}`), await b.outcome("GET leases/xyz")],
+      ["410 GONE", "400 INVALID"],
+    );
+  },
+
   async "a search finds parts of names, and continues on any server"(a, b) {
     for (const key of ["a/%C3%84.x", "a/b/%C3%A4", "ax", "%ff%C3%A4"]) await a.ask(`PUT keys/s/${key}`);
     const first = (await a.ask("GET search?prefix=s/&contains=%C3%A4&limit=2")).json;

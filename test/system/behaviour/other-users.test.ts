@@ -19,6 +19,7 @@ import {
   grantPrefixes,
   publicId,
   publicLease,
+  type Tenant,
   type Tenants,
   tenantCerts,
   tenantsAt,
@@ -51,6 +52,9 @@ const ON_BOTH_ENGINES: Record<string, (tenants: Tenants) => Promise<void>> = {
     const { url, ticket } = (await ann.http.ask("POST locks/ann/lock", { body: { ttlMs } })).json;
     const place = url.slice("/v1/".length);
     assert.is(await bob.http.outcome("POST locks/ann/lock", { body: { ttlMs } }), "403 DENIED");
+    const [{ author, time }] = (await bob.http.ask("GET locks/ann/lock")).json.queue;
+    const isRecorded = await bob.kv.cluster.recordsStamps();
+    assert.equal([author, time !== null], [isRecorded ? "ann" : null, isRecorded]);
     assert.is(await bob.http.outcome(`POST ${place}`), "403 DENIED");
     assert.is(await bob.http.outcome(`DELETE ${place}`), "403 DENIED");
     assert.is(await bob.kv.leases.revoke(ticket.toString(16).padStart(16, "0")), undefined);
@@ -73,6 +77,18 @@ const ON_BOTH_ENGINES: Record<string, (tenants: Tenants) => Promise<void>> = {
     await bob.kv.put("bob/shared", "", { lease });
     assert.is((await root.kv.leases.page(undefined)).leases.find(({ id }) => id === lease)!.keys, 2);
     assert.is(await bob.kv.leases.revoke(lease), 2);
+  },
+
+  async "List the keys of a lease whose id ann gave him"({ root, ann, bob }) {
+    const lease = await ann.kv.leases.create(ann.kv.randomLeaseId(), ttlMs, false);
+    for (const key of ["other/listed", "bob/listed", "ann/listed"]) await root.kv.put(key, "", { lease });
+    const seenBy = async ({ http }: Tenant): Promise<unknown> => {
+      const { keys, hidden, entries, cursor } = (await http.ask(`GET leases/${lease}`)).json;
+      return [keys, hidden, entries.map(({ key }: { key: string }) => key).join(), cursor];
+    };
+    assert.equal(await seenBy(root), [3, 0, "ann/listed,bob/listed,other/listed", undefined]);
+    assert.equal(await seenBy(bob), [3, 1, "ann/listed,bob/listed", undefined]);
+    assert.equal(await seenBy(ann), [3, 2, "ann/listed", undefined]);
   },
 
   async "Use ann's `Idempotency-Key` to renew, revoke, grant again or attach keys to her lease"({
@@ -149,6 +165,12 @@ const ON_A_GATEWAY: Record<string, (tenants: Tenants, etcd: RealEtcd) => Promise
     assert.match((await denied(bob.kv.put("bob/job", "", { lease }))).message, "Sundial did not grant");
     assert.match((await denied(bob.kv.leases.revoke(lease))).message, "Sundial did not grant");
     assert.is(await ann.kv.leases.revoke(lease), 2);
+  },
+
+  async "List the keys of a foreign lease"({ ann, bob }, etcd) {
+    const lease = await foreignLease(etcd, "ann/foreign");
+    assert.equal((await ann.kv.leases.keysPage(lease))!.keys.map(String), ["ann/foreign"]);
+    await denied(bob.kv.leases.keysPage(lease));
   },
 
   async "Use a foreign lease that has keys of both users"({ root, bob }, etcd) {

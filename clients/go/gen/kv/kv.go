@@ -23,7 +23,7 @@
 //     Transactions       KV_TXN
 //     Watches            KV_WATCH
 //     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
-//     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+//     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
 //     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
 //                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
@@ -2554,6 +2554,110 @@ func WriteKvLeasesRes(w *xdr.Writer, v KvLeasesRes) {
 	WriteKvLeasesResult(w, v.Result)
 }
 
+// KV_LEASE_KEYS returns the times of one lease, and lists its keys in key order. It returns KV_GONE if the lease does not
+// exist. The caller needs the permissions for KV_LEASE_RENEW, and must be able to read a part of the spans. Keys that it
+// may not read are only counted. Each response shows the current state, so a listing is no snapshot.
+//
+// keys in one response
+const KV_LEASE_KEYS_MAX = 10000
+
+type KvLeaseKeysArgs struct {
+	Lease KvLease
+	// as in KV_RANGE; one span with empty bounds selects all keys
+	Spans []KvSpan
+	// empty at first; to continue, the previous response's next
+	From        KvKey
+	Consistency KvConsistency
+}
+
+func ReadKvLeaseKeysArgs(r *xdr.Reader) (v KvLeaseKeysArgs) {
+	v.Lease = ReadKvLease(r)
+	v.Spans = xdr.ReadArray(r, KV_SPANS_MAX, 8, ReadKvSpan, "kv_lease_keys_args.spans")
+	v.From = ReadKvKey(r)
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvLeaseKeysArgs(w *xdr.Writer, v KvLeaseKeysArgs) {
+	WriteKvLease(w, v.Lease)
+	xdr.WriteArray(w, v.Spans, KV_SPANS_MAX, WriteKvSpan, "kv_lease_keys_args.spans")
+	WriteKvKey(w, v.From)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvLeaseKeysOk struct {
+	// it counts all keys of the lease
+	State KvLeaseState
+	// how many of them are outside the spans, or not readable for the caller
+	Hidden uint32
+	Keys   []KvKey
+	// the key to continue at, or empty if the list is complete
+	Next KvKey
+}
+
+func ReadKvLeaseKeysOk(r *xdr.Reader) (v KvLeaseKeysOk) {
+	v.State = ReadKvLeaseState(r)
+	v.Hidden = r.Uint32()
+	v.Keys = xdr.ReadArray(r, KV_LEASE_KEYS_MAX, 4, ReadKvKey, "kv_lease_keys_ok.keys")
+	v.Next = ReadKvKey(r)
+	return v
+}
+
+func WriteKvLeaseKeysOk(w *xdr.Writer, v KvLeaseKeysOk) {
+	WriteKvLeaseState(w, v.State)
+	w.Uint32(v.Hidden)
+	xdr.WriteArray(w, v.Keys, KV_LEASE_KEYS_MAX, WriteKvKey, "kv_lease_keys_ok.keys")
+	WriteKvKey(w, v.Next)
+}
+
+type KvLeaseKeysResult struct {
+	Status  KvStatus
+	Ok      *KvLeaseKeysOk
+	Message string
+}
+
+func ReadKvLeaseKeysResult(r *xdr.Reader) (v KvLeaseKeysResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(32, "kv_lease_keys_result.ok") {
+			v.Ok = new(KvLeaseKeysOk)
+			*v.Ok = ReadKvLeaseKeysOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_keys_result.message")
+	}
+	return v
+}
+
+func WriteKvLeaseKeysResult(w *xdr.Writer, v KvLeaseKeysResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_lease_keys_result.ok") {
+			WriteKvLeaseKeysOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_keys_result.message")
+	}
+}
+
+type KvLeaseKeysRes struct {
+	Header KvHeader
+	Result KvLeaseKeysResult
+}
+
+func ReadKvLeaseKeysRes(r *xdr.Reader) (v KvLeaseKeysRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLeaseKeysResult(r)
+	return v
+}
+
+func WriteKvLeaseKeysRes(w *xdr.Writer, v KvLeaseKeysRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLeaseKeysResult(w, v.Result)
+}
+
 // A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has an entry in
 // the queue, called its place, and a fencing token, called its ticket. Using a lock takes three calls:
 //
@@ -3426,12 +3530,14 @@ type KvClientUse struct {
 	RpcConnections  uint32
 	HttpConnections uint32
 	// the key ranges in the watch requests that are waiting now
-	Watches        uint32
-	LockWaiters    uint32
+	Watches     uint32
+	LockWaiters uint32
+	// calls that were served; release 1.4 counts all calls
 	CallsPerSecond float64
 	// requests and responses
 	BytesPerSecond float64
-	// calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed
+	// calls that were denied, or failed at a limit or for lack of a quorum, since it
+	// was first listed
 	Refusals uint64
 	// the time since the last connection closed; 0 while there is one
 	AbsentMs uint64
@@ -5220,4 +5326,10 @@ func (c KvV1Client) LockHolders(ctx context.Context, args KvLockHoldersArgs) (Kv
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 48, func(w *xdr.Writer) {
 		WriteKvLockHoldersArgs(w, args)
 	}, ReadKvLockHoldersRes)
+}
+
+func (c KvV1Client) LeaseKeys(ctx context.Context, args KvLeaseKeysArgs) (KvLeaseKeysRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 49, func(w *xdr.Writer) {
+		WriteKvLeaseKeysArgs(w, args)
+	}, ReadKvLeaseKeysRes)
 }

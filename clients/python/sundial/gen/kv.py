@@ -22,7 +22,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Transactions       KV_TXN
     Watches            KV_WATCH
     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
-    Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+    Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
@@ -2247,6 +2247,107 @@ def write_kv_leases_res(w: xdr.Writer, v: KvLeasesRes) -> None:
     write_kv_leases_result(w, v.result)
 
 
+# KV_LEASE_KEYS returns the times of one lease, and lists its keys in key order. It returns KV_GONE if the lease does not
+# exist. The caller needs the permissions for KV_LEASE_RENEW, and must be able to read a part of the spans. Keys that it
+# may not read are only counted. Each response shows the current state, so a listing is no snapshot.
+#
+# keys in one response
+KV_LEASE_KEYS_MAX: Final = 10000
+
+
+@dataclass(slots=True)
+class KvLeaseKeysArgs:
+    lease: KvLease
+    # as in KV_RANGE; one span with empty bounds selects all keys
+    spans: list[KvSpan]
+    # empty at first; to continue, the previous response's next
+    from_: KvKey
+    consistency: KvConsistency
+
+
+def read_kv_lease_keys_args(r: xdr.Reader) -> KvLeaseKeysArgs:
+    return KvLeaseKeysArgs(
+        r.fixed_opaque(8, "kv_lease_keys_args.lease"),
+        [read_kv_span(r) for _ in range(r.count(KV_SPANS_MAX, 8, "kv_lease_keys_args.spans"))],
+        r.opaque(KV_KEY_MAX, "kv_lease_keys_args.from"),
+        read_kv_consistency(r),
+    )
+
+
+def write_kv_lease_keys_args(w: xdr.Writer, v: KvLeaseKeysArgs) -> None:
+    w.fixed_opaque(v.lease, 8, "kv_lease_keys_args.lease")
+    for _item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_lease_keys_args.spans"):
+        write_kv_span(w, _item_spans)
+    w.opaque(v.from_, KV_KEY_MAX, "kv_lease_keys_args.from")
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvLeaseKeysOk:
+    # it counts all keys of the lease
+    state: KvLeaseState
+    # how many of them are outside the spans, or not readable for the caller
+    hidden: int
+    keys: list[KvKey]
+    # the key to continue at, or empty if the list is complete
+    next: KvKey
+
+
+def read_kv_lease_keys_ok(r: xdr.Reader) -> KvLeaseKeysOk:
+    return KvLeaseKeysOk(
+        read_kv_lease_state(r),
+        r.uint32(),
+        [r.opaque(KV_KEY_MAX, "kv_lease_keys_ok.keys") for _ in range(r.count(KV_LEASE_KEYS_MAX, 4, "kv_lease_keys_ok.keys"))],
+        r.opaque(KV_KEY_MAX, "kv_lease_keys_ok.next"),
+    )
+
+
+def write_kv_lease_keys_ok(w: xdr.Writer, v: KvLeaseKeysOk) -> None:
+    write_kv_lease_state(w, v.state)
+    w.uint32(v.hidden, "kv_lease_keys_ok.hidden")
+    for _item_keys in w.array(v.keys, KV_LEASE_KEYS_MAX, "kv_lease_keys_ok.keys"):
+        w.opaque(_item_keys, KV_KEY_MAX, "kv_lease_keys_ok.keys")
+    w.opaque(v.next, KV_KEY_MAX, "kv_lease_keys_ok.next")
+
+
+@dataclass(slots=True)
+class KvLeaseKeysResult:
+    status: KvStatus
+    ok: KvLeaseKeysOk | None = None
+    message: str | None = None
+
+
+def read_kv_lease_keys_result(r: xdr.Reader) -> KvLeaseKeysResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLeaseKeysResult(tag, ok=read_kv_lease_keys_ok(r))
+    return KvLeaseKeysResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_keys_result.message"))
+
+
+def write_kv_lease_keys_result(w: xdr.Writer, v: KvLeaseKeysResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_lease_keys_ok(w, xdr.chosen(v.ok, "kv_lease_keys_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_lease_keys_result.message"), KV_TEXT_MAX, "kv_lease_keys_result.message")
+
+
+@dataclass(slots=True)
+class KvLeaseKeysRes:
+    header: KvHeader
+    result: KvLeaseKeysResult
+
+
+def read_kv_lease_keys_res(r: xdr.Reader) -> KvLeaseKeysRes:
+    return KvLeaseKeysRes(read_kv_header(r), read_kv_lease_keys_result(r))
+
+
+def write_kv_lease_keys_res(w: xdr.Writer, v: KvLeaseKeysRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_lease_keys_result(w, v.result)
+
+
 @dataclass(slots=True)
 class KvLockArgs:
     """A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has an entry in
@@ -3053,10 +3154,12 @@ class KvClientUse:
     # the key ranges in the watch requests that are waiting now
     watches: int
     lock_waiters: int
+    # calls that were served; release 1.4 counts all calls
     calls_per_second: float
     # requests and responses
     bytes_per_second: float
-    # calls that were denied, or got KV_BUSY or KV_NO_SPACE, since it was first listed
+    # calls that were denied, or failed at a limit or for lack of a quorum, since it
+    # was first listed
     refusals: int
     # the time since the last connection closed; 0 while there is one
     absent_ms: int
@@ -4647,3 +4750,8 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_lock_holders_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 48, w, read_kv_lock_holders_res, timeout)
+
+    def lease_keys(self, args: KvLeaseKeysArgs, timeout: float | None = None) -> KvLeaseKeysRes:
+        w = xdr.Writer()
+        write_kv_lease_keys_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 49, w, read_kv_lease_keys_res, timeout)

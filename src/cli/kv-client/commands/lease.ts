@@ -1,7 +1,9 @@
+import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
 import { KvLostError } from "../../../kv/client/errors.ts";
-import type { KvLeaseState } from "../../../kv/client/locks/leases.ts";
+import type { KvLeaseState, LeaseKeysPage } from "../../../kv/client/locks/leases.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { formatData, jsonData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
 
 export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs: number): Promise<void> {
@@ -78,6 +80,43 @@ export async function leaseList({ io, options, connect }: CommandContext): Promi
     table: () => ({ titles: ["LEASE", ">TIME", ">LEFT", ">KEYS"], rows: leases.map(rowOf) }),
   });
   await io.stdout.write(text);
+}
+
+export async function leaseKeys({ io, options, connect, note }: CommandContext, text: string): Promise<void> {
+  const id = checkedId(text);
+  const { leases } = connect();
+  const pageAt = async (from?: Buffer): Promise<LeaseKeysPage> => {
+    const page = await leases.keysPage(id, from).catch(explainOldServer);
+    if (page !== undefined) return page;
+    throw new CommandFailure(ExitCode.NO, `there is no lease ${id}; it may have expired or been revoked`);
+  };
+  let page = await pageAt();
+  const keys = [...page.keys];
+  while (page.next !== undefined) {
+    page = await pageAt(page.next);
+    keys.push(...page.keys);
+  }
+  const { state, hidden } = page;
+  const names = (): string[] => keys.map((key) => formatData(key, options.hex));
+  const listing = await render(options.output, {
+    simple: () =>
+      names()
+        .map((name) => `${name}\n`)
+        .join(""),
+    json: () => ({ ...state, hidden, entries: keys.map((key) => jsonData("key", key, options.hex)) }),
+    table: () => ({ titles: ["KEY"], rows: names().map((name) => [name]) }),
+  });
+  await io.stdout.write(listing);
+  if (hidden > 0)
+    await note(`the lease also has ${hidden} ${hidden === 1 ? "key" : "keys"} that you may not read`);
+}
+
+function explainOldServer(error: unknown): never {
+  if (!areTooOld(error)) throw error;
+  throw new CommandFailure(
+    ExitCode.REFUSED,
+    "the servers are too old to list the keys of a lease; upgrade them to release 2.0",
+  );
 }
 
 function checkedId(id: string): string {

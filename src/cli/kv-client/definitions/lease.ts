@@ -29,4 +29,5 @@ export function addLease(program: Command, run: Runner): void {
     .command("list")
     .description("List all leases, except the leases of locks.")
     .action(run(code, "leaseList"));
+  lease.command("keys <id>").description("List the keys of a lease.").action(run(code, "leaseKeys"));
 }

@@ -2,7 +2,14 @@
  * Grants, renews and revokes leases.
  * Tested in `test/kv/client/locks/ending.test.ts` and `test/system/clients/typescript.test.ts`.
  */
-import { KV_LEASE_GRANT, KV_LEASE_REVOKE, KV_LEASES, KvConsistency, KvStatus } from "../../gen/kv.ts";
+import {
+  KV_LEASE_GRANT,
+  KV_LEASE_KEYS,
+  KV_LEASE_REVOKE,
+  KV_LEASES,
+  KvConsistency,
+  KvStatus,
+} from "../../gen/kv.ts";
 import type { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { CALL_NAMES, CALL_OPTIONS, type KnownOptions, knownOptions } from "../arguments/known-options.ts";
@@ -30,6 +37,16 @@ export interface KvLeaseState {
   readonly keys: number;
 }
 
+/** @internal One page of a lease's keys. */
+export interface LeaseKeysPage {
+  readonly state: KvLeaseState;
+  /** How many of the lease's keys the caller may not read. */
+  readonly hidden: number;
+  readonly keys: readonly Buffer[];
+  /** The `from` of the following page, if there is one. */
+  readonly next: Buffer | undefined;
+}
+
 export interface KvLeaseOptions extends KvCallOptions {
   /** If false, the lease is not renewed automatically and expires after its TTL. Default: true. */
   readonly keepAlive?: boolean | undefined;
@@ -47,6 +64,7 @@ const LEASE_OPTIONS: KnownOptions = knownOptions<KvLeaseOptions>({
 
 const ID_BYTES = 8;
 const NONE = new Uint8Array(ID_BYTES);
+const NO_KEY = new Uint8Array(0);
 
 /**
  * Manages leases. A key that is attached to a lease is deleted when the owner stops renewing the lease. A
@@ -230,6 +248,26 @@ export class KvLeases {
     }));
     const next = Buffer.from(result.ok.next);
     return { leases, next: next.equals(NONE) ? undefined : next.toString("hex") };
+  }
+
+  /** @internal Reads one page of a lease's keys. Returns undefined if the lease does not exist. */
+  async keysPage(id: string, from: Uint8Array = NO_KEY): Promise<LeaseKeysPage | undefined> {
+    const delivery = this.core.delivery(KV_LEASE_KEYS, {});
+    const { result } = await delivery.carryOut(KV_LEASE_KEYS, {
+      lease: leaseBytes(id),
+      spans: [{ start: NO_KEY, end: NO_KEY }],
+      from,
+      consistency: KvConsistency.KV_LINEARIZABLE,
+    });
+    if (result.status === KvStatus.KV_GONE) return undefined;
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    const { state, hidden, keys, next } = result.ok;
+    return {
+      state: { id, ttlMs: state.ttlMs, leftMs: state.leftMs, keys: state.keys },
+      hidden,
+      keys: keys.map((key) => Buffer.from(key)),
+      next: next.length === 0 ? undefined : Buffer.from(next),
+    };
   }
 
   /** @internal Like `renew`, but asks the next server early enough for a lease with this TTL. */

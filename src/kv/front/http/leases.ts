@@ -19,7 +19,7 @@ export const LEASE_ROUTES: readonly Route[] = [
   { method: "DELETE", path: "leases/{id}", parameters: [], lane: "renewals", answer: revoke },
 ];
 
-const GONE = "there is no such lease; it may have expired or been revoked";
+export const GONE = "there is no such lease; it may have expired or been revoked";
 
 export function checkedTtl(ttlMs: number): number {
   if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return ttlMs;

@@ -18,6 +18,7 @@ import {
   isLockLimit,
   lockOf,
   looksLikePlace,
+  placeOf,
   placesOf,
   queueOf,
   startOfPlaces,
@@ -312,18 +313,36 @@ function entryJson(kv: Store, entry: QueueEntry, startMs: number): object {
 }
 
 async function show({ kv, name }: ApiRequest): Promise<Reply> {
-  const json = await queueJson(kv, name);
-  return { buildJson: () => json };
+  const [json] = await queuesJson(kv, [await readQueue(kv, name)]);
+  return { buildJson: () => json! };
 }
 
-/**
- * Describes a lock's queue as JSON: all holders, and the first waiters. A plain lock has neither `limit` nor `held`.
- */
-async function queueJson(
-  kv: Store,
-  name: Buffer,
-  shownBytes = Number.POSITIVE_INFINITY,
-): Promise<{ queue: object[]; more: boolean }> {
+/** All holders of a lock, and its first waiters. A plain lock has neither `limit` nor `held`. */
+interface Queue {
+  readonly name: Buffer;
+  readonly limit: number;
+  readonly places: readonly { readonly ticket: number }[];
+  readonly more: boolean;
+}
+
+/** Describes queues as JSON. Each entry gets the time and the user of the request that created it. */
+async function queuesJson(kv: Store, queues: readonly Queue[]): Promise<object[]> {
+  const creations = queues.flatMap(({ name, places }) =>
+    places.map(({ ticket }) => ({ key: placeOf(name, ticket), modRevision: ticket })),
+  );
+  const stamps = (await kv.stamps(creations)).values();
+  return queues.map(({ name, limit, places, more }) => ({
+    ...jsonData("name", name),
+    ...(limit > 1 && { limit }),
+    queue: places.map((place) => {
+      const { time, author } = stamps.next().value!;
+      return { ...place, time: time?.toISOString() ?? null, author: author ?? null };
+    }),
+    more,
+  }));
+}
+
+async function readQueue(kv: Store, name: Buffer, shownBytes = Number.POSITIVE_INFINITY): Promise<Queue> {
   // Read the holders first. An entry that moves up meanwhile is then shown as a waiter, and never as one holder too many.
   const holders = await kv.lockHolders(keyBytes(name));
   const limit = Math.max(1, holders.limit);
@@ -336,7 +355,7 @@ async function queueJson(
     ...(value.length <= shownBytes && jsonData("value", value)),
     leftMs: lease!.leftMs,
   }));
-  return { ...jsonData("name", name), ...(limit > 1 && { limit }), queue, more: next !== undefined };
+  return { name, limit, places: queue, more: next !== undefined };
 }
 
 async function list({ kv, query }: ApiRequest): Promise<Reply> {
@@ -358,15 +377,15 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
       : undefined;
     if (names.size >= SEARCH.locks) break;
   }
-  const locks: { queue: object[] }[] = [];
+  const queues: Queue[] = [];
   for (const name of names.values()) {
-    if (locks.length === SEARCH.locks) {
+    if (queues.length === SEARCH.locks) {
       next = Buffer.from(queueOf(name).start);
       break;
     }
-    locks.push(await queueJson(kv, name, VALUE_SHOWN_BYTES));
+    queues.push(await readQueue(kv, name, VALUE_SHOWN_BYTES));
   }
-  return {
-    buildJson: () => ({ locks: locks.filter(({ queue }) => queue.length > 0), cursor: cursorText(0, next) }),
-  };
+  const inUse = queues.filter(({ places }) => places.length > 0);
+  const locks = await queuesJson(kv, inUse);
+  return { buildJson: () => ({ locks, cursor: cursorText(0, next) }) };
 }

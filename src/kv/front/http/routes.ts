@@ -4,6 +4,7 @@ import { isShortenedWho } from "../../protocol/long-uris.ts";
 import { namesOfRights } from "../../protocol/right-text.ts";
 import { openApi } from "./assets.ts";
 import { KEY_ROUTES } from "./keys.ts";
+import { LEASE_KEY_ROUTES } from "./lease-keys.ts";
 import { LEASE_ROUTES } from "./leases.ts";
 import { LOCK_ROUTES } from "./locks.ts";
 import { LOG_ROUTES } from "./log.ts";
@@ -23,6 +24,7 @@ export const ROUTES: readonly Route[] = [
   ...UNDO_ROUTES,
   ...TRANSACTION_ROUTES,
   ...WATCH_ROUTES,
+  ...LEASE_KEY_ROUTES,
   ...LEASE_ROUTES,
   ...LOCK_ROUTES,
   { method: "GET", path: "whoami", parameters: [], answer: whoami },

@@ -22,7 +22,7 @@ interface HistoryStore extends Pick<KvClient, "log" | "stamps" | "revisionAt" | 
 export type WatchStore = Pick<KvClient, "pagedWatch" | "lines">;
 
 interface LeaseStore {
-  readonly leases: Pick<KvClient["leases"], "create" | "createAs" | "renew" | "revoke" | "page">;
+  readonly leases: Pick<KvClient["leases"], "create" | "createAs" | "renew" | "revoke" | "page" | "keysPage">;
   randomLeaseId(): Buffer;
 }
 

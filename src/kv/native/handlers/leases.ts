@@ -1,23 +1,46 @@
 import { LateResult } from "../../../oncrpc/late-result.ts";
-import { KV_LEASES_MAX, type KvLeasesOk, KvStatus } from "../../gen/kv.ts";
+import {
+  KV_LEASES_MAX,
+  type KvLeaseKeysArgs,
+  type KvLeaseKeysRes,
+  type KvLeasesOk,
+  KvStatus,
+} from "../../gen/kv.ts";
 import { StoreLeaseKind } from "../../gen/store.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { type EntryLease, NO_LEASE_NAME } from "../../protocol/model/entries.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { leaseKeysPage } from "../../protocol/model/lease-keys.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { Lease } from "../state/lease.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { answerHeader } from "./answer-header.ts";
 import type { HandlerContext } from "./context.ts";
+import { INSTALLING_SNAPSHOT } from "./pairs.ts";
 
-/** Returns the handler that lists all leases, one page per call. */
-export function leaseAnswers(parts: HandlerContext): Pick<KvHandlers, "leases"> {
+/** Returns the handlers that list all leases, and the keys of a lease, one page per call. */
+export function leaseAnswers(parts: HandlerContext): Pick<KvHandlers, "leases" | "leaseKeys"> {
   return {
     leases: ({ from }) =>
       new LateResult(() => {
         const ok = leasesFrom(parts.machine, toLatin1(from));
         return { header: answerHeader(parts), result: { status: KvStatus.KV_OK, ok } };
       }),
+    leaseKeys: (args, context) =>
+      parts.late.answer(context, () => ({ header: answerHeader(parts), result: keysOfLease(parts, args) })),
   };
+}
+
+function keysOfLease({ machine, limits }: HandlerContext, args: KvLeaseKeysArgs): KvLeaseKeysRes["result"] {
+  const { leases, store, logTimeMs } = machine;
+  if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
+  const lease = leases.get(toLatin1(args.lease));
+  if (lease === undefined) return refusal(KvStatus.KV_GONE);
+  const records = leases.keysOf(lease).sort((a, b) => a - b);
+  store.changes.expect(() => records);
+  const keys = records.map((record) => store.locateByRecord(record).key);
+  const ok = leaseKeysPage(leaseState(lease, logTimeMs), keys, args, limits.rangeBytes);
+  return { status: KvStatus.KV_OK, ok };
 }
 
 function leasesFrom({ leases, logTimeMs }: StateMachine, from: string): KvLeasesOk {

@@ -70,6 +70,7 @@ lock jobs --ttl=1m --wait=0 -- false
 lease list
 lease grant 1h
 lease grant 1h --output=json
+lease keys 0123456789abcdef
 lease renew 0123456789abcdef
 lease revoke 0123456789abcdef
 put web/1 here --ttl=1h --no-wait

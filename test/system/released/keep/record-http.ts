@@ -39,6 +39,7 @@ export const REQUESTS: readonly HttpRequest[] = [
   ["PUT /v1/keys/web/1?keepTtl", "there"],
   ["GET /v1/keys/web/1?metadata"],
   ["GET /v1/leases"],
+  ["GET /v1/leases/{id}"],
   ["POST /v1/leases/{id}"],
   ["DELETE /v1/leases/{id}"],
   ["POST /v1/leases/{id}"],
