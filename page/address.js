@@ -17,6 +17,8 @@ export function currentAddress() {
     search: given.get("search") ?? "",
     since: given.get("since") ?? "",
     user: given.get("user") ?? "",
+    lease: given.get("lease") || undefined,
+    from: given.get("from") || undefined,
   };
 }
 
@@ -38,4 +40,9 @@ export function activityLink(prefix, since = "", user = "") {
   const sincePart = since === "" ? "" : `&since=${encoded(since)}`;
   const userPart = user === "" ? "" : `&user=${encoded(user)}`;
   return `#activity?prefix=${encoded(prefix)}${sincePart}${userPart}`;
+}
+
+/** @param {string} id */
+export function leaseLink(id) {
+  return `#leases?lease=${encoded(id)}`;
 }

@@ -1,52 +1,24 @@
 import { ask } from "./api.js";
 import { field, shown } from "./bytes.js";
-import { element, show } from "./elements.js";
-import { count, span } from "./words.js";
+import { element } from "./elements.js";
+import { dataNode, drawTable } from "./live-table.js";
+import { authorNode, timeNode } from "./stamps.js";
+import { span } from "./words.js";
 
-/* Leases, and locks with their queues. */
+/* The locks, with their holders and waiters. */
 
 /** @typedef {import("./api.js").Rights} Rights */
 
-const LEASES_SHOWN = 500;
 /** The server looks through 50,000 keys for each. */
 const SEARCHES_MAX = 20;
 /** A user who may not read all keys needs a request for each lock. */
 const READABLE_LOCKS_MAX = 100;
 
-/** @param {string} title @param {readonly string[]} heads @param {readonly (readonly string[])[]} rows @param {string} note */
-function draw(title, heads, rows, note) {
-  const cell = (/** @type {string} */ text, /** @type {number} */ at) =>
-    element("td", at === 0 ? { class: "data" } : {}, text);
-  show("holders", [title, rows, note], () => {
-    const head = element("tr", {}, ...heads.map((text) => element("th", {}, text)));
-    const table = element("table", {}, head, ...rows.map((row) => element("tr", {}, ...row.map(cell))));
-    return [
-      element("h2", {}, title),
-      ...(rows.length > 0 ? [table] : []),
-      element("p", { class: "faint" }, note),
-    ];
-  });
-}
-
-/** @param {Rights} rights @param {AbortSignal} signal */
-export async function drawLeases(rights, signal) {
-  const page = rights.isAdministrator ? await ask("leases", {}, { signal }) : undefined;
-  signal.throwIfAborted();
-  /** @type {any[]} */
-  const leases = page?.leases ?? [];
-  const rows = leases
-    .slice(0, LEASES_SHOWN)
-    .map(({ id, ttlMs, leftMs, keys }) => [id, span(ttlMs), span(leftMs), count(keys)]);
-  const all =
-    leases.length > LEASES_SHOWN || page?.cursor
-      ? "Only the first leases are shown. Run kv_client lease list to see all of them."
-      : "";
-  const none =
-    page === undefined
-      ? "Only administrators may list leases. Each key shows when it expires."
-      : "There are no leases.";
-  draw("Leases", ["Lease", "Time to live", "Expires in", "Keys"], rows, rows.length === 0 ? none : all);
-}
+const FRAME = {
+  name: "locks",
+  header: () => [element("h2", {}, "Locks")],
+  titles: ["Lock", "Position", "Value", "User", "In the queue since", "Fencing token", "Expires in"],
+};
 
 /** @param {Rights} rights @param {AbortSignal} signal */
 export async function drawLocks(rights, signal) {
@@ -54,19 +26,26 @@ export async function drawLocks(rights, signal) {
   const { locks, isWhole } = await (seesAll ? allLocks(signal) : readableLocks(rights, signal));
   signal.throwIfAborted();
   const rows = locks.flatMap((lock) =>
-    lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => [
-      at === 0 ? shown(field(lock, "name")) : "",
-      positionIn(lock, at),
-      "value" in place || "valueHex" in place ? shown(field(place, "value")) : "(too long to show)",
-      String(place.ticket),
-      span(place.leftMs),
-    ]),
+    lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => ({
+      id: `${field(lock, "name")}/${place.ticket}`,
+      cells: [
+        at === 0 ? dataNode(shown(field(lock, "name"))) : "",
+        positionIn(lock, at),
+        "value" in place || "valueHex" in place
+          ? dataNode(shown(field(place, "value")))
+          : "(too long to show)",
+        place.author === null ? element("i", { class: "faint" }, "unknown") : authorNode(place),
+        timeNode(place),
+        String(place.ticket),
+        span(place.leftMs),
+      ],
+    })),
   );
   let note = rows.length === 0 ? "No lock is held." : "";
   if (!seesAll)
     note = `Only the locks that you may read are listed.${rows.length === 0 ? " None of them is held." : ""}`;
   if (!isWhole) note = "There may be more locks, because not all keys were searched.";
-  draw("Locks", ["Lock", "Position", "Value", "Fencing token", "Expires in"], rows, note);
+  drawTable(FRAME, rows, [note]);
 }
 
 /** Describes the entry at an index of a lock's queue. @param {any} lock @param {number} at */

@@ -1,3 +1,4 @@
+import { leaseLink } from "./address.js";
 import { ask, isUncertain, newIdempotencyKey, sentenceOf, unless } from "./api.js";
 import { arrayOf, shown } from "./bytes.js";
 import { button, byId, clear, element, forget, show } from "./elements.js";
@@ -129,7 +130,8 @@ export class KeyView {
       fact("Version", count(keyVersion)),
       fact("Expires", expiryText(lease), { id: "left" }),
     ];
-    if (lease?.id !== undefined) facts.push(fact("Lease", lease.id));
+    if (lease?.id !== undefined)
+      facts.push(fact("Lease", element("a", { href: leaseLink(lease.id) }, lease.id)));
     const forms = formsOf(value);
     const chosen = forms.find((form) => form === this.form) ?? forms[0] ?? "Hex";
     const choose = (/** @type {typeof chosen} */ form) => () => {

@@ -4,11 +4,12 @@ import { ask, Refusal, Rights, sentenceOf } from "./api.js";
 import { DeletionDialog } from "./deletion-dialog.js";
 import { byId, clear, show } from "./elements.js";
 import { forgetAge, refresh } from "./freshness.js";
-import { drawLeases, drawLocks } from "./holders.js";
+import { drawLocks } from "./holders.js";
 import { stateOf } from "./key-editor.js";
 import { KeyList, levelOf } from "./key-list.js";
 import { KeySearch } from "./key-search.js";
 import { KeyView } from "./key-view.js";
+import { drawLeases } from "./leases.js";
 import { NameField } from "./name-field.js";
 
 /* Shows what the address names, and keeps it current. */
@@ -30,7 +31,7 @@ const activityUser = new NameField(byId("activity-user"));
 /** The views share this object, and each refresh updates it. */
 const rights = new Rights({ names: [], unrestricted: false, rights: [] });
 let running = new AbortController();
-let shownTab = "";
+let shownView = "";
 let list = new KeyList("", rights, redraw);
 let view = new KeyView(undefined, rights, redraw);
 /** @type {KeySearch | undefined} */
@@ -40,14 +41,15 @@ let activity;
 
 /** Switches to the view that the address names, and removes the data of any other. It needs no response from the server. */
 function showAddress() {
-  const { tab } = currentAddress();
+  const { tab, lease, from } = currentAddress();
   for (const link of document.querySelectorAll("header nav a"))
     link.ariaCurrent = link.getAttribute("href") === `keys#${tab}` ? "page" : null;
   byId("browser").hidden = tab !== "keys";
   byId("activity").hidden = tab !== "activity";
   byId("holders").hidden = tab !== "leases" && tab !== "locks";
-  if (tab !== shownTab) {
-    shownTab = tab;
+  const wanted = JSON.stringify([tab, lease, from]);
+  if (wanted !== shownView) {
+    shownView = wanted;
     for (const id of ["holders", "entries", "pages"]) clear(id);
     if (!view.isEditing) clear("key");
     forgetAge();

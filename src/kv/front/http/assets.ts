@@ -46,6 +46,8 @@ const SCRIPTS = [
   "json-text",
   "json-layout",
   "holders",
+  "leases",
+  "live-table",
   "stamps",
   "activity",
   "activity-entry",
