@@ -63,9 +63,10 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withLocks: options.WithLocks, state: state, hurry: newWakeup()}
 	feed.reports.onError = options.OnError
 	feed.job.waitsForCluster = options.WaitForCluster
-	if err := feed.start(ctx); err != nil {
+	if err := feed.loadFirst(ctx); err != nil {
 		return nil, err
 	}
+	feed.start()
 	return &Cache[T]{namespace: n, feed: feed, state: state}, nil
 }
 

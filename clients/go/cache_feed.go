@@ -20,31 +20,32 @@ type cacheFeed struct {
 	hurry wakeup
 }
 
-// start returns after the first load, and then follows the store in the background.
-func (f *cacheFeed) start(ctx context.Context) error {
+// loadFirst makes the first load.
+func (f *cacheFeed) loadFirst(ctx context.Context) error {
 	if err := checkWatchedSpan(f.span); err != nil {
 		return err
 	}
-	var err error
 	if f.job.waitsForCluster {
-		err = f.loadAsJob(ctx)
-	} else {
-		err = f.load(ctx, false)
+		return f.loadAsJob(ctx)
 	}
-	if err != nil {
-		return err
-	}
+	return f.load(ctx, false)
+}
+
+// start follows the store in the background. Without an earlier load, it begins with one.
+func (f *cacheFeed) start() {
 	f.job.hasSucceeded.Store(true)
 	go func() {
 		f.state.end(f.follow())
 		f.reports.ended(f.state.err())
 	}()
 	go f.pollOnRequest()
-	return nil
 }
 
 // follow returns the error that ends the cache.
 func (f *cacheFeed) follow() (err error) {
+	if stateCount, _ := f.state.count(); stateCount == 0 {
+		err = f.reload()
+	}
 	for err == nil {
 		wait := watchWait
 		// The rest of a backlog may change only other keys, for which a long poll would not return. A poll without

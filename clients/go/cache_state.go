@@ -25,6 +25,8 @@ type cacheState struct {
 
 	mu    sync.RWMutex
 	pairs *cachedPairs
+	// stateCount counts the loads and the revisions that have changed the pairs. It is 0 until the first load.
+	stateCount uint64
 	// target is the revision at which the cache is current. After a failure, it is unreachable until a server responds.
 	target uint64
 	lag    cacheLag
@@ -62,9 +64,21 @@ func (s *cacheState) get(key string) *Pair {
 }
 
 func (s *cacheState) all() []*Pair {
+	pairs, _ := s.countedState()
+	return pairs
+}
+
+// countedState returns all pairs with their stateCount.
+func (s *cacheState) countedState() (_ []*Pair, stateCount uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.Collect(maps.Values(s.pairs.byKey))
+	return slices.Collect(maps.Values(s.pairs.byKey)), s.stateCount
+}
+
+func (s *cacheState) count() (stateCount uint64, advanced <-chan struct{}) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.stateCount, s.advanced
 }
 
 func (s *cacheState) position() (revision uint64, advanced <-chan struct{}) {
@@ -152,6 +166,7 @@ func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt 
 			s.end(err)
 			return invalid
 		}
+		s.stateCount++
 		s.advance(revision, changes)
 		changes = nil
 	}
@@ -196,7 +211,7 @@ func (s *cacheState) replace(loaded *cachedPairs) (invalid []invalidValue) {
 	s.target = loaded.revision
 	s.lag = cacheLag{}
 	s.dueAt = now() + overdueAfter
-	if loaded.revision <= s.pairs.revision {
+	if loaded.revision <= s.pairs.revision && s.stateCount > 0 {
 		return nil
 	}
 	for _, value := range invalid {
@@ -210,6 +225,7 @@ func (s *cacheState) replace(loaded *cachedPairs) (invalid []invalidValue) {
 		changes = loaded.changesSince(s.pairs)
 	}
 	s.pairs = loaded
+	s.stateCount++
 	s.advance(loaded.revision, changes)
 	return invalid
 }

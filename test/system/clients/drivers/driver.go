@@ -940,6 +940,79 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 	case "contend":
 		return race(number(w[0]), func() (int64, error) { return increment(ctx, key) }), nil
 	default:
+		return doSettings(ctx, command, key, w)
+	}
+	return "-", err
+}
+
+// shopSettings is the schema of ../scenarios/settings.ts.
+type shopSettings struct {
+	DB struct {
+		Host     string
+		Port     int
+		Password string `default:""`
+	}
+	Debug bool     `default:"false"`
+	ID    int64    `default:"0"`
+	Ratio float64  `default:"0"`
+	Tags  []string `default:"[]"`
+}
+
+func (s shopSettings) address() string { return fmt.Sprint(s.DB.Host, ":", s.DB.Port) }
+
+var (
+	settings       *kv.LiveSettings[shopSettings]
+	nextSettings   func() (shopSettings, error, bool)
+	followed       atomic.Value
+	settingsErrors atomic.Int32
+)
+
+func doSettings(ctx context.Context, command, key string, w []string) (_ any, err error) {
+	switch command {
+	case "settings":
+		options := kv.SettingsOptions{FallbackFile: strings.TrimPrefix(w[0], "-"), MaxBytes: number(w[1]), WaitForCluster: waitForCluster}
+		options.OnError = func(err error) {
+			log.Print(err)
+			settingsErrors.Add(1)
+		}
+		opened, err := client.Settings[shopSettings](ctx, strings.TrimPrefix(key, "-"), options)
+		if err != nil {
+			return nil, err
+		}
+		settings = opened
+		nextSettings, _ = iter.Pull2(settings.Values(context.Background()))
+		followed.Store("")
+	case "settings-value":
+		return settings.Value().address(), nil
+	case "setting":
+		value := settings.Value()
+		return map[string]any{
+			"password": value.DB.Password,
+			"debug":    value.Debug,
+			"id":       value.ID,
+			"ratio":    fmt.Sprintf("%.1f", value.Ratio),
+			"tags":     strings.Join(value.Tags, ","),
+		}[key], nil
+	case "settings-current":
+		return settings.IsCurrent(), nil
+	case "settings-next":
+		if value, err, ok := nextSettings(); ok {
+			return value.address(), err
+		}
+	case "settings-follow":
+		for value, err := range settings.Values(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			followed.Store(strings.TrimSpace(fmt.Sprint(followed.Load(), " ", value.address())))
+		}
+	case "settings-followed":
+		return followed.Load(), nil
+	case "settings-invalid":
+		return settingsErrors.Load(), nil
+	case "settings-close":
+		err = settings.Close()
+	default:
 		log.Fatal(command)
 	}
 	return "-", err
