@@ -56,6 +56,7 @@ if TYPE_CHECKING:
         TypedPair,
         TypedTxnResult,
     )
+    from ._settings import LiveSettings
     from ._stream import Stream
     from .gen.kv import KvPair as Pair
 
@@ -81,6 +82,7 @@ __all__ = [
     "KeyValue",
     "Lease",
     "LimitError",
+    "LiveSettings",
     "Lock",
     "LogChange",
     "LogEntry",
@@ -157,6 +159,7 @@ _NAMES_BY_MODULE = {
         "TypedPair",
         "TypedTxnResult",
     ),
+    "._settings": ("LiveSettings",),
     "._stream": ("Stream",),
 }
 

@@ -1,3 +1,4 @@
+import os
 from collections.abc import Callable
 from typing import Any, overload
 
@@ -10,6 +11,7 @@ from ._namespace import Namespace
 from ._recipes.cache import DEFAULT_MAX_BYTES, OnError
 from ._recipes.registration import OnLoss
 from ._recipes.scope import WHOLE_STORE
+from ._settings import LiveSettings
 from .codec import Codec
 
 
@@ -77,6 +79,38 @@ class Client(BaseClient):
             without_locks=without_locks,
             wait_for_cluster=wait_for_cluster,
             on_error=on_error,
+            timeout=timeout,
+            cancel=cancel,
+        )
+
+    def config[T](
+        self,
+        prefix: Bytes,
+        schema: type[T],
+        *,
+        fallback_file: str | os.PathLike[str] | None = None,
+        on_error: OnError | None = None,
+        max_bytes: int = DEFAULT_MAX_BYTES,
+        wait_for_cluster: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> LiveSettings[T]:
+        """Reads the document under a prefix, such as "shop/", into the dataclass `schema`, and follows its changes.
+
+        Raises DecodeError if the document does not fit the dataclass, or if its `__post_init__` raises an exception.
+        After that, the last valid value stays, and `on_error` receives the DecodeError of each invalid change. It also
+        receives the error that ends the settings, such as OtherClusterError. By default, both are logged.
+
+        The client keeps the last valid settings in `fallback_file`, and starts from that file if the first load fails
+        with an outage or finds invalid settings. The other options are those of `cache`.
+        """
+        return self.namespace("").config(
+            prefix,
+            schema,
+            fallback_file=fallback_file,
+            on_error=on_error,
+            max_bytes=max_bytes,
+            wait_for_cluster=wait_for_cluster,
             timeout=timeout,
             cancel=cancel,
         )

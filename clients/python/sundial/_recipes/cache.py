@@ -7,7 +7,7 @@ import math
 import threading
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
 from .._core.engine import Engine, Operation
@@ -90,6 +90,8 @@ class CacheFeed(Service):
         super().__init__(engine, f"the cache of {span!r}")
         self.pairs: Pairs = {}
         self.revision = 0
+        #: Counts the loads and the revisions that have changed the pairs. It is 0 until the first load.
+        self.state_count = 0
         #: The revision at which the cache has caught up. After a failure, it is infinite until a server responds.
         self.target_revision = math.inf
         self._response_due = lease_clock() + _OVERDUE_AFTER
@@ -139,10 +141,10 @@ class CacheFeed(Service):
             self._backlogs.add(weakref.ref(backlog, self._backlogs.discard))
         return backlog
 
-    async def open(self, operation: Operation, *, wait_for_cluster: bool) -> None:
+    async def load(self, operation: Operation, *, wait_for_cluster: bool) -> None:
+        """Makes the first load."""
         self.job.waits_for_cluster = wait_for_cluster
         await self.job.retry(operation, lambda: self._load(operation))
-        self._start_following()
 
     def resumed_on(self, engine: Engine) -> CacheFeed:
         """Returns a feed for a forked child, which continues at this feed's revision."""
@@ -151,11 +153,13 @@ class CacheFeed(Service):
         feed.pairs = {key: pair for key, pair in self.pairs.items() if pair is not None}
         feed._bytes = sum(map(_size, feed.pairs.values()))
         feed.revision = self.revision
+        feed.state_count = self.state_count
         feed.job.denial = self.job.denial
-        feed._start_following()
+        feed.start_following()
         return feed
 
-    def _start_following(self) -> None:
+    def start_following(self) -> None:
+        """Without an earlier load, the feed begins with one."""
         self.job.has_succeeded = True
         self.start(self._follow)
         self.start(self._hurry)
@@ -195,9 +199,12 @@ class CacheFeed(Service):
             self._is_hurrying = False
 
     async def _follow(self, operation: Operation) -> None:
+        def poll_once() -> Awaitable[bool]:
+            return self._poll(operation, self._poll_time())
+
         operation.on_failure = self._fall_behind
         while True:
-            if not await self.job.retry(operation, lambda: self._poll(operation, self._poll_time())):
+            if self.state_count == 0 or not await self.job.retry(operation, poll_once):
                 self._fall_behind()
                 await self.job.retry(operation, lambda: self._load(operation))
 
@@ -253,7 +260,7 @@ class CacheFeed(Service):
         operation.require_running()
         changed: Pairs = {key: None for key in self.pairs if key not in loaded}
         changed.update((key, pair) for key, pair in loaded.items() if pair != self.pairs.get(key))
-        if revision > self.revision:
+        if revision > self.revision or self.state_count == 0:
             self._report_invalid(self._apply_valid(revision, changed, invalid))
         self.target_revision = revision
         self._response_due = lease_clock() + _OVERDUE_AFTER
@@ -306,6 +313,7 @@ class CacheFeed(Service):
         with self._revision_mutex:
             # This one step is atomic, so no thread sees a part of the revision.
             self.pairs.update(changed)
+            self.state_count += 1
             self.revision = revision
             for key, pair in changed.items():
                 if pair is None:

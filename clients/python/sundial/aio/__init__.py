@@ -9,6 +9,18 @@ from ._client import Client
 from ._jobs import Cache, Registration, Update
 from ._leases import Acquisition, Lease, Lock
 from ._namespace import Namespace
+from ._settings import LiveSettings
 from ._stream import Stream
 
-__all__ = ["Acquisition", "Cache", "Client", "Lease", "Lock", "Namespace", "Registration", "Stream", "Update"]
+__all__ = [
+    "Acquisition",
+    "Cache",
+    "Client",
+    "Lease",
+    "LiveSettings",
+    "Lock",
+    "Namespace",
+    "Registration",
+    "Stream",
+    "Update",
+]

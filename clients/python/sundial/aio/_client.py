@@ -1,3 +1,4 @@
+import os
 from collections.abc import Awaitable, Callable
 from typing import Any, overload
 
@@ -10,6 +11,7 @@ from ._base_client import BaseClient
 from ._jobs import Cache, Registration, Update
 from ._leases import Acquisition, Lock
 from ._namespace import Namespace
+from ._settings import LiveSettings
 
 
 class Client(BaseClient):
@@ -51,6 +53,28 @@ class Client(BaseClient):
             without_locks=without_locks,
             wait_for_cluster=wait_for_cluster,
             on_error=on_error,
+            timeout=timeout,
+        )
+
+    def config[T](
+        self,
+        prefix: Bytes,
+        schema: type[T],
+        *,
+        fallback_file: str | os.PathLike[str] | None = None,
+        on_error: OnError | None = None,
+        max_bytes: int = DEFAULT_MAX_BYTES,
+        wait_for_cluster: bool = False,
+        timeout: float | None = None,
+    ) -> Acquisition[LiveSettings[T]]:
+        """Reads the document under a prefix into a dataclass, and follows it. Use it with `async with` or `await`."""
+        return self.namespace("").config(
+            prefix,
+            schema,
+            fallback_file=fallback_file,
+            on_error=on_error,
+            max_bytes=max_bytes,
+            wait_for_cluster=wait_for_cluster,
             timeout=timeout,
         )
 

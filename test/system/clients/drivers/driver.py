@@ -10,6 +10,7 @@ from call_recorder import CallRecorder, label
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
 from log_commands import run_on_log
 from recipe_commands import RecipeCommands, add_to_each
+from settings_commands import SettingsCommands
 from value_commands import get_text, put_invalid_text, visit
 
 import sundial
@@ -57,6 +58,7 @@ class Driver:
         self.kv = new_client()
         self.namespace: Dynamic = None
         self.recipes = RecipeCommands()
+        self.settings = SettingsCommands()
         self.calls = CallRecorder()
         self.outages: list[str] = []
         self.range_options: dict[str, bool] = {}
@@ -104,6 +106,8 @@ class Driver:
             case ["busy", milliseconds]:
                 if not IS_BLOCKING:
                     self.load = asyncio.create_task(block_each_turn(int(milliseconds) / 1000))
+            case [name, *_] if name.startswith("setting"):
+                return await self.settings.run(self.kv, words, wait_for_cluster=self.recipes.wait_for_cluster)
             case ["namespace", prefix]:
                 self.namespace = (self.namespace or self.kv).namespace(prefix)
             case ["close"]:
