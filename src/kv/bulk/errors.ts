@@ -6,6 +6,9 @@ export type Obstacle =
   | { readonly code: "refused"; readonly findings: Findings }
   /** Another client changed a key on which an atomic change depends. */
   | { readonly code: "conflict"; readonly findings: Findings }
+  /** A key has changed after the revision that the caller has named, or the history cannot show whether one has. */
+  | { readonly code: "changedSince"; readonly revision: number; readonly findings: Findings }
+  | { readonly code: "conditionCompacted"; readonly revision: number }
   /** The change needs several transactions, but may use only one. */
   | { readonly code: "needsBatches"; readonly limit: string }
   /** The input of an import has nothing to write. It is blank if it lacks even an empty list. */

@@ -62,6 +62,7 @@ const REASONS = {
     "hasLease",
     "wouldDeleteLease",
     "expiringInput",
+    "expiringInDocument",
     "outsidePrefix",
     "notStripped",
     "gatewayRecord",
@@ -72,6 +73,7 @@ const REASONS = {
   /** A fact that changes no result. */
   remark: [
     "numberWithNewline",
+    "unquotedAsString",
     "emptyDirectory",
     "createsMarkedKey",
     "rangeOfExport",

@@ -1,7 +1,13 @@
 import { quoteData } from "../../base/quote-data.ts";
 
 export type DocumentErrorCode =
-  "NOT_TEXT" | "INVALID_MARKS" | "TOO_DEEP" | "VALUE_AND_MAP" | "SAME_VARIABLE" | "NOT_A_VARIABLE";
+  | "NOT_TEXT"
+  | "INVALID_MARKS"
+  | "TOO_DEEP"
+  | "VALUE_AND_MAP"
+  | "SAME_VARIABLE"
+  | "NOT_A_VARIABLE"
+  | "NOT_IN_FORMAT";
 
 /** The keys under a prefix form no document, or no environment. The message contains no value, because values can be secret. */
 export class DocumentError extends Error {

@@ -1,12 +1,16 @@
 /** Marks record what the keys and values of a directory do not show: a type, or a name that contains a slash. */
 import { DocumentError } from "./document-error.ts";
 
+export type Mark = "string" | "null" | "name" | "unquoted" | "variable";
+
 /** The mark of each name in one directory. A reader treats a mark that it does not know as `name`. */
 export type Marks = Map<string, string>;
 
 export const MARKS_NAME = ".sundial-types";
 /** Marks that do not fit in one value continue in `.sundial-types.2`, and so on. */
 const MARKS_KEY = /\.sundial-types(?:\.\d+)?$/;
+/** The size of one key's marks. It is far below the largest value, because a server can have a lower limit. */
+const MARKS_BYTES_MAX = 64 << 10;
 
 /** Returns the directory whose marks a key holds, or undefined if it is an ordinary key. */
 export function directoryOfMarksKey(key: string): string | undefined {
@@ -17,6 +21,29 @@ export function directoryOfMarksKey(key: string): string | undefined {
 /** Whether a key holds marks instead of data. */
 export function isMarksKey(key: Uint8Array): boolean {
   return MARKS_KEY.test(Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1"));
+}
+
+/** Returns the key in which the marks of a key continue. */
+export function nextMarksKey(key: string): string {
+  return key.endsWith(MARKS_NAME) ? `${key}.2` : key.replace(/\d+$/, (number) => `${Number(number) + 1}`);
+}
+
+/** Returns the keys that store a directory's marks, with their values. Equal marks always give equal values. */
+export function marksKeys(directory: string, marks: Marks): Map<string, string> {
+  const fieldsByKey = new Map<string, string[]>();
+  let key = directory + MARKS_NAME;
+  let bytes = 1;
+  for (const name of [...marks.keys()].sort()) {
+    const field = `${JSON.stringify(name)}:${JSON.stringify(marks.get(name))}`;
+    const fieldBytes = Buffer.byteLength(field) + 1;
+    if (fieldsByKey.has(key) && bytes + fieldBytes > MARKS_BYTES_MAX) {
+      key = nextMarksKey(key);
+      bytes = 1;
+    }
+    fieldsByKey.getOrInsert(key, []).push(field);
+    bytes += fieldBytes;
+  }
+  return new Map(Array.from(fieldsByKey, ([name, fields]) => [name, `{${fields.join(",")}}`]));
 }
 
 /**

@@ -3,7 +3,7 @@ import type { DocumentMap, DocumentValue } from "./document.ts";
 import { DocumentError, quoteKey } from "./document-error.ts";
 
 /** The names that a `.env` file can have. Anyone who can write a key can write a mark, so `=` must not pass. */
-const NAME_IN_ENV_FILE = /^[\p{L}\p{M}\p{N}_./:-]+$/u;
+const NAME_IN_ENV_FILE = /^[\p{L}\p{M}\p{N}_.:-]+$/u;
 
 /**
  * Returns the value for each variable's name. The variable's content is the value's `text`.

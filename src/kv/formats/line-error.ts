@@ -3,6 +3,7 @@ export type Remedy =
   | "chooseDocument"
   | "chooseReferences"
   | "acceptEmptyValues"
+  | "acceptBlank"
   | "readAsJson"
   | "readAsPairs"
   | "readAsSnapshot"
@@ -13,10 +14,17 @@ export type Remedy =
 export class LineError extends Error {
   readonly line: number;
   readonly remedy: Remedy | undefined;
+  /** The name of the file, if the input has several. */
+  file: string | undefined;
 
   constructor(line: number, problem: string, remedy?: Remedy) {
     super(problem);
     this.line = line;
     this.remedy = remedy;
+  }
+
+  inFile(file: string | undefined): this {
+    this.file = file;
+    return this;
   }
 }

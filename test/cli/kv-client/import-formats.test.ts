@@ -17,10 +17,10 @@ async function contents(kv: KvClient): Promise<string[]> {
   return (await kv.range({ prefix: "" })).pairs.map(({ key, value }) => `${key}=${value}`);
 }
 
-for (const [format, text] of [
-  ["env", "db/host=x\nport=080\n"],
-  ["json", '{"db":{"host":"x"},"port":"080"}'],
-  ["yaml", "db:\n  host: x\nport: 080\n"],
+for (const [format, text, marks] of [
+  ["env", "db/host=x\nport=080\n", ['app/.sundial-types={"port":"variable"}']],
+  ["json", '{"db":{"host":"x"},"port":"080"}', []],
+  ["yaml", "db:\n  host: x\nport: 080\n", ['app/.sundial-types={"port":"unquoted"}']],
 ] as const)
   test(`--format=${format} works with --dry-run --diff, --delete-others and the undo`, () =>
     withLocalServer(async (server) => {
@@ -32,7 +32,7 @@ for (const [format, text] of [
       assert.equal(await contents(server.kv), before);
       const { exitCode, stdout, stderr } = await run(...args, "--strict", "--output=json");
       assert.is(exitCode, 0, stderr);
-      assert.equal(await contents(server.kv), ["app/db/host=x", "app/port=080", "other=old"]);
+      assert.equal(await contents(server.kv), [...marks, "app/db/host=x", "app/port=080", "other=old"]);
       await run("rollback", "--undo", String(JSON.parse(stdout).revision));
       assert.equal(await contents(server.kv), before);
     }));

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { isMarksKey } from "../../../src/kv/document/marks.ts";
 import fc from "../../support/fast-check.ts";
 import { type LocalServer, withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
@@ -74,7 +75,11 @@ async function importing(server: LocalServer, text: string, option = `--add-pref
   const args = ["--timeout=60s", "import", file, "--format=yaml", option, "--delete-others"];
   const { exitCode, stderr } = await runKvClient(server, args);
   const { pairs } = await server.kv.range({ prefix: "" });
-  return { exitCode, stderr, keys: pairs.map(({ key }) => String(key)) };
+  return {
+    exitCode,
+    stderr,
+    keys: pairs.filter(({ key }) => !isMarksKey(key)).map(({ key }) => String(key)),
+  };
 }
 
 function check<Input>(

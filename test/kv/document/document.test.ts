@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
+import { test } from "uvu";
 import { type DocumentMap, type DocumentNode, documentOf } from "../../../src/kv/document/document.ts";
 import { DocumentError } from "../../../src/kv/document/document-error.ts";
 import { indentJson, jsonOfDocument } from "../../../src/kv/document/document-json.ts";
@@ -97,3 +97,5 @@ test("keys that cannot be variables are an error that names them", () => {
   assert.throws(() => environmentOf({ a: "x\0y" }), { code: "NOT_A_VARIABLE" });
   assert.throws(() => environmentOf({ "": "x" }), { code: "NOT_A_VARIABLE" });
 });
+
+test.run();

@@ -6,6 +6,7 @@ import { BULK_MODEL } from "./commands/bulk-model.ts";
 import { CP_AND_MV } from "./commands/cp-mv.ts";
 import { DEL } from "./commands/del.ts";
 import { DIRECTORIES } from "./commands/directories.ts";
+import { DOCUMENTS } from "./commands/documents.ts";
 import { EDIT } from "./commands/edit.ts";
 import { EXPORT } from "./commands/export.ts";
 import { IMPORT } from "./commands/import.ts";
@@ -26,6 +27,7 @@ onBothEngines({
   ...EXPORT,
   ...IMPORT,
   ...DIRECTORIES,
+  ...DOCUMENTS,
   ...REFUSALS,
   ...ROLLBACK,
   ...REVIEW,

@@ -7,7 +7,7 @@ import { KvRefusedError } from "../../../kv/client/errors.ts";
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { findingText, printFindings } from "./findings-text.ts";
+import { findingText, printFindings, subjectsText } from "./findings-text.ts";
 
 export const USE_BATCHES = "add --batches to use several transactions, which is not atomic";
 
@@ -29,7 +29,8 @@ export async function explain(
     await printFindings(context, others);
     throw rejection(findingText(first!, context.options.hex));
   }
-  await printFindings(context, findings);
+  // The error for "changedSince" names the keys itself.
+  if (obstacle.code !== "changedSince") await printFindings(context, findings);
   if (obstacle.code !== "interrupted") throw failureOf(obstacle, context.options.hex, batchAdvice);
   const { written, deleted, cause } = obstacle;
   await context.note(
@@ -63,6 +64,16 @@ function failureOf(
   switch (obstacle.code) {
     case "conflict":
       return conflict("another client changed some of the keys; check them, and run the command again");
+    case "changedSince": {
+      const changed = obstacle.findings.all.find(({ reason }) => reason === "changed")!;
+      return conflict(
+        `keys have changed after revision ${obstacle.revision}: ${subjectsText(changed, isHex)}; repeat the dry run`,
+      );
+    }
+    case "conditionCompacted": {
+      const message = `nothing written: revision ${obstacle.revision} has been compacted, so deletions since then cannot be detected; repeat the dry run`;
+      return new CommandFailure(REFUSED, message, "COMPACTED");
+    }
     case "targetExists":
       return conflict(`the key ${quoteData(obstacle.key, isHex)} exists`);
     case "changedAgain": {

@@ -158,6 +158,7 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
   hasLease: ["skipped keys that have a lease"],
   wouldDeleteLease: ["did not delete keys that have a lease"],
   expiringInput: ["skipped keys that had a lease (--with-expiring imports them as permanent keys)"],
+  expiringInDocument: ["skipped keys that have a lease (--with-expiring includes them)"],
   outsidePrefix: ["skipped keys outside --prefix (to prepend a prefix, use --add-prefix)"],
   notStripped: ["skipped keys outside --strip-prefix"],
   gatewayRecord: ["skipped the internal keys of gateways to etcd"],
@@ -167,6 +168,9 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
 
   numberWithNewline: [
     "the input has numbers that end with a newline, which incr rejects (--trim-newline removes it)",
+  ],
+  unquotedAsString: [
+    "exported as strings the values whose type in YAML depends on the reader, such as no or 0644",
   ],
   emptyDirectory: ["the input has empty directories, which become no keys"],
   createsMarkedKey: [
@@ -189,14 +193,18 @@ export function keysText(count: number): string {
   return count === 1 ? "1 key" : `${count} keys`;
 }
 
-export function findingText({ reason, count, subjects, detail = "" }: Finding, isHex: boolean): string {
+export function findingText(finding: Finding, isHex: boolean): string {
+  const { reason, subjects, detail = "" } = finding;
   const [problem, remedy] = TEXTS[reason].map((text) => text?.replace("%s", () => detail));
+  const list = subjects.length === 0 ? "" : `: ${subjectsText(finding, isHex)}`;
+  return `${problem}${list}${remedy === undefined ? "" : `; ${remedy}`}`;
+}
+
+export function subjectsText({ count, subjects }: Finding, isHex: boolean): string {
   const names = subjects.map((subject) =>
     typeof subject === "string" ? quoteData(Buffer.from(subject), false) : quoteData(subject, isHex),
   );
-  const rest = count > names.length ? ` and ${count - names.length} more` : "";
-  const list = names.length === 0 ? "" : `: ${names.join(", ")}${rest}`;
-  return `${problem}${list}${remedy === undefined ? "" : `; ${remedy}`}`;
+  return `${names.join(", ")}${count > names.length ? ` and ${count - names.length} more` : ""}`;
 }
 
 /** Prints a note for each finding. */

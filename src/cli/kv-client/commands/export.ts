@@ -10,13 +10,18 @@ import {
 } from "../../../kv/bulk/import-export/export.ts";
 import { isExportFile } from "../../../kv/bulk/import-export/import-source.ts";
 import { TreeWriter } from "../../../kv/bulk/import-export/tree-writer.ts";
+import { endsInName } from "../../../kv/bulk/separators.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
 import { ExportLines } from "../../../kv/formats/export-lines.ts";
+import { expiryOf } from "../../../kv/protocol/model/expiry.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { isOwnDescriptor, writeOutputFile } from "../../replace-file.ts";
 import { entriesOfBackup } from "../backup/backup-entries.ts";
 import { backupAt } from "../backup/backup-file.ts";
+import { formatInName } from "../bulk/config-names.ts";
 import { explain, rejection } from "../bulk/explain.ts";
+import { documentText, isDocumentExport } from "../bulk/export-document.ts";
 import { keysText, printFindings, requireComplete } from "../bulk/findings-text.ts";
 import type { ExcludeOptions } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -27,6 +32,8 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface ExportOptions extends ExcludeOptions {
   readonly prefix?: string;
+  readonly format?: ConfigFormat;
+  readonly withExpiring?: boolean;
   readonly strict?: boolean;
   readonly dir?: string;
   readonly plain?: boolean;
@@ -36,27 +43,28 @@ export interface ExportOptions extends ExcludeOptions {
   readonly serializable?: boolean;
 }
 
-/** The names of files that other programs would read in a format that an export does not have. */
-const CONFIG_FILE_NAME = /\.(ya?ml|env|toml|properties|ini|env\.(?!json)\w+)$/i;
-
 export async function exportPairs(
   context: CommandContext,
   fileText: string | undefined,
   options: ExportOptions,
 ): Promise<void> {
   const { stdout } = context.io;
-  const { dir, prefix = "", plain = false, withoutLocks = false } = options;
+  const { dir, format, prefix = "", plain = false, withoutLocks = false } = options;
   if (dir !== undefined && fileText !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
+  if (options.withExpiring && format === undefined)
+    throw new CommandFailure(ExitCode.USAGE, "--with-expiring needs --format");
   // Reject an empty prefix, so that an unset shell variable cannot export the secrets of the whole store.
   if (options.prefix === "") throw rejection("the prefix is empty; to export every key, leave out --prefix");
   const file = fileText === "-" ? undefined : fileText;
-  const replacesExport = file !== undefined && (await checkOutputFile(file));
+  const replacesExport = file !== undefined && (await checkOutputFile(file, format));
   const selection: ExportSelection = {
     prefix: Buffer.from(parseData(prefix, context.options.hex)),
     exclusions: new Exclusions(options.exclude, options.excludeOptional),
     withoutLocks,
   };
+  if (format !== undefined && endsInName(selection.prefix))
+    throw rejection("with --format, the prefix must end with a separator, such as a slash");
   const keys = new Export(await sourceOf(context, selection, options), selection);
   const output = new ExportOutput(context, keys, plain);
   try {
@@ -64,7 +72,14 @@ export async function exportPairs(
       needsData: replacesExport || options.strict === true,
       hasBinaryKeys: context.options.hex,
     });
-    if (dir !== undefined) {
+    if (format !== undefined) {
+      const text = await output.readDocument(format, options.withExpiring === true);
+      if (file !== undefined) await writeOutputFile(file, (write) => write(Buffer.from(text)));
+      else {
+        stdout.requireReader();
+        await stdout.write(text);
+      }
+    } else if (dir !== undefined) {
       await output.writeTree(dir);
     } else if (file === undefined) {
       stdout.requireReader();
@@ -99,7 +114,7 @@ async function sourceOf(
  * Returns whether the export would replace an earlier one.
  * @throws CommandFailure USAGE if the path holds or names anything else
  */
-async function checkOutputFile(file: string): Promise<boolean> {
+async function checkOutputFile(file: string, format: ConfigFormat | undefined): Promise<boolean> {
   const stats = await stat(file).catch(() => undefined);
   if (file.endsWith("/") || stats?.isFile() === false)
     throw rejection(
@@ -107,16 +122,19 @@ async function checkOutputFile(file: string): Promise<boolean> {
     );
   if (await isOwnDescriptor(file)) return false;
   if (stats !== undefined && stats.size > 0) {
-    if (await isExportFile(file).catch(() => false)) return true;
+    const isExport = format === undefined ? isExportFile(file) : isDocumentExport(file, stats.size, format);
+    if (await isExport.catch(() => false)) return true;
     throw rejection(
       `${file} is not a readable export, so it is not replaced; choose another file, or remove it first (if the shell expanded an --exclude pattern to this name, quote the pattern)`,
     );
   }
-  if (CONFIG_FILE_NAME.test(file))
-    throw rejection(
-      `an export has one JSON object per line, not the format that ${file} names; use a name that ends in .jsonl`,
-    );
-  return false;
+  const stated = formatInName(file);
+  if (stated === undefined || stated === (format ?? "json")) return false;
+  throw rejection(
+    format === undefined
+      ? `an export has one JSON object per line, not the format that ${file} names; use a name that ends in .jsonl, or add --format`
+      : `--format=${format} is not the format that ${file} names; change one of them`,
+  );
 }
 
 /** Writes the keys of an export, and counts them. */
@@ -148,6 +166,22 @@ class ExportOutput {
       await context.note(
         "the first and last lines also record what was exported, so that import can detect an incomplete file; if you will filter the lines, as with grep, use --plain",
       );
+  }
+
+  /** Returns the text of a configuration file. Expiring keys are left out by default, because its import would make them permanent. */
+  async readDocument(format: ConfigFormat, withExpiring: boolean): Promise<string> {
+    const { findings } = this.source;
+    const included: KvEntry[] = [];
+    await this.read(true, async (entries) => {
+      for (const entry of entries) {
+        if (entry.isLock) findings.add("lock", entry.key);
+        else if (expiryOf(entry) === "expiring" && !withExpiring)
+          findings.add("expiringInDocument", entry.key);
+        else included.push(entry);
+      }
+    });
+    this.keys = included.length;
+    return documentText(this.source, included, format);
   }
 
   async writeTree(directory: string): Promise<void> {

@@ -13,8 +13,17 @@ export function addExport(program: Command, run: Runner): void {
     .command("export [file]")
     .summary("Export keys and values to a text file or a directory.")
     .description(
-      'Write the keys of one revision to FILE or standard output, with one JSON object per line: {"key":…,"value":…}. Bytes that are not UTF-8 use keyHex and valueHex. An expiring key also has ttlMs. The first and last lines have a field "export", which records the prefix and shows that the file is complete.',
+      'Write the keys of one revision to FILE or standard output, with one JSON object per line: {"key":…,"value":…}. Bytes that are not UTF-8 use keyHex and valueHex. An expiring key also has ttlMs. The first and last lines have a field "export", which records the prefix and shows that the file is complete.\n\nWith --format, write the keys under --prefix as the configuration file that import --format has stored.',
     )
+    .addOption(
+      new Option(
+        "--format <format>",
+        "write a configuration file of this format, with names that lack the prefix",
+      )
+        .choices(["env", "json", "yaml"] as const)
+        .conflicts(["dir", "plain"]),
+    )
+    .option("--with-expiring", "with --format, also export keys that have a lease")
     .option("--prefix <prefix>", "export only keys with this prefix")
     .addOption(excludeOption("skip matching keys"))
     .addOption(excludeOptionalOption())

@@ -11,10 +11,10 @@ import {
 
 export function addImport(program: Command, run: Runner): void {
   program
-    .command("import [file]")
+    .command("import [files...]")
     .summary("Import keys from a file or a directory.")
     .description(
-      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole change is checked before the first write. Only keys that differ are written, so running the command again finishes an interrupted import.',
+      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host. A name that ends in .yaml, .yml or .env implies the format. Several configuration files are merged, and later ones win. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole change is checked before the first write. Only keys that differ are written, so running the command again finishes an interrupted import.',
     )
     .addOption(
       new Option("--format <format>", "read a configuration file of this format").choices([
@@ -56,6 +56,11 @@ export function addImport(program: Command, run: Runner): void {
     .option(
       "--assume-no-locks",
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
+    )
+    .option(
+      "--if-revision <revision>",
+      "write nothing if a key of the import has changed after this revision, which a dry run prints",
+      integerParser(0),
     )
     .addOption(strictOption())
     .option("--dry-run", "print the changes without making them")

@@ -5,6 +5,7 @@ const REMEDIES: Readonly<Record<Remedy, string>> = {
   chooseReferences:
     "add --references=expand to replace references with the file's values, or --references=text to store them as written",
   acceptEmptyValues: "if all values are empty, add --empty-values",
+  acceptBlank: "add --assume-complete if that is expected",
   readAsJson: "if the file is JSON, use --format=json",
   readAsPairs: "to import an export, leave out --format",
   readAsSnapshot: "read its keys with export --from-backup, or restore it with kv_server --restore",
@@ -17,6 +18,9 @@ const REMEDIES: Readonly<Record<Remedy, string>> = {
 };
 
 /** Formats an error in an imported file, with the options of `kv_client` that help. */
-export function lineErrorText(fileName: string, { line, message, remedy }: LineError): string {
-  return `${fileName}:${line}: ${message}${remedy === undefined ? "" : `; ${REMEDIES[remedy]}`}`;
+export function lineErrorText(
+  fileName: string,
+  { file = fileName, line, message, remedy }: LineError,
+): string {
+  return `${file}:${line}: ${message}${remedy === undefined ? "" : `; ${REMEDIES[remedy]}`}`;
 }

@@ -1,4 +1,6 @@
 import { structuredPatch } from "diff";
+import { kindOf } from "../../../kv/document/document.ts";
+import { indentJson } from "../../../kv/document/document-json.ts";
 import type { Output } from "../command-io.ts";
 import { formatData, isPrintable, jsonData } from "../data-text.ts";
 import { paint, type Style } from "./paint.ts";
@@ -36,8 +38,9 @@ export function differenceJson({ key, before, after }: Difference, isHex: boolea
 export function unifiedDiff(output: Output, { key, before, after }: Difference, isHex: boolean): string {
   // Escape both sides or neither, so that equal lines look equal and different lines look different.
   const isPlainText = [before, after].every((side) => side === undefined || isPrintable(side.value));
-  const old = linesOf(before, isHex, isPlainText);
-  const now = linesOf(after, isHex, isPlainText);
+  const lists = isPlainText && !isHex ? linesOfLists(before, after) : undefined;
+  const old = lists?.old ?? linesOf(before, isHex, isPlainText);
+  const now = lists?.now ?? linesOf(after, isHex, isPlainText);
   const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
   const whole = { oldStart: 1, oldLines: old.length, newStart: 1, newLines: now.length };
   const hunks = structuredPatch("", "", text(old), text(now), "", "", {
@@ -60,6 +63,22 @@ function labelOf(side: Side | undefined): string {
   if (side === undefined) return "no such key";
   if (side.modRevision === undefined) return "planned";
   return `revision ${side.modRevision}${side.hasLease ? ", with a TTL" : ""}`;
+}
+
+/** If both sides are a JSON list on one line, returns them with one item on each line, so that a small change looks small. */
+function linesOfLists(
+  before: Side | undefined,
+  after: Side | undefined,
+): { old: string[]; now: string[] } | undefined {
+  const [old, now] = [before, after].map((side) => {
+    const text = side?.value.toString();
+    return text?.startsWith("[") && !text.includes("\n") && kindOf(text) === "json"
+      ? indentJson(text)
+      : undefined;
+  });
+  // Lists that differ only in their spacing must not look equal.
+  if (old === undefined || now === undefined || old === now) return undefined;
+  return { old: old.split("\n"), now: now.split("\n") };
 }
 
 /** Splits a value into lines, and escapes them unless `isPlainText`. A final newline gives an empty last line. */

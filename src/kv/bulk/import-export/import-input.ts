@@ -2,7 +2,6 @@ import { isUtf8 } from "node:buffer";
 import { quoteData } from "../../../base/quote-data.ts";
 import type { KvEntry } from "../../client/keys/entries.ts";
 import { LineError } from "../../formats/line-error.ts";
-import type { InputPair } from "../../formats/pair-file.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../gen/kv.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
 import { Exclusions } from "../exclusions.ts";
@@ -12,7 +11,7 @@ import { KeySet } from "../key-set.ts";
 import { BATCH_BYTES, BATCH_STEPS } from "../policy.ts";
 import { obstacleToWrite, type WritePolicy } from "../write-rules.ts";
 import { Coverage } from "./coverage.ts";
-import type { ImportSource } from "./import-source.ts";
+import type { ImportSource, SourcePair } from "./import-source.ts";
 
 /** Which pairs of the input are imported, and under which names. */
 export interface Selection {
@@ -63,8 +62,8 @@ export class ImportInput {
    * Yields the pairs to import, with their final keys and values.
    * @throws LineError
    */
-  async *batches(findings: Findings): AsyncGenerator<InputPair[], void> {
-    let batch: InputPair[] = [];
+  async *batches(findings: Findings): AsyncGenerator<SourcePair[], void> {
+    let batch: SourcePair[] = [];
     let bytes = 0;
     for await (const pairs of this.source.read()) {
       this.isBlank = false;
@@ -159,7 +158,7 @@ export class ImportInput {
   }
 
   /** Records a pair of the input. Returns it with its final key and value, unless it is skipped. */
-  private select(pair: InputPair, findings: Findings): InputPair | undefined {
+  private select(pair: SourcePair, findings: Findings): SourcePair | undefined {
     const { rename, trimsNewline } = this.selection;
     const { line, warning } = pair;
     if (!this.keys.add(pair.key))
@@ -193,7 +192,7 @@ export class ImportInput {
   }
 
   /** @param key  the pair's key after it is renamed */
-  private reasonToSkip(pair: InputPair, key: Buffer): Reason | undefined {
+  private reasonToSkip(pair: SourcePair, key: Buffer): Reason | undefined {
     const { rename, prefix, exclusions, policy } = this.selection;
     if (!startsWith(pair.key, rename.from)) return "notStripped";
     if (!startsWith(key, prefix)) return "outsidePrefix";

@@ -1,12 +1,25 @@
 import { createReadStream } from "node:fs";
-import { open } from "node:fs/promises";
+import { open, stat } from "node:fs/promises";
 import { closing } from "../../../base/closing.ts";
-import { type ConfigFormat, type ConfigOptions, pairsOfConfig } from "../../formats/config/config-file.ts";
+import {
+  type ConfigFormat,
+  type ConfigLayer,
+  type ConfigOptions,
+  pairsOfConfig,
+  pairsOfLayers,
+} from "../../formats/config/config-file.ts";
+import type { MarkedPath } from "../../formats/config/config-marks.ts";
+import type { ConfigPair } from "../../formats/config/flatten.ts";
 import { type InputPair, pairsOfFile } from "../../formats/pair-file.ts";
 import { refusal } from "../errors.ts";
 import type { Exclusions } from "../exclusions.ts";
 import { ScratchFile } from "../scratch-file.ts";
 import { TreeReader } from "./tree-reader.ts";
+
+export interface SourcePair extends InputPair {
+  /** Set if the pair comes from a configuration file. */
+  readonly path?: MarkedPath;
+}
 
 /** A file, pipe or directory that can be read repeatedly. Reading throws `LineError` or a system error. */
 export interface ImportSource extends AsyncDisposable {
@@ -14,7 +27,7 @@ export interface ImportSource extends AsyncDisposable {
   readonly isPiped: boolean;
   /** Set if the input is a directory. */
   readonly tree?: TreeReader;
-  read(): AsyncIterable<readonly InputPair[]>;
+  read(): AsyncIterable<readonly SourcePair[]>;
 }
 
 interface SourceOptions extends ConfigOptions {
@@ -44,6 +57,32 @@ export async function openSource(
   if (options.format !== undefined) throw refusal("configDirectory", input);
   const tree = new TreeReader(input, options.prefix, options.exclusions);
   return { isPiped: false, tree, read: () => tree.read(), [Symbol.asyncDispose]: async () => {} };
+}
+
+/** One of several configuration files, at a path or in a stream. */
+export interface LayerInput extends Omit<ConfigLayer, "chunks"> {
+  readonly input: string | AsyncIterable<Uint8Array>;
+}
+
+/** Reads configuration files, and merges them into the input of an import. See `pairsOfLayers`. */
+export async function openLayers(
+  inputs: readonly LayerInput[],
+  options: ConfigOptions,
+  allowsBlank: boolean,
+): Promise<ImportSource> {
+  let isPiped = false;
+  async function* chunksOf(input: LayerInput["input"]): AsyncGenerator<Uint8Array> {
+    const stats = typeof input === "string" ? await stat(input) : undefined;
+    if (stats?.isDirectory()) throw refusal("configDirectory", String(input));
+    isPiped ||= stats?.isFile() !== true;
+    yield* typeof input === "string" ? createReadStream(input) : input;
+  }
+  const layers = inputs.map((layer) => ({ ...layer, chunks: chunksOf(layer.input) }));
+  const pairs = (await pairsOfLayers(layers, options, allowsBlank)).map(sourcePairOf);
+  async function* read(): AsyncGenerator<SourcePair[]> {
+    yield pairs;
+  }
+  return { isPiped, read, [Symbol.asyncDispose]: async () => {} };
 }
 
 /** Whether a file begins as an export does. */
@@ -86,14 +125,15 @@ function configReader(
   format: ConfigFormat,
   options: ConfigOptions,
 ): ImportSource["read"] {
-  let pairs: InputPair[] | undefined;
+  let pairs: SourcePair[] | undefined;
   return async function* () {
-    pairs ??= (await pairsOfConfig(chunks(), format, options))?.map((pair) => ({
-      ...pair,
-      expiry: "permanent",
-    }));
+    pairs ??= (await pairsOfConfig(chunks(), format, options))?.map(sourcePairOf);
     if (pairs !== undefined) yield pairs;
   };
+}
+
+function sourcePairOf(pair: ConfigPair): SourcePair {
+  return { key: pair.key, value: pair.value, line: pair.line, expiry: "permanent", path: pair };
 }
 
 /** Copies the input to a temporary file. */

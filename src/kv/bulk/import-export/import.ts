@@ -1,9 +1,13 @@
 /**
  * This folder reads the input of an import, and selects the keys of an export. Start reading at `Import`, and at
  * `export.ts`. The files named `tree-` map keys to a directory.
+ *
+ * Tested in `test/system/behaviour/commands.test.ts`.
  */
+import type { KvEntry } from "../../client/keys/entries.ts";
 import type { KvClient } from "../../client/kv-client.ts";
 import type { InputPair } from "../../formats/pair-file.ts";
+import { KV_KEY_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
 import type { Change } from "../change.ts";
@@ -13,11 +17,13 @@ import { includedRanges, pagesOfRanges } from "../included-ranges.ts";
 import type { OwnedRanges } from "../isolated-write.ts";
 import { startsWith, withPrefixChanged } from "../key-prefix.ts";
 import type { Plan } from "../plan.ts";
+import { BATCH_STEPS } from "../policy.ts";
 import { continuesName, doublesSeparator, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
 import { hasValue, type StoreReader, type Target } from "../store-reader.ts";
 import { mapAhead } from "../streams.ts";
 import { obstacleToChange } from "../write-rules.ts";
 import { ImportInput, type Selection } from "./import-input.ts";
+import { ImportMarks } from "./import-marks.ts";
 import type { ImportSource } from "./import-source.ts";
 import { LevelMisreading, PrefixMisreading } from "./misreading.ts";
 
@@ -34,6 +40,8 @@ export interface ImportRequest extends Selection {
   readonly isConfigFile: boolean;
   /** Binary keys have no separators, so their prefixes are not checked. */
   readonly hasBinaryKeys: boolean;
+  /** Nothing is written if a key of the import has changed after this revision. */
+  readonly ifRevision?: number | undefined;
 }
 
 const CONCURRENT_LOOKUPS = 4;
@@ -49,6 +57,8 @@ export class Import implements Change {
   private readonly startRevision: Promise<number>;
   /** What the latest attempt has read. */
   private input: ImportInput;
+  /** Set if that input is a configuration file. */
+  private marks: ImportMarks | undefined;
 
   /** @param startRevision  the revision before the source was opened, so that writes during a slow read are conflicts */
   constructor(
@@ -80,6 +90,9 @@ export class Import implements Change {
     if (deletesOthers && source.isPiped) throw refusal("pipedInput");
     const input = new ImportInput(source, request);
     this.input = input;
+    this.marks = request.isConfigFile ? new ImportMarks(request, deletesOthers) : undefined;
+    if (request.ifRevision !== undefined && request.ifRevision > plan.revision)
+      throw new BulkError({ code: "futureRevision", revision: request.ifRevision, current: plan.revision });
     const siblings = new SiblingCheck(request.hasBinaryKeys ? undefined : this.givenPrefix);
     yield* this.planPuts(plan, siblings);
     if (input.total === 0 && findings.total("refused") === 0) {
@@ -88,6 +101,8 @@ export class Import implements Change {
     }
     if (input.isCutShort && !assumesComplete) findings.add("cutShort");
     if (deletesOthers) yield* this.planDeletions(plan, siblings);
+    await this.planMarks(plan);
+    this.requireUnchanged(findings);
     if (!assumesComplete) await this.checkEmptyDirectories(findings);
     input.checkPathPatterns(findings);
     siblings.report(findings);
@@ -109,11 +124,12 @@ export class Import implements Change {
     const batches = mapAhead(input.batches(findings), CONCURRENT_LOOKUPS, async (pairs) => {
       const keys = pairs.map(({ key }) => key);
       const entries = await reader.lookUp(keys, { values: true }, pairs);
-      return { pairs, targets: await reader.markDeletedSince(plan, keys, entries) };
+      return { pairs, targets: await this.targetsOf(plan, keys, entries) };
     });
     for await (const { pairs, targets } of batches) {
       for (const [at, pair] of pairs.entries()) {
-        const { key, marker } = pair;
+        const { key, marker, path } = pair;
+        if (path !== undefined) this.marks?.add(path);
         const isWritten = this.planPut(plan, pair, targets[at]);
         siblings.add(key, isWritten);
         if (!isWritten) continue;
@@ -129,6 +145,57 @@ export class Import implements Change {
       for (const [reason, key] of marked) findings.add(reason, key);
   }
 
+  /** @param entries  the current entry of each key */
+  private targetsOf(
+    { revision, findings }: Plan,
+    keys: readonly Buffer[],
+    entries: readonly (KvEntry | undefined)[],
+  ): Promise<readonly Target[]> {
+    return this.reader.markDeletedSince(
+      { revision: this.request.ifRevision ?? revision, findings },
+      keys,
+      entries,
+    );
+  }
+
+  private violatesCondition(entry: KvEntry | undefined): boolean {
+    const { ifRevision } = this.request;
+    return ifRevision !== undefined && entry !== undefined && entry.modRevision > ifRevision;
+  }
+
+  /** Enforces `ifRevision` before the first write, also for a change that needs batches. */
+  private requireUnchanged(findings: Findings): void {
+    const { ifRevision: revision } = this.request;
+    if (revision === undefined) return;
+    if (findings.has("changed")) throw new BulkError({ code: "changedSince", revision, findings });
+    if (findings.has("startCompacted")) throw new BulkError({ code: "conditionCompacted", revision });
+  }
+
+  private async planMarks(plan: Plan): Promise<void> {
+    const { findings } = plan;
+    const changes = (await this.marks?.changes(this.reader)) ?? [];
+    while (changes.length > 0) {
+      const page = changes.splice(0, BATCH_STEPS).filter(({ key }) => {
+        if (this.request.exclusions.has(key)) findings.add("excluded", key);
+        else if (key.length > KV_KEY_MAX) findings.add("invalidKey", key);
+        else return true;
+        return false;
+      });
+      const targets = await this.targetsOf(
+        plan,
+        page.map(({ key }) => key),
+        page.map(({ current }) => current),
+      );
+      for (const [at, { key, value, current }] of page.entries()) {
+        if (value !== undefined)
+          this.planPut(plan, { key, value, line: 0, expiry: "permanent" }, targets[at]);
+        else if (this.violatesCondition(current)) findings.add("changed", key);
+        else if (plan.mayOverwrite(current)) plan.add({ key, value, modRevision: current!.modRevision });
+      }
+      await plan.steps.spill();
+    }
+  }
+
   /** Returns the prefix that the import puts before whole names, if it lacks a separator. */
   private joinedPrefix(): Buffer | undefined {
     const { rename, prefix, hasBinaryKeys } = this.request;
@@ -141,7 +208,7 @@ export class Import implements Change {
   private planPut(plan: Plan, { key, value, expiry, warning }: InputPair, target: Target): boolean {
     const { findings } = plan;
     const { policy, writesHidden } = this.request;
-    if (target === "deleted") {
+    if (target === "deleted" || this.violatesCondition(target)) {
       findings.add("changed", key);
       return false;
     }
@@ -176,6 +243,7 @@ export class Import implements Change {
     for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
       for (const entry of entries) {
         const { key, modRevision } = entry;
+        if (this.marks?.claims(key)) continue;
         const isAbsent = input.provesAbsent(entry, findings);
         const obstacle =
           obstacleToChange(entry, "delete", { replacesUnknown: true }) ??
@@ -185,7 +253,12 @@ export class Import implements Change {
         siblings.add(key, isDeleted);
         for (const check of recorded) check.add(key, isDeleted);
         misreading?.add(key, isDeleted);
-        if (!isDeleted) continue;
+        if (isAbsent && expiryOf(entry) !== "expiring" && !entry.isLock && this.violatesCondition(entry))
+          findings.add("changed", key);
+        if (!isDeleted) {
+          this.marks?.addRemaining(key);
+          continue;
+        }
         if (!request.assumesComplete && input.isBelowEmptyDirectory(key))
           findings.add("belowEmptyDirectory", key);
         plan.add({ key, value: undefined, modRevision, mayYield: true });

@@ -2,6 +2,7 @@ import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from
 import { dirname, join, sep } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { errnoOf } from "../../../base/system-error.ts";
+import { directoryOfMarksKey } from "../../document/marks.ts";
 import type { ExportMarker } from "../../formats/export-lines.ts";
 import { type InputPair, markerOf } from "../../formats/pair-file.ts";
 import { KV_VALUE_MAX } from "../../gen/kv.ts";
@@ -120,7 +121,7 @@ export class TreeReader {
       const isExcluded = this.isExcluded(key);
       if (text === MARKER_FILE || isGitDirectory(text)) continue;
       const stats = lstatSync(path);
-      const isStray = isInStray || STRAY_NAME.test(text);
+      const isStray = isInStray || (STRAY_NAME.test(text) && directoryOfMarksKey(text) !== "");
       const pair = { key, value: NO_VALUE, line: 0, expiry: "permanent" } as const;
       if (isExcluded) yield { ...pair, unfit: "excluded" };
       else if (stats.isDirectory()) yield* this.walk(path, Buffer.concat([key, SLASH]), isStray);

@@ -6,13 +6,18 @@ import { LineError } from "../line-error.ts";
 export type ConfigNode = ConfigScalar | ConfigList | ConfigMap;
 
 export interface ConfigScalar {
-  /** A number's text is valid JSON, and so is a boolean's text in lower case. They need no quotes in a list. */
-  readonly kind: "string" | "number" | "boolean" | "null";
+  /**
+   * A number's text is valid JSON, and so is a boolean's text in lower case. They need no quotes in a list. The values of a
+   * `.env` file are untyped.
+   */
+  readonly kind: "string" | "number" | "boolean" | "null" | "untyped";
   readonly line: number;
   /** The text as it was written, after quotes and escapes were removed. It is empty for a null. */
   readonly text: string;
-  /** Set if YAML's readers disagree on the type. That matters only in a list, because only its JSON stores types. */
+  /** Set if YAML's readers disagree on the type. A list cannot hold such a value, because it is stored as JSON. */
   readonly typeProblem?: string | undefined;
+  /** Whether YAML had no quotes around text that some readers take for another type. */
+  readonly isUnquoted?: boolean;
 }
 
 export interface ConfigList {

@@ -22,6 +22,7 @@ const QUOTED: Readonly<Record<string, RegExp>> = {
   '"': DOUBLE_QUOTED,
 };
 const UNQUOTED = /([^\n]*)\n?/y;
+const PROPERTIES_ESCAPE = /\\(?:[:=#!]|u[\da-fA-F]{4})/;
 
 /** @throws LineError, whose message contains no value, because the file often holds passwords */
 export function parseEnv(text: string, { references }: ConfigOptions): ConfigMap | undefined {
@@ -39,11 +40,16 @@ export function parseEnv(text: string, { references }: ConfigOptions): ConfigMap
       );
     budget.addValue(line);
     const { written, quote } = takeValue(scanner, name);
+    if (quote === undefined && name.includes(".") && PROPERTIES_ESCAPE.test(written))
+      throw new LineError(
+        line,
+        `the value of ${quoteName(name)} has an escape of a .properties file, which is another format; convert the file to YAML or JSON, or put the value in single quotes`,
+      );
     const isLiteral = quote === "'" || quote === "`";
     const value = isLiteral
       ? written
       : resolveValue({ name, line, text: written, hasEscapes: quote === '"' }, references, map, budget);
-    addEntry(map, { name, line, value: { kind: "string", line, text: value } });
+    addEntry(map, { name, line, value: { kind: "untyped", line, text: value } });
   }
   return map.entries.size === 0 ? undefined : map;
 }

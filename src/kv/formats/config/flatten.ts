@@ -1,11 +1,14 @@
 import { LineError } from "../line-error.ts";
+import { type MarkedPath, markOf } from "./config-marks.ts";
 import type { ConfigMap, ConfigNode } from "./config-tree.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 
-export interface ConfigPair {
+export interface ConfigPair extends MarkedPath {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly line: number;
+  /** The name of the file, if the input has several. */
+  readonly file?: string;
 }
 
 /**
@@ -19,23 +22,27 @@ export function flatten(root: ConfigNode): ConfigPair[] {
       `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}`,
       "checkConfigFormat",
     );
-  return [...new Flattener().pairsIn(root, "", 1)];
+  return [...new Flattener().pairsIn(root, [])];
 }
 
 /** Checks the limits as it goes, because a tree with shared nodes can be far larger than its file. */
 class Flattener {
   private readonly budget = new SizeBudget();
 
-  *pairsIn(map: ConfigMap, prefix: string, depth: number): Generator<ConfigPair, void> {
+  *pairsIn(map: ConfigMap, path: readonly string[]): Generator<ConfigPair, void> {
+    const depth = path.length + 1;
     for (const { name, line, value } of map.entries.values()) {
       this.countValue(depth, line);
-      const key = prefix + name;
+      // No variable has a slash in its name, so a slash in a `.env` file separates levels.
+      const names = value.kind === "untyped" ? name.split("/") : [...path, name];
       if (value.kind === "map" && value.entries.size > 0) {
-        yield* this.pairsIn(value, `${key}/`, depth + 1);
+        yield* this.pairsIn(value, names);
         continue;
       }
       const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
-      yield { key: utf8Of(this.counted(key, line), line), value: utf8Of(text, line), line };
+      const key = utf8Of(this.counted(names.join("/"), line), line);
+      const mark = names.length === depth ? markOf(name, value) : undefined;
+      yield { key, value: utf8Of(text, line), line, names, mark };
     }
   }
 
@@ -47,6 +54,7 @@ class Flattener {
     };
     const quoted = (text: string): string => this.counted(JSON.stringify(text), line);
     switch (node.kind) {
+      case "untyped":
       case "string":
         if (node.typeProblem !== undefined) throw new LineError(node.line, node.typeProblem);
         return quoted(node.text);

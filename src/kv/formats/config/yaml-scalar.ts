@@ -1,4 +1,4 @@
-/** Decides which type a YAML scalar has in the JSON that stores a list. */
+/** Decides which type a YAML scalar has. */
 import type { Scalar } from "yaml";
 import type { ConfigScalar } from "./config-tree.ts";
 
@@ -31,6 +31,18 @@ const OTHER_TYPES: readonly { readonly spellings: readonly RegExp[]; readonly pr
   },
 ];
 const TAG_IN_LIST = "in a list, a value cannot have this tag; write the value as in JSON, without the tag";
+/** The plain scalars that only some readers of YAML 1.1 take for a boolean or a date. */
+const RARELY_TYPED =
+  /^(?:[yYnN]|\d{4}-\d\d?-\d\d?(?:[Tt ]\d\d?:\d\d:\d\d(?:\.\d*)? ?(?:Z|[+-]\d\d?(?::\d\d)?)?)?)$/;
+
+/** Whether text without quotes is a string for some readers, or has a type that JSON lacks. */
+export function dependsOnReader(text: string): boolean {
+  return RARELY_TYPED.test(text) || problemOf(text) !== undefined;
+}
+
+function problemOf(text: string): string | undefined {
+  return OTHER_TYPES.find(({ spellings }) => spellings.some((spelling) => spelling.test(text)))?.problem;
+}
 
 /** @param tag  the scalar's tag in its short form, such as `!!int` */
 export function scalarOf(
@@ -40,11 +52,11 @@ export function scalarOf(
 ): ConfigScalar {
   const isPlain = type === "PLAIN";
   const isString = tag === undefined ? !isPlain : STRING_TAGS.includes(tag);
-  if (isString || tag === "!!timestamp") return { kind: "string", line, text };
+  if (isString) return { kind: "string", line, text };
+  if (tag === "!!timestamp") return { kind: "string", line, text, isUnquoted: true };
   if ((isPlain || tag === "!!bool") && BOOLEAN.test(text)) return { kind: "boolean", line, text };
   if (isPlain && NULL.test(text)) return { kind: "null", line, text: "" };
   if (isPlain && JSON_NUMBER.test(text)) return { kind: "number", line, text };
-  if (tag !== undefined) return { kind: "string", line, text, typeProblem: TAG_IN_LIST };
-  const otherType = OTHER_TYPES.find(({ spellings }) => spellings.some((spelling) => spelling.test(text)));
-  return { kind: "string", line, text, typeProblem: otherType?.problem };
+  const typeProblem = tag === undefined ? problemOf(text) : TAG_IN_LIST;
+  return { kind: "string", line, text, typeProblem, isUnquoted: dependsOnReader(text) };
 }

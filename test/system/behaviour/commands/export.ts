@@ -57,7 +57,7 @@ export const EXPORT: CommandTests = {
     const uncounted = rewritten.map((line) => line.replace('"keys":5,', ""));
     const fromConsul = ['{"key":"x5/a","flags":0,"value":""}'];
     for (const lines of [raw, rewritten.toReversed(), uncounted, without(uncounted, "db"), fromConsul])
-      assert.is(await notesOf(0, lines), "");
+      assert.match(await notesOf(0, lines), /^[^\n]*--if-revision \d+\n$/);
   },
 
   async "export of an earlier revision knows which keys had a lease, and locks are never imported"(site) {

@@ -77,7 +77,11 @@ export const REFUSALS: CommandTests = {
       await output(site, `${command} join/to-`);
     }
     await output(site, `import ${file(pair("/port", "1"))} --add-prefix join/to`);
-    assert.equal(await contents(site.client(), "join/to"), ["-port=1", "/port=1"]);
+    assert.equal(await contents(site.client(), "join/to"), [
+      '-.sundial-types={"port":"variable"}',
+      "-port=1",
+      "/port=1",
+    ]);
   },
 
   async "neither an export nor the prefix that it records reaches a sibling"(site) {

@@ -1,0 +1,45 @@
+/** The parts of `export --format`, which writes the keys under a prefix as one configuration file. */
+import { readFile } from "node:fs/promises";
+import type { Export } from "../../../kv/bulk/import-export/export.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { type DocumentMap, documentOf } from "../../../kv/document/document.ts";
+import { DocumentError } from "../../../kv/document/document-error.ts";
+import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
+import { hasWrittenForm, textOfDocument } from "../../../kv/formats/config/config-writer.ts";
+import { FILE_BYTES_MAX } from "../../../kv/formats/config/limits.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { rejection } from "./explain.ts";
+
+/** Whether a file is what an export in this format writes. */
+export async function isDocumentExport(file: string, size: number, format: ConfigFormat): Promise<boolean> {
+  return size <= FILE_BYTES_MAX && hasWrittenForm(await readFile(file), format);
+}
+
+/** @throws CommandFailure if there is no document, or if the format cannot hold it */
+export async function documentText(
+  { range: { prefix }, findings }: Export,
+  entries: readonly KvEntry[],
+  format: ConfigFormat,
+): Promise<string> {
+  try {
+    const document = documentOf(prefix, entries);
+    // An empty file would replace a program's configuration after a mistyped prefix.
+    if (document.entries.size === 0)
+      throw new CommandFailure(
+        ExitCode.NO,
+        "nothing exported: the prefix has no values to export; check --prefix, --exclude and --with-expiring",
+        "NOT_FOUND",
+      );
+    if (format === "json") for (const key of unquotedKeys(document)) findings.add("unquotedAsString", key);
+    return await textOfDocument(document, format);
+  } catch (error) {
+    throw error instanceof DocumentError ? rejection(error.message) : error;
+  }
+}
+
+function* unquotedKeys({ entries }: DocumentMap): Generator<string, void> {
+  for (const node of entries.values()) {
+    if (node.kind === "map") yield* unquotedKeys(node);
+    else if (node.kind === "string" && node.mark === "unquoted") yield node.key;
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Writes YAML that readers of versions 1.1 and 1.2 understand alike. The `yaml` library writes for one version, and converts
+ * numbers to JavaScript's.
+ */
+import type { DocumentMap, DocumentNode, DocumentValue } from "../../document/document.ts";
+import { DocumentError } from "../../document/document-error.ts";
+import { LineError } from "../line-error.ts";
+import type { ConfigNode } from "./config-tree.ts";
+import { parseJson } from "./json.ts";
+import { DEPTH_MAX } from "./limits.ts";
+import { dependsOnReader } from "./yaml-scalar.ts";
+
+type Node = DocumentNode | ConfigNode;
+
+/** Matches words, paths and URLs. Any other string gets quotes. */
+const PLAIN = /^(?:[A-Za-z_]|\/(?!\/))(?:[\w./@+=,-]|:(?=[\w/])| (?=\w)){0,200}$/;
+/** Matches the words that some reader takes for a boolean, a null or an exponent. */
+const KEYWORD = /^(?:y|n|yes|no|on|off|true|false|null|e[+-]?\d+)$/i;
+/** Matches what a literal block cannot hold: space at its start, a blank line at its end, and invisible characters. */
+const NOT_IN_BLOCK = /^\s|\s\n$|[^\S\n]$|\n[ \t]+\n|[^\P{C}\n\t]|[\u2028\u2029]/u;
+/** The characters that JSON leaves as they are, but that YAML forbids or takes for a line end. */
+const UNPRINTABLE = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+/** YAML limits a name to this length, unless `?` introduces it. */
+const IMPLICIT_NAME_MAX = 1024;
+
+/** @throws DocumentError */
+export function writeYaml(document: DocumentMap): string {
+  return `${blockOf(document, "") ?? "{}"}\n`;
+}
+
+/** Returns the lines of a map or list, of which the first lacks its indentation. Returns undefined if there are no entries. */
+function blockOf(node: Node, indent: string): string | undefined {
+  const inner = `${indent}  `;
+  const lines: string[] = [];
+  if (node.kind === "list")
+    for (const item of node.items) lines.push(`- ${blockOf(item, inner) ?? scalarOf(item, inner)}`);
+  if (node.kind === "map")
+    for (const [name, entry] of node.entries) {
+      const value = "value" in entry ? entry.value : withJsonParsed(entry);
+      const block = blockOf(value, inner);
+      const rest = block === undefined ? ` ${scalarOf(value, inner)}` : `\n${inner}${block}`;
+      lines.push(`${nameOf(name, indent)}:${rest}`);
+    }
+  return lines.length === 0 ? undefined : lines.join(`\n${indent}`);
+}
+
+function withJsonParsed(node: DocumentNode): Node {
+  if (node.kind !== "json") return node;
+  try {
+    return parseJson(node.text)!;
+  } catch (error) {
+    throw error instanceof LineError ? notInYaml(node) : error;
+  }
+}
+
+function notInYaml({ key }: DocumentValue): DocumentError {
+  return new DocumentError(
+    "NOT_IN_FORMAT",
+    key,
+    `has JSON with a repeated name, more than ${DEPTH_MAX} levels or too many values for YAML; export it as JSON`,
+  );
+}
+
+function nameOf(name: string, indent: string): string {
+  const text = stringOf(name);
+  return text.length < IMPLICIT_NAME_MAX ? text : `? ${text}\n${indent}`;
+}
+
+/** Formats a scalar, or an empty map or list. */
+function scalarOf(node: Node, indent: string): string {
+  if (node.kind === "map") return "{}";
+  if (node.kind === "list") return "[]";
+  if (node.kind === "null") return "null";
+  const { kind, text } = node;
+  if (kind !== "string") return text;
+  if ("mark" in node && node.mark === "unquoted" && dependsOnReader(text)) return text;
+  if (!text.includes("\n") || NOT_IN_BLOCK.test(text)) return stringOf(text);
+  const header = text.endsWith("\n") ? "|" : "|-";
+  return `${header}\n${text.replace(/\n$/, "").replace(/^(?=.)/gm, indent)}`;
+}
+
+function stringOf(text: string): string {
+  if (PLAIN.test(text) && !KEYWORD.test(text)) return text;
+  return JSON.stringify(text).replace(
+    UNPRINTABLE,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}

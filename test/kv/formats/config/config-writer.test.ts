@@ -1,0 +1,132 @@
+import { deepStrictEqual } from "node:assert";
+import { Readable } from "node:stream";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { parse } from "yaml";
+import { documentOf } from "../../../../src/kv/document/document.ts";
+import { DocumentError } from "../../../../src/kv/document/document-error.ts";
+import {
+  type ConfigFormat,
+  pairsOfConfig,
+  pairsOfLayers,
+} from "../../../../src/kv/formats/config/config-file.ts";
+import {
+  documentOfConfig,
+  hasWrittenForm,
+  textOfDocument,
+} from "../../../../src/kv/formats/config/config-writer.ts";
+import { LineError } from "../../../../src/kv/formats/line-error.ts";
+import { failureOfClass } from "../../../support/failure.ts";
+import fc from "../../../support/fast-check.ts";
+import { anyDocument, anyText } from "../../../support/generated-documents.ts";
+
+const chunksOf = (text: string): Readable => Readable.from(Buffer.from(text));
+
+async function converted(text: string, from: ConfigFormat, to: ConfigFormat): Promise<string> {
+  return textOfDocument(documentOfConfig((await pairsOfConfig(chunksOf(text), from))!), to);
+}
+
+function written(value: string, format: ConfigFormat): Promise<string> {
+  return textOfDocument(documentOf("", [{ key: Buffer.from("A"), value: Buffer.from(value) }]), format);
+}
+
+test("a generated document keeps its meaning in JSON, and in both versions of YAML", () =>
+  fc.assert(
+    fc.asyncProperty(anyDocument, async (document) => {
+      const yaml = await converted(JSON.stringify(document), "json", "yaml");
+      for (const version of ["1.1", "1.2"] as const) deepStrictEqual(parse(yaml, { version }), document);
+      const json = await converted(yaml, "yaml", "json");
+      deepStrictEqual(JSON.parse(json), document);
+      assert.ok(await hasWrittenForm(Buffer.from(yaml), "yaml"));
+      assert.ok(await hasWrittenForm(Buffer.from(json), "json"));
+    }),
+    { numRuns: 200 },
+  ));
+
+test("a generated value keeps its text in a .env file", () =>
+  fc.assert(
+    fc.asyncProperty(
+      anyText.filter((text) => !/[\0`]/.test(text)),
+      async (text) => {
+        const [pair] = (await pairsOfConfig(chunksOf(await written(text, "env")), "env"))!;
+        assert.is(String(pair!.value), text);
+      },
+    ),
+    { numRuns: 200 },
+  ));
+
+test("YAML keeps the spelling of numbers, and quotes a doubtful value only if the file did", async () => {
+  const text = `version: 1.10
+id: 12345678901234567890123
+debug: True
+mode: 0644
+agent: "007"
+tls: no
+country: "no"
+day: 2026-01-02
+routes:
+  - id: 12345678901234567890123
+    hosts:
+      - a.example
+  - []
+script: |
+  one
+
+    two
+`;
+  assert.is(await converted(text, "yaml", "yaml"), text);
+  assert.is(await converted('a: !!int "5"\nb: !!str 5\n', "yaml", "yaml"), 'a: 5\nb: "5"\n');
+});
+
+test("a .env file keeps its names, and ordinary names need no marks", async () => {
+  const text =
+    "PORT=80\nON=true\nEMPTY=\nA='x $y'\nB=\"it's \\$y\"\nhttp_proxy=a\nLogging__Level=b\nlog.level=c\n";
+  assert.is(await converted(text, "env", "env"), text);
+  const marks = (await pairsOfConfig(chunksOf(text), "env"))!.map(({ mark }) => mark ?? "-");
+  assert.is(marks.join(" "), "- - - - - variable variable variable");
+});
+
+test("a value that a format cannot hold is an error", async () => {
+  assert.is(await written("`id`", "env"), "A='`id`'\n");
+  assert.match((await failureOfClass(DocumentError, written("it's `id`", "env"))).message, "backtick");
+  assert.match((await failureOfClass(DocumentError, written('{"a":1,"a":2}', "yaml"))).message, "as JSON");
+});
+
+test("input that would come out differently is rejected", async () => {
+  for (const [format, text, problem] of [
+    ["yaml", "a/b: {x: 1}\na: {b: {y: 2}}", /"a\/b\/y" would be read as a part of the entry "a\/b"/],
+    ["yaml", "a: 1\n.sundial-types: x", /must not end with/],
+    ["env", "a=1\ndb.url=jdbc\\:h2", /\.properties/],
+  ] as const) {
+    const error = await failureOfClass(LineError, pairsOfConfig(chunksOf(text), format));
+    assert.match(error.message, problem);
+    assert.is(error.line, 2);
+  }
+  assert.is(
+    await converted("DIR=C:\\users\nlog.dir='C\\:'\n", "env", "env"),
+    "DIR='C:\\users'\nlog.dir='C\\:'\n",
+  );
+});
+
+function merged(earlier: unknown, later: unknown): unknown {
+  const isMap = (value: unknown): value is object =>
+    typeof value === "object" && value !== null && !Array.isArray(value);
+  if (!isMap(earlier) || !isMap(later)) return later;
+  const entries = new Map(Object.entries(earlier));
+  for (const [name, value] of Object.entries(later)) entries.set(name, merged(entries.get(name), value));
+  return Object.fromEntries(entries);
+}
+
+test("layers merge their maps, and any other value replaces the earlier one", () =>
+  fc.assert(
+    fc.asyncProperty(fc.array(anyDocument, { minLength: 2, maxLength: 6 }), async (documents) => {
+      const layers = documents.map(
+        (document) =>
+          ({ file: "layer", format: "json", chunks: chunksOf(JSON.stringify(document)) }) as const,
+      );
+      const json = await textOfDocument(documentOfConfig(await pairsOfLayers(layers, {}, false)), "json");
+      deepStrictEqual(JSON.parse(json), documents.reduce<unknown>(merged, {}));
+    }),
+  ));
+
+test.run();

@@ -1,0 +1,208 @@
+/** Configuration files go into the store and come out again. */
+import { deepStrictEqual } from "node:assert";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as assert from "uvu/assert";
+import fc from "../../../support/fast-check.ts";
+import { anyDocument } from "../../../support/generated-documents.ts";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import type { Site } from "../site.ts";
+import {
+  type CommandTests,
+  contents,
+  directory,
+  EXPIRING,
+  exitsWith,
+  file,
+  fill,
+  numbered,
+  output,
+} from "./support.ts";
+
+function importOf(prefix: string, document: object): string {
+  return `import --format=json ${file(JSON.stringify(document))} --add-prefix=${prefix}`;
+}
+
+async function assertDocument(site: Site, prefix: string, expected: object): Promise<void> {
+  deepStrictEqual(JSON.parse(await output(site, `export --format=json --prefix=${prefix}`)), expected);
+}
+
+async function reviewedRevision(site: Site, line: string): Promise<string> {
+  return /--if-revision (\d+)/.exec((await exitsWith(0, site, `${line} --dry-run`)).stderr)![1]!;
+}
+
+export const DOCUMENTS: CommandTests = {
+  async "each generated document replaces the previous one, and comes out as it went in"(site) {
+    await fc.assert(
+      fc.asyncProperty(anyDocument, async (document) => {
+        await output(site, `${importOf("doc1/", document)} --delete-others`);
+        await assertDocument(site, "doc1/", document);
+        const yaml = file(await output(site, "export --format=yaml --prefix=doc1/"));
+        await output(
+          site,
+          `import --format=yaml ${yaml} --add-prefix=doc1/ --delete-others --dry-run --exit-code`,
+        );
+      }),
+      { numRuns: 15 },
+    );
+  },
+
+  async "only exceptions have marks, a put takes effect, and a dry run sees a changed type"(site) {
+    const kv = site.client();
+    await output(site, importOf("doc2/", { db: { port: 1, tls: false }, web: { on: "false", cpu: null } }));
+    assert.equal(await contents(kv, "doc2/"), [
+      "db/port=1",
+      "db/tls=false",
+      'web/.sundial-types={"cpu":"null","on":"string"}',
+      "web/cpu=",
+      "web/on=false",
+    ]);
+    for (const change of [{ db: { tls: "false" } }, { web: { on: false } }, { web: { cpu: "" } }])
+      await exitsWith(1, site, `${importOf("doc2/", change)} --dry-run --exit-code`);
+    await kv.put("doc2/web/cpu", "2");
+    await assertDocument(site, "doc2/web/", { on: "false", cpu: 2 });
+    await output(site, `${importOf("doc2/", { db: { port: 1 } })} --delete-others`);
+    assert.equal(await contents(kv, "doc2/"), ["db/port=1"]);
+  },
+
+  async "an import keeps the marks of the keys that stay"(site) {
+    await output(site, importOf("doc3/", { a: "1", b: "2", "x/y": 3, old: { secret: "4", gone: "5" } }));
+    await output(site, importOf("doc3/", { a: 1, c: null, x: { y: 3 } }));
+    const rest = { a: 1, b: "2", c: null, x: { y: 3 } };
+    await assertDocument(site, "doc3/", { ...rest, old: { secret: "4", gone: "5" } });
+    await output(site, `${importOf("doc3/", { a: 1 })} --delete-others --exclude=secret --exclude=b`);
+    await assertDocument(site, "doc3/", { a: 1, b: "2", old: { secret: "4" } });
+    assert.is(await output(site, "get doc3/old/.sundial-types"), '{"secret":"string"}\n');
+  },
+
+  async "marks follow a section, a copy, a directory and an undo, and can be excluded"(site) {
+    const section = { tag: "1.10", "a/b": null };
+    const input = importOf("doc4/a/", { other: "1", web: section });
+    await output(site, `${input} --strip-prefix=web/`);
+    await output(site, "cp --prefix doc4/a/ doc4/b/");
+    const tree = scratchDirectory();
+    await output(site, `export --prefix=doc4/b/ --dir=${tree}`);
+    await output(site, `import ${tree} --prefix=doc4/c/`);
+    const { revision } = JSON.parse(await output(site, `${importOf("doc4/c/", { tag: 2 })} --output=json`));
+    await output(site, `rollback --undo ${revision}`);
+    await assertDocument(site, "doc4/c/", section);
+    await output(
+      site,
+      `${importOf("doc4/d/", { other: "1", web: section })} --prefix=doc4/d/web/ --delete-others`,
+    );
+    await assertDocument(site, "doc4/d/", { web: section });
+    await output(site, `${importOf("doc4/e/", { tag: "1" })} --exclude=.sundial-types`);
+    assert.equal(await contents(site.client(), "doc4/e/"), ["tag=1"]);
+  },
+
+  async "marks that exceed one value continue in further keys"(site) {
+    const names = Array.from({ length: 50 }, (_, at) => `${at}`.padEnd(3_000, "x"));
+    const document = Object.fromEntries(names.map((name) => [name, null]));
+    await output(site, importOf("doc5/", document));
+    assert.is(await output(site, "count --prefix doc5/.sundial-types"), "3\n");
+    await output(site, importOf("doc5/", { a: "1" }));
+    await assertDocument(site, "doc5/", { ...document, a: "1" });
+    await output(site, `${importOf("doc5/", { a: "1" })} --delete-others`);
+    assert.equal(await contents(site.client(), "doc5/"), ['.sundial-types={"a":"string"}', "a=1"]);
+  },
+
+  async "an export leaves out locks and expiring keys, and fails without a document"(site) {
+    const kv = site.client();
+    await fill(kv, "doc6/", { "db/host": "db1", "db/port": "80" });
+    await kv.lock("doc6/db", EXPIRING);
+    await kv.put("doc6/web1", "up", EXPIRING);
+    const exporting = "export --format=env --prefix=doc6/";
+    const { stdout, stderr } = await exitsWith(0, site, exporting);
+    assert.is(stdout, "DB_HOST=db1\nDB_PORT=80\n");
+    assert.match(stderr, /--with-expiring.*doc6\/web1/);
+    assert.is(await output(site, `${exporting} --with-expiring`), `${stdout}WEB1=up\n`);
+    await kv.put("doc6/db", "x");
+    for (const [exitCode, line, problem] of [
+      [2, exporting, 'the key "doc6/db" has a value'],
+      [2, "export --format=env --prefix=doc6", "separator"],
+      [1, `${exporting}none/`, "no values"],
+    ] as const) {
+      const result = await exitsWith(exitCode, site, line);
+      assert.match(result.stderr, problem);
+      assert.is(result.stdout, "");
+    }
+  },
+
+  async "an export replaces an earlier export, but no file that someone wrote"(site) {
+    const path = join(scratchDirectory(), "values.yaml");
+    for (const port of [1, 2]) {
+      await site.client().put("doc7/port", `${port}`);
+      await output(site, `export --format=yaml --prefix=doc7/ ${path}`);
+      assert.is(readFileSync(path, "utf8"), `port: ${port}\n`);
+    }
+    writeFileSync(path, "port: 3 # ours\n");
+    await exitsWith(2, site, `export --format=yaml --prefix=doc7/ ${path}`);
+    assert.is(readFileSync(path, "utf8"), "port: 3 # ours\n");
+    await exitsWith(2, site, `export --format=json --prefix=doc7/ ${path}.yaml`);
+  },
+
+  async "layers are written as one revision, and each file's name states its format"(site) {
+    const root = directory({
+      "base.yaml": "db: {host: a, port: '1'}\nzones: [a, b]\n",
+      "prod.json": '{"db": {"port": 2}, "zones": ["c"]}',
+      "bad.yaml": "a: 1\nb: !include x\n",
+      "blank.yaml": "",
+      "app.properties": "title=Shop #1\n",
+      "app.toml": "port = 80\n",
+      "old.yaml": '{"key":"exported","value":"1"}\n',
+    });
+    const importing = (names: string): string =>
+      `import ${names.replace(/\w+\.\w+/g, (name) => join(root, name))} --add-prefix=doc8/`;
+    for (const [names, problem] of [
+      ["base.yaml bad.yaml", "bad.yaml:2:"],
+      ["base.yaml blank.yaml", "blank.yaml:1: the file is empty"],
+      ["base.yaml old.yaml", "only configuration files"],
+      ["app.properties --format=env", "is a .properties file"],
+      ["app.toml", "is a .toml file"],
+    ] as const)
+      assert.match((await exitsWith(2, site, importing(names))).stderr, problem);
+    const result = JSON.parse(await output(site, `${importing("base.yaml prod.json")} --output=json`));
+    assert.equal([result.written, result.atomic], [3, true]);
+    await output(site, importing("old.yaml"));
+    await assertDocument(site, "doc8/", { db: { host: "a", port: 2 }, zones: ["c"], exported: 1 });
+  },
+
+  async "--if-revision writes nothing if a key of the import has changed since the dry run"(site) {
+    const kv = site.client();
+    const line = `${importOf("doc9/", { a: 2, b: 1 })} --delete-others`;
+    for (const interfere of [
+      () => kv.put("doc9/a", "3"),
+      () => kv.put("doc9/a", "2"),
+      () => kv.delete("doc9/b"),
+      () => kv.put("doc9/new", "1"),
+      () => output(site, importOf("doc9/", { b: "1" })),
+    ]) {
+      await output(site, `${importOf("doc9/", { a: 1, b: 1 })} --delete-others`);
+      const revision = await reviewedRevision(site, line);
+      await interfere();
+      const before = await contents(kv, "doc9/");
+      assert.match(
+        (await exitsWith(1, site, `${line} --if-revision=${revision}`)).stderr,
+        /changed after.*doc9/,
+      );
+      assert.equal(await contents(kv, "doc9/"), before);
+    }
+    const revision = await reviewedRevision(site, line);
+    await exitsWith(4, site, `${line} --if-revision=${Number(revision) + 1_000}`);
+    const large = importOf("doc9/", { ...numbered(1_001), a: 2 });
+    await exitsWith(1, site, `${large} --if-revision=0`);
+    await kv.put("doc9-other", "1");
+    await kv.put("doc9/registered", "1", EXPIRING);
+    await output(site, `${line} --if-revision=${revision}`);
+    assert.equal(await contents(kv, "doc9/"), ["a=2", "b=1", "registered=1"]);
+  },
+
+  async "--diff shows the changed item of a list"(site) {
+    await output(site, importOf("doc10/", { routes: [{ id: "a", uri: "old" }] }));
+    const diff = await output(
+      site,
+      `${importOf("doc10/", { routes: [{ id: "a", uri: "new" }] })} --dry-run --diff`,
+    );
+    assert.match(diff, '     "id": "a",\n-    "uri": "old"\n+    "uri": "new"\n');
+  },
+};
