@@ -1,8 +1,7 @@
 /** The client that the examples in this folder share. It follows replaced servers, and shuts down on a signal. */
 import { KvClient } from "sundial-kv";
-import { servers } from "../store/servers.ts";
 
-export const kv: KvClient = new KvClient({ servers, discoverMembers: true });
+export const kv: KvClient = new KvClient({ discoverMembers: true });
 
 const stop = new AbortController();
 /** Aborted when the shutdown begins. */

@@ -1,6 +1,5 @@
 /** Adds one to a counter, right however many do so at a time: `node examples/store/counter.ts NAME`. */
 import { KvClient, KvConflictError } from "sundial-kv";
-import { servers } from "./servers.ts";
 
 async function addOne(kv: KvClient, key: string): Promise<number> {
   for (;;) {
@@ -17,7 +16,7 @@ async function addOne(kv: KvClient, key: string): Promise<number> {
 }
 
 const [name = "visits"] = process.argv.slice(2);
-const kv = new KvClient({ servers });
+const kv = new KvClient();
 try {
   console.log(await addOne(kv, `counters/${name}`));
 } finally {

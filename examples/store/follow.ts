@@ -1,9 +1,8 @@
 /** Shows a configuration, and again whenever it changes, until Ctrl-C: `node examples/store/follow.ts [PREFIX]`. */
 import { KvCancelledError, KvClient } from "sundial-kv";
-import { servers } from "./servers.ts";
 
 const [prefix = "config/"] = process.argv.slice(2);
-const kv = new KvClient({ servers });
+const kv = new KvClient();
 const config = new Map<string, string>();
 
 const stop = new AbortController();

@@ -1,6 +1,5 @@
 /** Notes that all machines see: `node examples/store/notes.ts add NAME TEXT`, `show NAME`, `list` or `remove NAME`. */
 import { KvClient, KvConflictError, KvError } from "sundial-kv";
-import { servers } from "./servers.ts";
 
 const PREFIX = "notes/";
 
@@ -26,7 +25,7 @@ async function remove(kv: KvClient, name: string): Promise<void> {
 }
 
 const [command, name, text] = process.argv.slice(2);
-const kv = new KvClient({ servers, timeoutMs: 5_000 });
+const kv = new KvClient({ timeoutMs: 5_000 });
 try {
   if (command === "add" && name && text !== undefined) await add(kv, name, text);
   else if (command === "show" && name) await show(kv, name);

@@ -1,13 +1,12 @@
 /** Sells each seat once, however many want it at a time: `node examples/store/seats.ts SEAT NAME`. */
 import { KvClient } from "sundial-kv";
-import { servers } from "./servers.ts";
 
 const [seat, name] = process.argv.slice(2);
 if (seat === undefined || name === undefined) {
   console.error("usage: seats.ts SEAT NAME");
   process.exit(2);
 }
-const kv = new KvClient({ servers });
+const kv = new KvClient();
 try {
   const key = `seats/${seat}`;
   // All of this happens, or nothing; the number of seats that are sold is always right.

@@ -1,10 +1,9 @@
 """Creates an OpenTelemetry span for each call of the Python client.
 
 pip install opentelemetry-sdk
-PYTHONPATH=clients/python python3 examples/store/tracing.py localhost:9001 localhost:9002
+PYTHONPATH=clients/python python3 examples/store/tracing.py
 """
 
-import sys
 from collections.abc import Callable
 
 from opentelemetry import trace
@@ -43,9 +42,8 @@ if __name__ == "__main__":
     provider.add_span_processor(BatchSpanProcessor(ConsoleSpanExporter()))
     trace.set_tracer_provider(provider)
 
-    servers = sys.argv[1:] or ["localhost:9001", "localhost:9002", "localhost:9003"]
     with (
-        sundial.Client(servers, on_call=trace_call, report_lock_waits=True) as kv,
+        sundial.Client(on_call=trace_call, report_lock_waits=True) as kv,
         tracer.start_as_current_span("checkout"),
     ):
         kv.put("orders/1", "paid")

@@ -2,7 +2,7 @@
  * An OpenTelemetry span for each call of the store's client. Set up the SDK as usual, and then call:
  *
  *     traceCalls(trace.getTracer("sundial"));
- *     const kv = new KvClient({ servers, reportLockWaits: true });
+ *     const kv = new KvClient({ reportLockWaits: true });
  */
 import { SpanKind, SpanStatusCode, type Tracer } from "@opentelemetry/api";
 import { observeCalls } from "sundial-kv";

@@ -64,7 +64,7 @@ export type {
 } from "./client/keys/entries.ts";
 export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/keys/results.ts";
 export type { KvLogChange, KvLogEntry, KvLogOptions, KvLogPage } from "./client/keys/revision-log.ts";
-export type { KvTypedChange } from "./client/keys/scope.ts";
+export type { KvKeyText, KvTypedChange, KvTypedPair } from "./client/keys/scope.ts";
 export type { KvChangeRef, KvChangeStamp, KvStampOptions } from "./client/keys/stamps.ts";
 export type {
   KvDeleteRangeOptions,
@@ -84,6 +84,7 @@ export type {
   KvNamespaceOptions,
   KvTypedBatch,
   KvTypedHistoryPage,
+  KvTypedRange,
 } from "./client/recipes/namespace.ts";
 export type { KvRegisterOptions, KvRegistration } from "./client/recipes/registration.ts";
 export type { KvConfig, KvConfigOptions } from "./client/recipes/settings.ts";

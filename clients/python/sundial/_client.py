@@ -21,6 +21,9 @@ class Client(BaseClient):
     A call tries the servers in turn until one responds, `timeout` expires or `cancel` is cancelled. A write is
     applied only once, even if the client has to resend it. All times are in seconds.
 
+    Without `servers`, the client uses the comma-separated list in SUNDIAL_SERVERS, or else ports 9001 to 9003 of
+    localhost. Only then does `certs` default to SUNDIAL_CERTS.
+
     The client detects hung servers itself. `try_timeout` sets an additional limit for each attempt. With
     `prefer_nearest`, calls start with the server that responds fastest, instead of the first in the list.
 

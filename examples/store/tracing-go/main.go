@@ -1,13 +1,12 @@
 // This program creates an OpenTelemetry span for each call of a client, and prints the spans.
 //
-//	go run . localhost:9001 localhost:9002 localhost:9003
+//	go run .
 package main
 
 import (
 	"context"
 	"log"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 
@@ -55,7 +54,7 @@ func main() {
 	defer provider.Shutdown(context.Background())
 	otel.SetTracerProvider(provider)
 
-	client, err := kv.New(kv.Config{Servers: os.Args[1:], OnCall: traceCall, ReportLockWaits: true})
+	client, err := kv.New(kv.Config{OnCall: traceCall, ReportLockWaits: true})
 	if err != nil {
 		log.Fatal(err)
 	}

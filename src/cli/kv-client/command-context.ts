@@ -8,6 +8,7 @@ import {
   type ServerLink,
   type TransportFactory,
 } from "../../kv/client/client-world.ts";
+import { UNIX_ADDRESS } from "../../kv/client/environment.ts";
 import { KvClient } from "../../kv/client/kv-client.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
@@ -19,8 +20,7 @@ import { SilenceNote } from "./silence-note.ts";
 export const OUTPUT_FORMATS = ["simple", "json", "table"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-/** Matches the start of `unix:FILE`, a relay's socket. It does not match `unix:9001`, which is a host and a port. */
-export const UNIX_ADDRESS: RegExp = /^unix:(?!\d+(?:,|$))/;
+export { UNIX_ADDRESS };
 
 /** The options that every command has. */
 export interface GlobalOptions {

@@ -8,9 +8,9 @@ import type { ClientWorld, TransportFactory } from "./client-world.ts";
 export interface KvClientOptions {
   /**
    * The addresses of the servers, as `host:port`. A subset of the cluster is enough, because any server can
-   * handle any call.
+   * handle any call. Default: the comma-separated list in `SUNDIAL_SERVERS`, or else ports 9001 to 9003 of localhost.
    */
-  readonly servers: readonly string[];
+  readonly servers?: readonly string[] | undefined;
   /**
    * If true, calls go to the healthy server with the shortest round-trip time, and return to it after a failure.
    * Default: false, which uses the first working server in `servers` until it fails.
@@ -35,6 +35,7 @@ export interface KvClientOptions {
   /**
    * Connects with TLS, using the certificates in this directory. If they cannot be used, calls fail with
    * `KvUnavailableError`; `transport: certificates(directory)` checks them at once. Cannot be combined with `transport`.
+   * Default: `SUNDIAL_CERTS`, but only if neither `servers` nor `transport` is given.
    */
   readonly certs?: string | undefined;
   /** Creates the transport for each server. Default: TLS with `certs`, and otherwise unencrypted TCP. */

@@ -33,8 +33,9 @@ test("docs/guides/client.md: a reload repeats a failed registration, and adds no
   writeFileSync(join(directory, "loader.mjs"), LOADER);
   await withCluster({ size: 1 }, async ({ addresses }) => {
     const imports = 'import { KvClient, observeCalls } from "sundial-kv";\n';
-    writeFileSync(join(directory, "page.mjs"), imports + code.replace("localhost:9001", addresses[0]!));
-    const { stdout, stderr } = await run([process.execPath, "loader.mjs"], { cwd: directory });
+    writeFileSync(join(directory, "page.mjs"), imports + code);
+    const env = { SUNDIAL_SERVERS: addresses.join() };
+    const { stdout, stderr } = await run([process.execPath, "loader.mjs"], { cwd: directory, env });
     assert.is(stderr, "");
     assert.equal(stdout.match(/^(ABORTED|\d registrations|put)$/gm), ["ABORTED", "2 registrations", "put"]);
   });

@@ -23,10 +23,10 @@ test("docs/guides/client.md: its code is one program, which prints what its comm
   mkdirSync(installed, { recursive: true });
   for (const part of ["dist", "package.json"]) symlinkSync(join(ROOT, part), join(installed, part));
   await withCluster({}, async ({ addresses }) => {
-    const named = program.replace(/localhost:900([123])/g, (_, id: string) => addresses[Number(id) - 1]!);
-    writeFileSync(join(directory, "page.ts"), named);
+    const env = { SUNDIAL_SERVERS: addresses.join() };
+    writeFileSync(join(directory, "page.ts"), program);
     assert.is(await compileProject(directory, { emit: true }), "");
-    const { code, stdout, stderr } = await run([process.execPath, "page.js"], { cwd: directory });
+    const { code, stdout, stderr } = await run([process.execPath, "page.js"], { cwd: directory, env });
     assert.equal([code, stderr, stdout], [0, "", expected]);
   });
 });

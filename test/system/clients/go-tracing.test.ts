@@ -25,9 +25,8 @@ testThatNeeds(
     await withLocalServer(async ({ addresses }) => {
       const broken = await TcpProxy.listen(0);
       broken.redirect(undefined);
-      const output = await succeed([...example, `${broken.host}:${broken.port}`, ...addresses]).finally(() =>
-        broken.close(),
-      );
+      const env = { SUNDIAL_SERVERS: [`${broken.host}:${broken.port}`, ...addresses].join() };
+      const output = await succeed(example, { env }).finally(() => broken.close());
       const spans = output
         .trim()
         .split("\n")

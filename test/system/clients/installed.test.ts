@@ -32,7 +32,7 @@ const withServer = (use: (address: string) => Promise<unknown>): Promise<void> =
 function runsThePage(
   page: string,
   language: string,
-  run: (program: string) => Promise<string>,
+  run: (program: string, env: Record<string, string>) => Promise<string>,
 ): Promise<void> {
   const text = readFileSync(join(ROOT, "docs", page), "utf8");
   const blocks = [...text.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, "gms"))];
@@ -40,7 +40,7 @@ function runsThePage(
   return withServer(async (address) => {
     for (const [, program = ""] of blocks) {
       const arrows = [...program.matchAll(/ → (.*\n)/g)].map(([, line]) => line).join("");
-      assert.is(await run(program.replace(/localhost:900\d/g, address)), arrows);
+      assert.is(await run(program, { SUNDIAL_SERVERS: address }), arrows);
     }
   });
 }
@@ -76,8 +76,8 @@ testThatNeeds(
     assert.equal(readdirSync(wheels), [wheel]);
     await succeed([...pip, "install", "--no-index", "--target", site, join(wheels, wheel)]);
     // -S: without any other package.
-    await runsThePage("guides/python.md", "python", (program) =>
-      succeed([PYTHON, "-S", "-c", program], { cwd: site }),
+    await runsThePage("guides/python.md", "python", (program, env) =>
+      succeed([PYTHON, "-S", "-c", program], { cwd: site, env }),
     );
   },
 );
@@ -85,12 +85,12 @@ testThatNeeds(
 testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the manual", () => {
   const copy = scratchDirectory();
   cpSync(GO_CLIENT, copy, { recursive: true });
-  return runsThePage("guides/go.md", "go", async (program) => {
+  return runsThePage("guides/go.md", "go", async (program, env) => {
     const cwd = scratchDirectory();
     writeFileSync(join(cwd, "main.go"), program);
     for (const args of [["init", "manual"], ["edit", "-replace", `sundial.example/kv=${copy}`], ["tidy"]])
       await succeed(["go", "mod", ...args], { cwd, env: { GOPROXY: "off" } });
-    return succeed(await goCommand(".", cwd));
+    return succeed(await goCommand(".", cwd), { env });
   });
 });
 

@@ -20,8 +20,8 @@ testThatNeeds(
       const broken = await TcpProxy.listen(port);
       broken.redirect(undefined);
       const example = join(ROOT, "examples/store/tracing.py");
-      const command = pythonCommand(example, `${broken.host}:${broken.port}`, `127.0.0.1:${port}`);
-      const printed = await succeed(command).finally(() => broken.close());
+      const env = { SUNDIAL_SERVERS: `${broken.host}:${broken.port},127.0.0.1:${port}` };
+      const printed = await succeed(pythonCommand(example), { env }).finally(() => broken.close());
       const spans = printed.split(/^(?=\{)/m).map((span) => JSON.parse(span));
       assert.equal(
         spans.map(({ name }) => name),
@@ -42,7 +42,7 @@ testThatNeeds(lackOfPythonPackage("gunicorn"), "the guide's hooks let gunicorn u
     const guide = readFileSync(join(ROOT, "docs/guides/python.md"), "utf8");
     const hooks = /```py\n([^`]*def when_ready[^`]*)```/.exec(guide)![1]!;
     const reportWorker = 'def post_fork(server, worker):\n    print("worker of", worker.ppid, flush=True)\n';
-    const config = hooks.replace("localhost:9001", cluster.addresses[0]!) + reportWorker;
+    const config = hooks.replace("Client()", `Client(["${cluster.addresses[0]}"])`) + reportWorker;
     writeFileSync(join(cwd, "gunicorn.conf.py"), config);
     const command = [
       ...pythonCommand("-m", "gunicorn", "--no-control-socket"),

@@ -13,6 +13,7 @@ import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
 import { CLUSTER_BINDING_SCENARIOS } from "./scenarios/cluster-binding.ts";
 import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
+import { ENVIRONMENT_SCENARIOS, SECURE_ENVIRONMENT_SCENARIOS } from "./scenarios/environment.ts";
 import { FALSE_SIGN_SCENARIOS, SECURE_FALSE_SIGN_SCENARIOS } from "./scenarios/false-signs.ts";
 import { JOB_SCENARIOS, SECURE_JOB_SCENARIOS } from "./scenarios/jobs.ts";
 import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
@@ -35,6 +36,8 @@ import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
 
 export const SCENARIOS: Scenarios = {
   ...SERVER_SCENARIOS,
+  ...ENVIRONMENT_SCENARIOS,
+  ...SECURE_ENVIRONMENT_SCENARIOS,
   ...SILENCE_SCENARIOS,
   ...BALANCER_SCENARIOS,
   ...CLUSTER_BINDING_SCENARIOS,
@@ -65,6 +68,7 @@ export const SCENARIOS: Scenarios = {
 
 const SCENARIOS_WITH_TLS: readonly Scenarios[] = [
   CERTIFICATE_SCENARIOS,
+  SECURE_ENVIRONMENT_SCENARIOS,
   SECURE_JOB_SCENARIOS,
   SECURE_FALSE_SIGN_SCENARIOS,
   SECURE_SETTINGS_SCENARIOS,

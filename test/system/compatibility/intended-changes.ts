@@ -34,6 +34,13 @@ export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
+    changelog: "also have the field `keyText`",
+    kind: "typescript",
+    at: "*",
+    released: "",
+    today: " & KvKeyText",
+  },
+  {
     changelog: "and so did `convertNumbers: true`",
     kind: "typescript",
     at: "oncrpc/server/server.d.ts",

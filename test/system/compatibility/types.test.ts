@@ -95,7 +95,7 @@ test("a function, class or constant that cannot stand for the earlier one is not
   const breaks: readonly [...Replacement, noticed: string][] = [
     [/put\(key: KvBytes,/, "put(key: string,", "value_KvClient"],
     [/get connected\(\): boolean;/, "", "value_RpcClient"],
-    [/readonly servers: readonly string\[\];/, "$& readonly secret: string;", "new_KvClient"],
+    [/export interface KvClientOptions \{/, "$& readonly secret: string;", "new_KvClient"],
     [/readonly ifRevision\?: number \| undefined;/, "", "keys_KvWriteOptions"],
     [/readonly replicas: number;/, "readonly replicas: string;", "read_KvReplicasOk"],
     [/stringCodec\(limit\?: number\)/, "stringCodec(limit: number)", "value_stringCodec"],

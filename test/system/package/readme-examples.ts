@@ -46,7 +46,10 @@ export function checkStoreExamples(
   return withCluster({ size: 1 }, async ({ addresses }) => {
     for (const [file, output] of Object.entries(STORE_OUTPUTS)) {
       const servers = `servers: ${JSON.stringify(addresses)}`;
-      writeFileSync(join(project, file), example(file, packageName).replace(/servers: \[.*?\]/, servers));
+      writeFileSync(
+        join(project, file),
+        example(file, packageName).replace("new KvClient()", `new KvClient({ ${servers} })`),
+      );
       assert.is(await runScript(file), output);
     }
   });

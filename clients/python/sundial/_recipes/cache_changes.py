@@ -8,7 +8,7 @@ from .._core.source import Source
 from ..gen import kv
 from .scope import Scope
 from .service import Service
-from .typed import TypedPair
+from .typed import TypedPair, text_of_key
 
 #: For each changed key: whether it existed before, and its new pair, or None if it was deleted.
 Difference = dict[bytes, tuple[bool, kv.KvPair | None]]
@@ -25,6 +25,11 @@ class CacheChanges[V]:
     #: The pairs that were created or changed.
     updated: list[TypedPair[V]]
     deleted: list[bytes]
+
+    @property
+    def deleted_text(self) -> list[str]:
+        """The deleted keys as strings, like a pair's `key_text`."""
+        return list(map(text_of_key, self.deleted))
 
 
 class Backlog[V](Source[CacheChanges[V]]):

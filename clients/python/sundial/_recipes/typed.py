@@ -8,12 +8,22 @@ from .._errors import DecodeError
 from ..codec import Codec
 
 
+def text_of_key(key: bytes) -> str:
+    """Decodes a key as UTF-8. Invalid bytes become lone surrogates, so two keys never have the same text."""
+    return key.decode(errors="surrogateescape")
+
+
 @dataclass
 class KeyValue[V]:
     _codec: Codec[V] = field(repr=False, compare=False)
     key: bytes
     #: The value as it is stored.
     raw: bytes
+
+    @property
+    def key_text(self) -> str:
+        """The key, decoded as UTF-8. Invalid bytes become lone surrogates, so pass `key` to other calls."""
+        return text_of_key(self.key)
 
     @cached_property
     def value(self) -> V:

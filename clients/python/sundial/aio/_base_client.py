@@ -10,8 +10,9 @@ from .._callbacks import require_plain_function
 from .._core import leases, reads, stamps, transactions, writes
 from .._core.call_hooks import OnCall, hooks_for
 from .._core.certificates import Certificates
-from .._core.cluster import Cluster, checked_addresses, checked_timeout
+from .._core.cluster import Cluster, checked_timeout
 from .._core.engine import Engine, Operation, Write
+from .._core.environment import target_of
 from .._core.holders import Holders
 from .._core.job import Job
 from .._core.keeper import Keeper
@@ -43,7 +44,7 @@ class BaseClient:
 
     def __init__(
         self,
-        servers: Sequence[str],
+        servers: Sequence[str] | None = None,
         *,
         certs: str | os.PathLike[str] | None = None,
         timeout: float = 10,
@@ -56,8 +57,9 @@ class BaseClient:
     ) -> None:
         require_plain_function("on_outage", on_outage)
         require_plain_function("on_call", on_call)
+        addresses, certs = target_of(servers, certs)
         self._cluster = Cluster(
-            addresses=checked_addresses(servers),
+            addresses=addresses,
             certificates=None if certs is None else Certificates(certs),
             timeout=checked_timeout(timeout),
             try_timeout=None if try_timeout is None else checked_timeout(try_timeout, "try_timeout"),

@@ -3,15 +3,13 @@
  * reading at `addGlobalOptions`.
  */
 import { type Command, Option } from "commander";
+import { DEFAULT_SERVERS } from "../../../kv/client/environment.ts";
 import { TIMEOUT_MAX_MS } from "../../../kv/client/policy.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS } from "../../policy.ts";
 import { type GlobalOptions, OUTPUT_FORMATS } from "../command-context.ts";
 import type { NamedContext } from "./contexts.ts";
 import { durationParser, parseServersOrRelay } from "./option-values.ts";
-
-/** The servers to use if none are configured. These are the addresses on which `npm start` listens. */
-const DEFAULT_SERVERS = ["localhost:9001", "localhost:9002", "localhost:9003"];
 
 /** The options that together select a cluster. They are never combined from two contexts. */
 const CLUSTER_OPTIONS = ["server", "certs", "context", "contextOutput"];

@@ -40,12 +40,16 @@ export class CallFailures {
     if (!failure.isPremature || !this.failures.has(endpoint)) this.failures.set(endpoint, failure);
   }
 
+  /** Describes the most informative failure on each server. */
+  get text(): string {
+    return failuresText(this.byServer());
+  }
+
   toError(
     mayBeApplied: boolean,
     elapsedMs: number,
   ): KvUnavailableError | KvUncertainError | KvDeniedError | KvRefusedError {
-    const failures: ServerFailure[] = [];
-    for (const [{ address }, { reason }] of this.failures) failures.push({ server: address, reason });
+    const failures = this.byServer();
     const all = [...this.failures.values()];
     const status = all.find((failure) => failure.status !== undefined)?.status;
     // Choose the most informative error as the cause. Prefer a denial, and then an error that every retry would repeat.
@@ -82,5 +86,9 @@ export class CallFailures {
     const all = [...this.failures.values()];
     if (all.some(wasRevoked)) return true;
     return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(wasDenied));
+  }
+
+  private byServer(): ServerFailure[] {
+    return [...this.failures].map(([{ address }, { reason }]) => ({ server: address, reason }));
   }
 }

@@ -32,7 +32,7 @@ export interface DeliveryLimits {
    * which would otherwise never end on a slow link.
    */
   readonly finishesDownload?: boolean;
-  /** Called after each failed attempt. */
+  /** Called after each failed attempt, with the most informative failure of each server so far. */
   readonly onFailure?: (reason: string) => void;
   readonly signal: AbortSignal | undefined;
   /** The call is a write: a try without an answer may have changed the store. */

@@ -407,7 +407,7 @@ export class Delivery implements TimeoutExtender {
 
   private failed(failure: TryFailure): void {
     this.failures.add(this.endpoint, failure);
-    this.limits.onFailure?.(`${this.endpoint.address}: ${failure.reason}`);
+    this.limits.onFailure?.(this.failures.text);
     this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.attemptStartedMs);
     this.tries += 1;
     this.extendedMs = undefined;

@@ -20,8 +20,7 @@ import { Job } from "../calls/job.ts";
 import { Pauses } from "../calls/pauses.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, KvError, KvUnavailableError } from "../errors.ts";
-import type { KvPair } from "../keys/results.ts";
-import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import type { KvTypedChange, KvTypedPair, Scope } from "../keys/scope.ts";
 import { CACHE_MAX_BYTES, WATCH_WAIT_MS } from "../policy.ts";
 import { leavable } from "../watches/leavable.ts";
 import { CacheFeed, type InvalidValue } from "./cache-feed.ts";
@@ -130,11 +129,11 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
    * Returns a copy of the pair, or undefined if the key does not exist. It makes no request.
    * @throws RangeError if the key is outside the cached range
    */
-  get(key: KvBytes): KvPair<Value> | undefined {
+  get(key: KvBytes): KvTypedPair<Value> | undefined {
     this.requireReadable();
     const bytes = keyBytes(this.scope.key(key));
     const pair = this.feed.pairs.get(bytes);
-    if (pair !== undefined) return this.scope.pair(fromCached(pair));
+    if (pair !== undefined) return this.scope.pairWithText(fromCached(pair));
     const { start, end } = this.bounds;
     if (Buffer.compare(bytes, start) >= 0 && (end.length === 0 || Buffer.compare(bytes, end) < 0))
       return undefined;
@@ -144,9 +143,9 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   }
 
   /** Returns copies of all pairs, in key order. It makes no request. */
-  entries(): KvPair<Value>[] {
+  entries(): KvTypedPair<Value>[] {
     this.requireReadable();
-    return this.feed.pairs.sorted().map((pair) => this.scope.pair(fromCached(pair)));
+    return this.feed.pairs.sorted().map((pair) => this.scope.pairWithText(fromCached(pair)));
   }
 
   /**

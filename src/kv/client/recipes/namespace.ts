@@ -44,9 +44,9 @@ import {
   type KvHistoryPage,
 } from "../keys/entries.ts";
 import { getMany } from "../keys/get-many.ts";
-import type { KvKeyList, KvPair, KvRange } from "../keys/results.ts";
+import type { KvKeyList, KvRange } from "../keys/results.ts";
 import { type KvLogChange, type KvLogOptions, type KvLogPage, LOG_OPTIONS } from "../keys/revision-log.ts";
-import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import type { KvTypedChange, KvTypedPair, Scope } from "../keys/scope.ts";
 import {
   type KvChangeRef,
   type KvChangeStamp,
@@ -73,6 +73,11 @@ export interface KvNamespaceOptions<Value> {
 }
 
 const NAMESPACE_OPTIONS: KnownOptions = knownOptions<KvNamespaceOptions<unknown>>({ codec: "value" });
+
+/** One page of pairs in a namespace. See {@link KvRange}. */
+export interface KvTypedRange<Value = Buffer<ArrayBuffer>> extends KvRange<Value> {
+  readonly pairs: readonly KvTypedPair<Value>[];
+}
 
 /** A batch of changes in a namespace. See {@link KvBatch}. */
 export interface KvTypedBatch<Value = Buffer<ArrayBuffer>> extends Omit<KvBatch, "changes"> {
@@ -160,38 +165,40 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
   }
 
   /** Reads `key`. */
-  async get(key: KvBytes, options?: KvReadOptions): Promise<KvPair<Value> | undefined> {
+  async get(key: KvBytes, options?: KvReadOptions): Promise<KvTypedPair<Value> | undefined> {
     const pair = await this.store.get(this.scope.key(key), options);
-    return pair && this.scope.pair(pair);
+    return pair && this.scope.pairWithText(pair);
   }
 
   /** Reads several keys at one revision. */
   async getMany(
     keys: readonly KvBytes[],
     options: KvReadOptions = {},
-  ): Promise<(KvPair<Value> | undefined)[]> {
+  ): Promise<(KvTypedPair<Value> | undefined)[]> {
     if (!Array.isArray(keys)) throw new TypeError(`keys must be an array; got ${kindOf(keys)}`);
     const { core } = this.store;
     const stored = keys.map((key) => keyBytes(this.scope.key(key)));
     const pairs = await core.lifecycle.run(() =>
       getMany(core, stored, GET_OPTIONS.check(GET_OPTIONS.copy(options))),
     );
-    return pairs.map((pair) => pair && this.scope.pair(pair));
+    return pairs.map((pair) => pair && this.scope.pairWithText(pair));
   }
 
   /** Reads one page of a key range. */
-  async range(options: KvRangeOptions = {}): Promise<KvRange<Value>> {
+  async range(options: KvRangeOptions = {}): Promise<KvTypedRange<Value>> {
     return this.pageOf(await this.store.range(this.scope.range(RANGE_OPTIONS, options)));
   }
 
   /** Reads a key range page by page. */
-  pages(options: KvRangeOptions = {}): AsyncGenerator<KvRange<Value>, void> {
+  pages(options: KvRangeOptions = {}): AsyncGenerator<KvTypedRange<Value>, void> {
     return mapped(this.store.pages(this.scope.range(RANGE_OPTIONS, options)), (page) => this.pageOf(page));
   }
 
   /** Reads pairs one by one. */
-  scan(options: KvRangeOptions = {}): AsyncGenerator<KvPair<Value>, void> {
-    return mapped(this.store.scan(this.scope.range(RANGE_OPTIONS, options)), (pair) => this.scope.pair(pair));
+  scan(options: KvRangeOptions = {}): AsyncGenerator<KvTypedPair<Value>, void> {
+    return mapped(this.store.scan(this.scope.range(RANGE_OPTIONS, options)), (pair) =>
+      this.scope.pairWithText(pair),
+    );
   }
 
   /** Lists keys without their values. */
@@ -352,8 +359,8 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
     });
   }
 
-  private pageOf(page: KvRange): KvRange<Value> {
-    return { ...page, pairs: page.pairs.map((pair) => this.scope.pair(pair)) };
+  private pageOf(page: KvRange): KvTypedRange<Value> {
+    return { ...page, pairs: page.pairs.map((pair) => this.scope.pairWithText(pair)) };
   }
 
   private entryOf(entry: KvEntry, hasValue: boolean | undefined): KvEntry<Value | undefined> {

@@ -92,8 +92,8 @@ test("servers that are no array of strings are refused by what they are", () => 
   assert.match(messageOf([9001]), /^TypeError: servers .*got a number$/);
 });
 
-test("options that are missing or not an object are refused with an example", () => {
-  for (const options of [undefined, null, "localhost:9001", ["localhost:9001"]])
+test("options that are not an object are refused with an example", () => {
+  for (const options of [null, "localhost:9001", ["localhost:9001"]])
     assert.throws(() => new KvClient(options as never), /^options: expected an object, such as \{ servers:/);
 });
 

@@ -94,6 +94,20 @@ simulated(
   },
 );
 
+simulated("without onError, an invalid value is a warning that does not quote it", async ({ kv, other }) => {
+  const warnings: string[] = [];
+  kv.core.world.warn = (message, code) => void warnings.push(`${code}: ${message}`);
+  await other.put("c/k", "1");
+  const cache = await kv.namespace("c/", { codec: json<number>() }).cache();
+  await cache.waitFor((await other.put("c/k", "secret")).revision);
+  assert.equal(
+    cache.entries().map(({ keyText, value }) => [keyText, value]),
+    [["k", 1]],
+  );
+  assert.match(warnings.join("\n"), /^SUNDIAL_INVALID_VALUE: .*"c\/k".*$/);
+  assert.not.match(warnings[0]!, "secret");
+});
+
 test("a slow consumer's backlog stays bounded while keys come and go", () => {
   const backlog = new ChangeBacklog();
   const value = "v".repeat(100_000);

@@ -10,8 +10,6 @@ import sundial
 ROLE, NAME, INSTANCE = (os.environ[name] for name in ("ROLE", "NAME", "INSTANCE"))
 
 kv = sundial.aio.Client(
-    os.environ["SUNDIAL_SERVERS"].split(","),
-    certs=os.environ["SUNDIAL_CERTS"],
     timeout=2,
     on_outage=lambda error: say("outage" if error else "recovered"),
 )

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import sundial
 
-kv = sundial.Client(os.environ["SUNDIAL_SERVERS"].split(","), certs=os.environ["SUNDIAL_CERTS"])
+kv = sundial.Client()
 config = kv.namespace("app/config/", sundial.codec.TEXT).cache()
 kv.register(f"app/web/{os.environ['PORT']}", "up", ttl=4, shared=True)
 

@@ -9,13 +9,16 @@ import (
 	"fmt"
 	"iter"
 	"log"
+	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"sundial.example/kv"
 )
@@ -354,6 +357,20 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		client.Close()
 		config.Servers = strings.Split(key, ",")
 		client, err = kv.New(config)
+	case "setenv":
+		value, _ := url.PathUnescape(w[0])
+		err = os.Setenv(key, value)
+	case "from-environment":
+		client.Close()
+		directory, _ := url.PathUnescape(key)
+		created, err := kv.New(kv.Config{Certs: directory})
+		if errors.Is(err, kv.ErrInvalid) {
+			return "names " + regexp.MustCompile(`SUNDIAL_\w+`).FindString(err.Error()), nil
+		}
+		client = created
+		return "-", err
+	case "key-texts":
+		return keyTexts(ctx, key)
 	case "nearest":
 		client.Close()
 		config.PreferNearest = true
@@ -789,6 +806,22 @@ func visit(ctx context.Context, key, read, option string) (string, error) {
 		return "drops " + fields, nil
 	}
 	return "-", err
+}
+
+func keyTexts(ctx context.Context, prefix string) (string, error) {
+	var words []string
+	distinct := map[string]bool{}
+	for item, err := range client.Namespace(prefix).Scan(ctx, kv.Span{}) {
+		if err != nil {
+			return "", err
+		}
+		distinct[item.Key] = true
+		if !utf8.ValidString(item.Key) {
+			item.Key = "binary"
+		}
+		words = append(words, item.Key)
+	}
+	return fmt.Sprint(strings.Join(words, " "), " ", len(distinct)), nil
 }
 
 func getMany(ctx context.Context, keys []string) (string, error) {

@@ -2,9 +2,12 @@
 
 import asyncio
 import math
+import os
+import re
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import unquote
 
 from call_recorder import CallRecorder, label
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
@@ -77,6 +80,12 @@ class Driver:
             case ["servers", addresses]:
                 await call(self.kv.close)
                 self.kv = new_client(addresses=addresses)
+            case ["setenv", name, *value]:
+                os.environ[name] = unquote("".join(value))
+            case ["from-environment", *directory]:
+                return await self.from_environment(unquote("".join(directory)))
+            case ["key-texts", prefix]:
+                return await self.key_texts(prefix)
             case ["nearest"]:
                 self.kv = new_client(prefer_nearest=True)
             case ["discover"]:
@@ -325,6 +334,20 @@ class Driver:
             puts.append(op.put(prefix + letter, buffer))
         await call(self.kv.txn, Branch(then=puts))
         return b"".join([(await call(self.kv.get, prefix + letter)).value for letter in "abc"]).decode()
+
+    async def from_environment(self, directory: str) -> str | None:
+        await call(self.kv.close)
+        client_class = sundial.Client if IS_BLOCKING else sundial.aio.Client
+        try:
+            self.kv = client_class(certs=directory) if directory else client_class()
+        except ValueError as error:
+            return f"names {re.findall(r'SUNDIAL_\w+', str(error))[0]}"
+        return None
+
+    async def key_texts(self, prefix: str) -> str:
+        page = await next_of(self.kv.namespace(prefix).pages())
+        texts = [pair.key_text for pair in page.pairs]
+        return " ".join([*(text if text.isprintable() else "binary" for text in texts), str(len(set(texts)))])
 
     async def next_batch(self) -> str:
         if self.batches is None:

@@ -182,6 +182,28 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     kv.close();
     kv = new KvClient({ ...clientOptions, servers: addresses.split(",") });
   },
+  /** Sets an environment variable. The value is percent-encoded. */
+  async setenv(name, value = "") {
+    process.env[name] = decodeURIComponent(value);
+  },
+  /** Replaces the client with one that is given no servers, or else returns the variable that its error names first. */
+  async "from-environment"(directory = "") {
+    kv.close();
+    try {
+      kv = directory === "" ? new KvClient() : new KvClient({ certs: decodeURIComponent(directory) });
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      return `names ${/SUNDIAL_\w+/.exec(error.message)}`;
+    }
+  },
+  /** The texts of a namespace's keys. The last word is the number of different texts. */
+  async "key-texts"(prefix) {
+    const space = kv.namespace(prefix);
+    const pairs = await Array.fromAsync(space.scan());
+    const words = pairs.map(({ keyText }) => (keyText.isWellFormed() ? keyText : "binary"));
+    return `${words.join(" ")} ${new Set(pairs.map(({ keyText }) => keyText)).size}`;
+  },
   /** Replaces the client with one that prefers the nearest server. */
   async nearest() {
     kv.close();

@@ -25,6 +25,12 @@ export const NAMESPACE_SCENARIOS: Scenarios = {
     assert.is(pairs.map(({ key }) => key).join(" "), "tenant/a tenant/a/y tenant/a/z tenant/a0");
   },
 
+  async "17.4: a namespace has its keys as strings, and two keys never have the same string"({ drive, kv }) {
+    for (const key of ["é", "\ufffd", Buffer.of(0xfe), Buffer.of(0xff)])
+      await kv.namespace("téxts/").put(key, "");
+    await drive().says("key-texts téxts/ → é \ufffd binary binary 4");
+  },
+
   async "17.2: an undecodable value does not affect other keys"({ drive, kv }) {
     await kv.txn().put("typed/a", "1").put("typed/b", "{").put("typed/c", " 3").commit();
     await drive().says("numbers typed/ → a=1 b=UNDECODABLE c=3");

@@ -1,5 +1,6 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
+import { TcpProxy } from "../../../support/tcp-proxy.ts";
 import { gone, LONG, next, positionsIn, repeatUntil, type Scenarios } from "./stage.ts";
 
 export const WATCH_SCENARIOS: Scenarios = {
@@ -53,6 +54,14 @@ export const WATCH_SCENARIOS: Scenarios = {
     await kv.compact((await kv.put("c/k", "2")).revision);
     await client.says("next → error COMPACTED", `get c/k ${before} → error COMPACTED`, "holder → Ann");
     await lock.release();
+  },
+
+  async "7.5: without a callback, the warning names the cause of an outage"({ drive, port }) {
+    const server = await TcpProxy.listen(port);
+    const client = drive({ timeoutMs: 2_000 }, [`${server.host}:${server.port}`]);
+    await client.says("cache warned/ → -").finally(() => server.close());
+    const warning = await eventually("the warning", () => /.*keeps retrying.*\n/.exec(client.log)?.[0]);
+    assert.match(warning, /refused/i);
   },
 
   async "7.5: the start and the end of an outage are reported"({ drive, proxy, port, kv }) {

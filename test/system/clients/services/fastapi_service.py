@@ -11,7 +11,7 @@ from fastapi import FastAPI, Request, Response
 
 import sundial
 
-kv = sundial.aio.Client(os.environ["SUNDIAL_SERVERS"].split(","), certs=os.environ["SUNDIAL_CERTS"])
+kv = sundial.aio.Client()
 
 
 @asynccontextmanager

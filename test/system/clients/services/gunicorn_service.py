@@ -9,7 +9,7 @@ from critical_section import logged
 
 import sundial
 
-kv = sundial.Client(os.environ["SUNDIAL_SERVERS"].split(","), certs=os.environ["SUNDIAL_CERTS"])
+kv = sundial.Client()
 # The workers inherit connections, a session and a lease, and must not use any of them.
 kv.put("gunicorn/master", str(os.getpid()), lease=kv.lease(timeout=60), timeout=60)
 
