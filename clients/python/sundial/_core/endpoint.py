@@ -84,7 +84,11 @@ class Endpoint:
             if family in (socket.AF_INET, socket.AF_INET6):
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             began = time.monotonic()
-            await asyncio.get_running_loop().sock_connect(sock, address)
+            try:
+                await asyncio.get_running_loop().sock_connect(sock, address)
+            except ConnectionRefusedError as error:
+                # asyncio's own message says only that the call has failed.
+                raise ConnectionRefusedError(error.errno, "connection refused") from None
             # The TCP handshake may end at a nearby proxy, so it serves only as the first estimate.
             if self.rtt == 0:
                 self.record_rtt(time.monotonic() - began)
