@@ -64,7 +64,7 @@ const LANGUAGES: readonly Language[] = [
   },
 ];
 
-function prints(program: RunningProgram, text: string): Promise<true> {
+function prints(program: RunningProgram, text: string): Promise<boolean> {
   return eventually(`the program prints "${text}"`, () => {
     assert.match(program.stdout() + program.stderr(), text);
     return true;

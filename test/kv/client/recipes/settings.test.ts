@@ -113,6 +113,16 @@ simulated("a slow asynchronous schema never brings an older value back", async (
   assert.equal([settings.value, settings.isCurrent], [{ n: 2 }, true]);
 });
 
+simulated("without onError, an invalid change and the end are warnings", async ({ kv, warnings, sleep }) => {
+  await using settings = await kv.config("w/", z.object({ n: z.int().default(0) }), { maxBytes: 100 });
+  await kv.put("w/n", "many");
+  await sleep(1_000);
+  await kv.put("w/n", "x".repeat(100));
+  await sleep(1_000);
+  assert.equal(warnings, ["SUNDIAL_INVALID_VALUE", "SUNDIAL_CACHE_ENDED"]);
+  assert.equal(settings.value, { n: 0 });
+});
+
 simulated("leaving a loop that waits ends it at once", async ({ kv }) => {
   await using settings = await kv.config("quiet/", z.object({}));
   const loop = settings.values();
