@@ -11,7 +11,14 @@ import type { KvClient } from "../../../src/kv/index.ts";
 import { ROOT, type RunningProgram, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { succeed } from "../../support/languages.ts";
+import {
+  GO_CLIENT,
+  goCommand,
+  lackOfGo,
+  lackOfPython,
+  pythonCommand,
+  succeed,
+} from "../../support/languages.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
@@ -60,6 +67,26 @@ const LANGUAGES: readonly Language[] = [
       const file = join(nodeProject(), `${program}.mts`);
       writeFileSync(file, fileOfGuides(`${program}.mts`));
       return [process.execPath, file];
+    },
+  },
+  {
+    name: "Python",
+    lack: lackOfPython(),
+    prepare: async (program) => pythonCommand("-c", fileOfGuides(`${program}.py`)),
+  },
+  {
+    name: "Go",
+    lack: lackOfGo(),
+    async prepare(program) {
+      const cwd = scratchDirectory();
+      writeFileSync(join(cwd, `${program}.go`), fileOfGuides(`${program}.go`));
+      for (const args of [
+        ["init", "shop"],
+        ["edit", "-replace", `sundial.example/kv=${GO_CLIENT}`],
+        ["tidy"],
+      ])
+        await succeed(["go", "mod", ...args], { cwd, env: { GOPROXY: "off" } });
+      return goCommand(`${program}.go`, cwd);
     },
   },
 ];
