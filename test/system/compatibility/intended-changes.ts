@@ -33,6 +33,7 @@ export const UPGRADE_OPTIONS: Readonly<Record<string, readonly string[]>> = {
 export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  { changelog: "`CacheOptions` cannot be compared with `==`", kind: "go", name: "CacheOptions" },
   {
     changelog: "also have the field `keyText`",
     kind: "typescript",
