@@ -11,7 +11,7 @@ import {
   nextMarksKey,
   parseMarks,
 } from "../../document/marks.ts";
-import { type MarkedPath, marksOf, stepsOf } from "../../formats/config/config-marks.ts";
+import { type MarkedPath, marksOf, needsMarks, stepsOf } from "../../formats/config/config-marks.ts";
 import { KV_KEY_MAX } from "../../gen/kv.ts";
 import { startsWith } from "../key-prefix.ts";
 import { BATCH_STEPS } from "../policy.ts";
@@ -86,12 +86,15 @@ export class ImportMarks {
     const { prefix, rename } = this.selection;
     const selected = prefix.toString("utf8", rename.to.length);
     const directories = new Set<string>();
-    for (const path of this.paths.values())
+    for (const [key, path] of this.paths) {
+      // Most values share all their directories with an earlier value.
+      if (!needsMarks(path) && directories.has(key.slice(0, key.lastIndexOf("/") + 1))) continue;
       for (const { directory, name, mark } of stepsOf(path)) {
         // The user may have no permission for the directories above the selected section.
         const isAbove = directory.length < selected.length && selected.startsWith(`${directory}${name}/`);
         if (mark !== undefined || !isAbove) directories.add(directory);
       }
+    }
     for (const directory of directories) this.candidates.add(directory + MARKS_NAME);
   }
 

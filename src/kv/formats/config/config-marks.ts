@@ -30,55 +30,61 @@ export function markOf(name: string, value: ConfigNode): Mark | undefined {
   return looksLikeFolder || kindOf(value.text) !== "string" ? "string" : undefined;
 }
 
-/** Yields each name of a path with its directory, and with its mark if it needs one. */
-export function* stepsOf({
-  names,
-  mark,
-}: MarkedPath): Generator<PathStep & { mark: Mark | undefined }, void> {
+/** Returns each name of a path with its directory, and with its mark if it needs one. */
+export function stepsOf({ names, mark }: MarkedPath): (PathStep & { mark: Mark | undefined })[] {
   let directory = "";
-  for (const [at, name] of names.entries()) {
+  return names.map((name, at) => {
     const markOfValue = at === names.length - 1 ? mark : undefined;
-    yield { directory, name, mark: markOfValue ?? (name.includes("/") ? "name" : undefined) };
+    const step = { directory, name, mark: markOfValue ?? (name.includes("/") ? "name" : undefined) };
     directory += `${name}/`;
-  }
+    return step;
+  });
+}
+
+/** Whether any name of a path needs a mark. */
+export function needsMarks(path: MarkedPath): boolean {
+  return path.mark !== undefined || hasSlash(path);
+}
+
+function hasSlash({ names }: MarkedPath): boolean {
+  return names.some((name) => name.includes("/"));
 }
 
 /** Returns the marks of each directory that has any. */
 export function marksOf(paths: Iterable<MarkedPath>): Map<string, Marks> {
   const marks = new Map<string, Marks>();
-  for (const path of paths)
+  for (const path of paths) {
+    if (!needsMarks(path)) continue;
     for (const { directory, name, mark } of stepsOf(path))
       if (mark !== undefined) marks.getOrInsertComputed(directory, () => new Map()).set(name, mark);
+  }
   return marks;
-}
-
-/** Returns the step at which a reader would leave a path, because a longer name is marked. */
-function misreadStep(names: readonly string[], marks: ReadonlyMap<string, Marks>): PathStep | undefined {
-  return pathOf(names.join("/"), 0, marks).find(({ name }, at) => name !== names[at]);
 }
 
 /** @throws LineError unless a reader of the keys would find the same paths */
 export function checkPaths(paths: readonly (MarkedPath & Origin)[]): void {
+  const reserved = paths.find(({ names }) => directoryOfMarksKey(names.at(-1)!) !== undefined);
+  if (reserved !== undefined)
+    throw errorAt(
+      reserved,
+      `a name must not end with ${MARKS_NAME}, because that key records types; remove the entry`,
+    );
+  // Without a slash in a name, different paths have different keys.
+  if (!paths.some(hasSlash)) return;
   const keys = new Set<string>();
   for (const path of paths) {
     const key = path.names.join("/");
     if (keys.has(key)) throw errorAt(path, `the key ${quoteName(key)} occurs twice`);
-    if (directoryOfMarksKey(key) !== undefined)
-      throw errorAt(
-        path,
-        `a name must not end with ${MARKS_NAME}, because that key records types; remove the entry`,
-      );
     keys.add(key);
   }
-  const withSlashes = paths.filter(({ names }) => names.some((name) => name.includes("/")));
-  if (withSlashes.length === 0) return;
-  const marks = marksOf(withSlashes);
+  const marks = marksOf(paths);
   for (const path of paths) {
-    const step = misreadStep(path.names, marks);
-    if (step === undefined) continue;
+    const key = path.names.join("/");
+    const misread = pathOf(key, 0, marks).find(({ name }, at) => name !== path.names[at]);
+    if (misread === undefined) continue;
     throw errorAt(
       path,
-      `the key ${quoteName(path.names.join("/"))} would be read as a part of the entry ${quoteName(step.name)}; write both entries with slashes, or both as nested maps`,
+      `the key ${quoteName(key)} would be read as a part of the entry ${quoteName(misread.name)}; write both entries with slashes, or both as nested maps`,
     );
   }
 }
