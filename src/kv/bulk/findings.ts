@@ -41,6 +41,7 @@ const REASONS = {
     "missingFiles",
     "belowEmptyDirectory",
     "nowADirectory",
+    "valueAndMap",
     "emptyExport",
     "usedDirectory",
   ],

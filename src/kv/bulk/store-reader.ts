@@ -134,7 +134,7 @@ export class StoreReader {
     return (await this.kv.delivery(KV_WHOAMI, {}).carryOut(KV_WHOAMI, { consistency })).header;
   }
 
-  private async firstPage(options: PageOptions): Promise<EntryPage> {
+  async firstPage(options: PageOptions): Promise<EntryPage> {
     return (await this.pages(options).next()).value!;
   }
 }

@@ -128,8 +128,12 @@ function addValue({ entries }: DocumentMap, name: string, value: DocumentValue):
 }
 
 /** A null or an empty map gives way to keys below it. Any other value would be lost. */
+export function isPlaceholder(text: string): boolean {
+  return text === "" || text === "{}";
+}
+
 function requirePlaceholder({ key, text }: DocumentValue): void {
-  if (text === "" || text === "{}") return;
+  if (isPlaceholder(text)) return;
   throw new DocumentError(
     "VALUE_AND_MAP",
     key,

@@ -133,6 +133,10 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "the store has keys with the name of a directory",
     "if they are obsolete, delete them with del; undoing an import does not restore them, so roll back with --to and a revision before the del",
   ],
+  valueAndMap: [
+    "the file has a map where the store has a value, or the reverse, so the result would be no document",
+    "delete these keys first, or add --delete-others",
+  ],
   emptyExport: [
     "the selected keys make an empty export",
     "check --prefix and --exclude; an empty export needs a new file, and no --strict",

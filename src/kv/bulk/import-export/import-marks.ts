@@ -31,6 +31,8 @@ export interface MarksChange {
  * the names that it writes, and from the store for the keys that stay. Keys in strings lack the prefix that the import adds.
  */
 export class ImportMarks {
+  /** The marks after the import, of the directories that it affects. `changes` sets them. */
+  result: ReadonlyMap<string, Marks> = new Map();
   private readonly selection: Selection;
   private readonly deletesOthers: boolean;
   private readonly strippedLength: number;
@@ -74,6 +76,7 @@ export class ImportMarks {
     const marks = marksIn(stored);
     if (this.deletesOthers) this.dropUnused(marks);
     this.applyPaths(marks);
+    this.result = marks;
     const wanted = new Map([...marks].flatMap(([directory, names]) => [...marksKeys(directory, names)]));
     return [...new Set([...wanted.keys(), ...stored.keys()])].map((key) => ({
       key: this.storeKey(key),

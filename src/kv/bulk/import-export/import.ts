@@ -25,6 +25,7 @@ import { obstacleToChange } from "../write-rules.ts";
 import { ImportInput, type Selection } from "./import-input.ts";
 import { ImportMarks } from "./import-marks.ts";
 import type { ImportSource } from "./import-source.ts";
+import { MapConflicts } from "./map-conflicts.ts";
 import { LevelMisreading, PrefixMisreading } from "./misreading.ts";
 
 export interface ImportRequest extends Selection {
@@ -94,7 +95,9 @@ export class Import implements Change {
     if (request.ifRevision !== undefined && request.ifRevision > plan.revision)
       throw new BulkError({ code: "futureRevision", revision: request.ifRevision, current: plan.revision });
     const siblings = new SiblingCheck(request.hasBinaryKeys ? undefined : this.givenPrefix);
-    yield* this.planPuts(plan, siblings);
+    const conflicts =
+      this.marks && !deletesOthers ? new MapConflicts(this.reader, request.rename.to) : undefined;
+    yield* this.planPuts(plan, siblings, conflicts);
     if (input.total === 0 && findings.total("refused") === 0) {
       if (deletesOthers || findings.total("skipped") > 0) throw new BulkError({ code: "noKeys", findings });
       if (input.isBlank && !assumesComplete) throw new BulkError({ code: "blankInput" });
@@ -103,6 +106,7 @@ export class Import implements Change {
     if (deletesOthers) yield* this.planDeletions(plan, siblings);
     await this.planMarks(plan);
     this.requireUnchanged(findings);
+    if (this.marks !== undefined) await conflicts?.report(this.marks.result, findings);
     if (!assumesComplete) await this.checkEmptyDirectories(findings);
     input.checkPathPatterns(findings);
     siblings.report(findings);
@@ -115,7 +119,11 @@ export class Import implements Change {
     return prefix.length > rename.to.length ? prefix : rename.to;
   }
 
-  private async *planPuts(plan: Plan, siblings: SiblingCheck): AsyncGenerator<number> {
+  private async *planPuts(
+    plan: Plan,
+    siblings: SiblingCheck,
+    conflicts: MapConflicts | undefined,
+  ): AsyncGenerator<number> {
     const { reader, input } = this;
     const { findings } = plan;
     const { rename, hasBinaryKeys } = this.request;
@@ -133,6 +141,7 @@ export class Import implements Change {
         const isWritten = this.planPut(plan, pair, targets[at]);
         siblings.add(key, isWritten);
         if (!isWritten) continue;
+        if (targets[at] === undefined) conflicts?.addCreated(key, pair.value);
         if (joinedAt !== undefined && continuesName(key, joinedAt)) findings.add("joinedName", key);
         if (!hasBinaryKeys && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
         if (marker !== undefined)

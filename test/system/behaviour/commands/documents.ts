@@ -75,6 +75,19 @@ export const DOCUMENTS: CommandTests = {
     assert.is(await output(site, "get doc3/old/.sundial-types"), '{"secret":"string"}\n');
   },
 
+  async "an import does not make a name both a value and a map"(site) {
+    await output(site, importOf("doc11/", { db: "url", web: { port: 1 }, none: {}, "a/b": 1 }));
+    await site.client().lock("doc11/job", EXPIRING);
+    for (const [change, key] of [
+      [{ db: { host: "x" } }, '"doc11/db"'],
+      [{ web: 1, z: 1 }, '"doc11/web/port"'],
+    ] as const)
+      assert.match((await exitsWith(2, site, importOf("doc11/", change))).stderr, key);
+    await output(site, importOf("doc11/", { none: { x: 1 }, web: null, a: 1, job: 1, "db/x": 1 }));
+    await output(site, `${importOf("doc11/", { db: { host: "x" }, web: 1 })} --delete-others`);
+    await assertDocument(site, "doc11/", { db: { host: "x" }, web: 1 });
+  },
+
   async "marks follow a section, a copy, a directory and an undo, and can be excluded"(site) {
     const section = { tag: "1.10", "a/b": null };
     const input = importOf("doc4/a/", { other: "1", web: section });
