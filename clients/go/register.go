@@ -163,9 +163,14 @@ func (r *Registration[T]) Err() error {
 	return ErrClosed
 }
 
-// Close ends the registration and deletes its key. If that fails, the key expires after its TTL.
+// Close ends the registration and deletes its key. After 2 s, it returns ErrUncertain and continues in the
+// background. If the deletion fails, the key expires after its TTL.
 func (r *Registration[T]) Close() error {
 	r.end(ErrClosed)
-	<-r.revoked
-	return r.revokeErr
+	select {
+	case <-r.revoked:
+		return r.revokeErr
+	case <-time.After(cleanupGrace):
+		return fmt.Errorf("%w: the deletion of the registration's key continues in the background", ErrUncertain)
+	}
 }

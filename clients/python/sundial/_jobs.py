@@ -64,7 +64,7 @@ class Registration[V](RegistrationHandle[V]):
         run(self._key.set_value(self._scope.encode(value), timeout), cancel)
 
     def close(self) -> None:
-        """Deletes the key. If no server responds, the key expires after its TTL."""
+        """Deletes the key, after 2 s in the background. If no server responds, the key expires after its TTL."""
         run_cleanup(self._key.close())
 
 

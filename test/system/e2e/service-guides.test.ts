@@ -98,7 +98,7 @@ function prints(program: RunningProgram, text: string): Promise<boolean> {
   });
 }
 
-function serves(port: number, body: string | RegExp): Promise<true> {
+function serves(port: number, body: string | RegExp): Promise<boolean> {
   return eventually(`port ${port} serves ${body}`, async () => {
     const response = await fetch(`http://127.0.0.1:${port}`, { headers: { connection: "close" } });
     assert.match(await response.text(), body);

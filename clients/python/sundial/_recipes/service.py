@@ -7,7 +7,7 @@ import os
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 
-from .._core.engine import Engine, Operation
+from .._core.engine import CLEANUP_WAIT, Engine, Operation
 from .._core.job import Job
 from .._errors import ClosedError, Error
 
@@ -86,7 +86,8 @@ class Service:
             return
         self._require_own_loop()
         self.stop()
-        await asyncio.wait(self._tasks, timeout=self.engine.cluster.timeout)
+        # A slower cleanup continues in the background (rule 8.8).
+        await asyncio.wait(self._tasks, timeout=CLEANUP_WAIT)
 
     def _clean_up(self, error: Error) -> None:
         """Called once, when the service ends."""

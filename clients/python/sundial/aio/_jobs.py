@@ -73,7 +73,7 @@ class Registration[V](RegistrationHandle[V]):
         await self._key.set_value(self._scope.encode(value), timeout)
 
     async def close(self) -> None:
-        """Deletes the key. If no server responds, the key expires after its TTL."""
+        """Deletes the key, after 2 s in the background. If no server responds, the key expires after its TTL."""
         await self._key.close()
 
 

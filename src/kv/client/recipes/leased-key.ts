@@ -95,7 +95,7 @@ export class LeasedKey {
   }
 
   /**
-   * Revokes the lease. If no server responds, the lease expires after its TTL.
+   * Revokes the lease, after 2 s in the background (rule 8.8). If no server responds, the lease expires after its TTL.
    * @param shared  the pair of a shared registration, which other processes get time to take over
    */
   async end(shared?: Pair): Promise<void> {
@@ -104,7 +104,7 @@ export class LeasedKey {
     if (!connections.data.shared.hasReachedServer) return;
     const limits = { timeoutMs: this.isRenewed ? timeoutMs : Math.min(timeoutMs, CLEANUP_WAIT_MS) };
     const ending = shared === undefined ? this.revoke(limits) : this.handOver(shared, limits);
-    await lifecycle.cleanUp(ending, limits.timeoutMs);
+    await lifecycle.cleanUp(ending);
   }
 
   /** Moves the key to a lease with the shortest TTL, and revokes the current lease. This also works during a shutdown. */

@@ -131,7 +131,10 @@ export class KvRegistration<Value = Buffer<ArrayBuffer>> {
     await this.value.change(bytes, () => this.writeLatestValue(undefined, limits));
   }
 
-  /** Ends the registration and deletes its key. If no server responds, the key expires after its TTL. */
+  /**
+   * Ends the registration and deletes its key. After 2 s, it resolves and continues in the background. If no server
+   * responds, the key expires after its TTL.
+   */
   async close(): Promise<void> {
     this.stop.abort(new KvCancelledError("ABORTED", false));
     await this.revoked;

@@ -1,6 +1,6 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
-import { gone, LONG, repeatUntil, type Scenarios } from "./stage.ts";
+import { gone, LONG, NO_TIMEOUTS, repeatUntil, type Scenarios } from "./stage.ts";
 
 export const REGISTRATION_SCENARIOS: Scenarios = {
   async "14.1, 14.2: a registration returns after an outage longer than its TTL, and takes no other owner's key"({
@@ -53,6 +53,22 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     await client.says(`register web/2 me ${ttlMs} → -`, "shutdown → -");
     assert.is(await kv.get("web/2"), undefined);
     for await (const lease of kv.leases.list()) assert.is.not(lease.ttlMs, ttlMs);
+  },
+
+  async "8.8, 14.3: closing a registration waits for no timeout, and the revocation continues"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive(NO_TIMEOUTS);
+    await client.says(`register web/closing me ${LONG} → -`);
+    proxy.redirect(undefined);
+    // Only Go's call has a result.
+    assert.match(await client.ask("deregister"), /^(-|error UNCERTAIN)$/);
+    assert.ok(await kv.get("web/closing"));
+    proxy.redirect(port);
+    await gone(kv, "web/closing");
   },
 
   async "14.4: a new value keeps the lease, returns after a loss, and replaces no other owner's value"({
