@@ -866,7 +866,7 @@ struct kv_leases_res {
  * exist. The caller needs the permissions for KV_LEASE_RENEW, and must be able to read a part of the spans. Keys that it
  * may not read are only counted. Each response shows the current state, so a listing is no snapshot.
  */
-const KV_LEASE_KEYS_MAX = 100000;       /* keys in one response */
+const KV_LEASE_KEYS_MAX = 10000;        /* keys in one response */
 
 struct kv_lease_keys_args {
     kv_lease lease;

@@ -2646,7 +2646,7 @@ export const kvLeasesResCodec: Codec<KvLeasesRes> = {
  *
  * keys in one response
  */
-export const KV_LEASE_KEYS_MAX = 100000;
+export const KV_LEASE_KEYS_MAX = 10000;
 
 /** struct kv_lease_keys_args */
 export interface KvLeaseKeysArgs {

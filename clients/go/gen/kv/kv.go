@@ -2559,7 +2559,7 @@ func WriteKvLeasesRes(w *xdr.Writer, v KvLeasesRes) {
 // may not read are only counted. Each response shows the current state, so a listing is no snapshot.
 //
 // keys in one response
-const KV_LEASE_KEYS_MAX = 100000
+const KV_LEASE_KEYS_MAX = 10000
 
 type KvLeaseKeysArgs struct {
 	Lease KvLease

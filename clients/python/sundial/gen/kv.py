@@ -2252,7 +2252,7 @@ def write_kv_leases_res(w: xdr.Writer, v: KvLeasesRes) -> None:
 # may not read are only counted. Each response shows the current state, so a listing is no snapshot.
 #
 # keys in one response
-KV_LEASE_KEYS_MAX: Final = 100000
+KV_LEASE_KEYS_MAX: Final = 10000
 
 
 @dataclass(slots=True)

@@ -7,8 +7,6 @@ import {
 import { isBefore } from "./allowance.ts";
 
 const NO_KEY = new Uint8Array(0);
-/** The most bytes that XDR adds to a key: its length and its padding. */
-const ENCODING_BYTES = 7;
 
 /**
  * Builds the result of KV_LEASE_KEYS. The permissions have narrowed the spans, so `next` is never a hidden key.
@@ -29,7 +27,7 @@ export function leaseKeysPage(
   let bytes = 0;
   for (const key of remaining) {
     keys.push(key);
-    bytes += key.length + ENCODING_BYTES;
+    bytes += key.length;
     if (keys.length === KV_LEASE_KEYS_MAX || bytes >= limitBytes) break;
   }
   return {
