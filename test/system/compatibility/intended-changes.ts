@@ -130,6 +130,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: "",
   },
   {
+    changelog: "Its value is the host name and the process id",
+    kind: "task",
+    at: "kv_client export --prefix locks/ --plain | tee locks.jsonl | without_ids",
+    released: '"value":""',
+    today: '"value":"HOST pid 0"',
+  },
+  {
     changelog: "The job does not start, and the exit code is 2",
     kind: "task",
     at: `kv_client --server localhost:9005 lock locks/copy -- sh -c 'echo "$SUNDIAL_SERVERS"; kv_client get greeting'`,

@@ -11,7 +11,7 @@ until_ok() {
 
 # Hides the ids of leases, which also end the names of lock keys on etcd.
 without_ids() {
-  sed -E 's/[0-9a-f]{16}/0/g'
+  sed -E 's/[0-9a-f]{16}/0/g; s/"[^" ]+ pid [0-9]+"/"HOST pid 0"/'
 }
 
 # serve PORT FLAGS… starts a server with the HTTP API at PORT + 100, and waits until it is ready.
