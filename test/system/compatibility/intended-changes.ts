@@ -33,6 +33,13 @@ export const UPGRADE_OPTIONS: Readonly<Record<string, readonly string[]>> = {
 export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  {
+    changelog: "A client without servers was an error",
+    kind: "typescript",
+    at: "kv/client/client-options.d.ts",
+    released: "readonly servers: readonly string[];",
+    today: "readonly servers?: readonly string[] | undefined;",
+  },
   { changelog: "`CacheOptions` cannot be compared with `==`", kind: "go", name: "CacheOptions" },
   {
     changelog: "also have the field `keyText`",
