@@ -2,11 +2,11 @@
 
 import json
 import re
-from collections.abc import Mapping
 
 _DEPTH_MAX = 64
 _BOOLEANS = {"true": True, "True": True, "TRUE": True, "false": False, "False": False, "FALSE": False}
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?")
+_PLACEHOLDERS = ("", "{}")
 _MARKS_NAME = ".sundial-types"
 _MARKS_KEY = re.compile(r"\.sundial-types(?:\.[0-9]+)?\Z")
 
@@ -59,29 +59,66 @@ def _parse_json(text: str) -> Node:
     return node
 
 
-def document_of(prefix: bytes, pairs: Mapping[bytes, bytes]) -> dict[str, Node]:
-    """`pairs` has the whole keys that start with the prefix, without lock entries. Raises DocumentError."""
-    values, marks = _values_and_marks(pairs)
-    start = len(prefix.decode(errors="replace"))
-    root: dict[str, Node] = {}
-    # If no marked name has a slash, the keys of a directory share the search for its map.
-    has_long_names = any("/" in name for names in marks.values() for name in names)
-    maps: dict[str, dict[str, Node]] = {}
-    for key, text in values:
-        name_at = max(key.rfind("/") + 1, start)
-        if has_long_names or (parent := maps.get(key[:name_at])) is None:
-            parent, name_at = _find_parent(root, key, start, marks)
-            maps[key[:name_at]] = parent
-        name = key[name_at:]
-        mark = marks[directory].get(name) if marks and (directory := key[:name_at]) in marks else None
-        if name in parent:
-            _require_placeholder(key, text)
-        elif name or text or mark is not None:
-            parent[name] = Value(typed(text, mark), text)
-    return root
+class Documents:
+    """Rebuilds the document under one prefix. If only values have changed, it updates the previous document."""
+
+    def __init__(self, prefix: bytes) -> None:
+        self._start = len(prefix.decode(errors="replace"))
+        self._pairs: dict[bytes, bytes] = {}
+        self._root: dict[str, Node] = {}
+        #: The value and the mark of each key whose text cannot decide where the keys belong.
+        self._values: dict[str, tuple[Value, str | None]] = {}
+
+    def of(self, pairs: dict[bytes, bytes]) -> dict[str, Node]:
+        """Returns a document that is valid until the next call, or raises DocumentError.
+
+        `pairs` has the whole keys that start with the prefix, without lock entries. It must not be changed later.
+        """
+        if not self._update(pairs):
+            self._rebuild(pairs)
+        self._pairs = pairs
+        return self._root
+
+    def _update(self, pairs: dict[bytes, bytes]) -> bool:
+        """Returns False, and changes nothing, if the document must be rebuilt."""
+        if len(pairs) != len(self._pairs):
+            return False
+        changed, marks = _values_and_marks(
+            {key: value for key, value in pairs.items() if self._pairs.get(key) != value}
+        )
+        if marks or any(key not in self._values for key, _ in changed):
+            return False
+        for key, text in changed:
+            value, mark = self._values[key]
+            value.node = typed(text, mark)
+            value.text = text
+        return True
+
+    def _rebuild(self, pairs: dict[bytes, bytes]) -> None:
+        texts, marks = _values_and_marks(pairs)
+        root: dict[str, Node] = {}
+        values = {}
+        # If no marked name has a slash, the keys of a directory share the search for its map.
+        has_long_names = any("/" in name for names in marks.values() for name in names)
+        maps: dict[str, dict[str, Node]] = {}
+        for key, text in texts:
+            name_at = max(key.rfind("/") + 1, self._start)
+            if has_long_names or (parent := maps.get(key[:name_at])) is None:
+                parent, name_at = _find_parent(root, key, self._start, marks)
+                maps[key[:name_at]] = parent
+            name = key[name_at:]
+            mark = marks[directory].get(name) if marks and (directory := key[:name_at]) in marks else None
+            if name in parent:
+                _require_placeholder(key, text)
+            elif name or text or mark is not None:
+                value = parent[name] = Value(typed(text, mark), text)
+                if name and text not in _PLACEHOLDERS:
+                    values[key] = value, mark
+        self._root = root
+        self._values = values
 
 
-def _values_and_marks(pairs: Mapping[bytes, bytes]) -> tuple[list[tuple[str, str]], _Marks]:
+def _values_and_marks(pairs: dict[bytes, bytes]) -> tuple[list[tuple[str, str]], _Marks]:
     values = []
     marks: _Marks = {}
     for stored_key, stored_value in pairs.items():
@@ -137,7 +174,7 @@ def _name_end(key: str, start: int, marked: dict[str, str] | None) -> int:
 
 def _require_placeholder(key: str, text: str) -> None:
     """A null or an empty map gives way to keys below it. Any other value would be lost."""
-    if text not in ("", "{}"):
+    if text not in _PLACEHOLDERS:
         problem = f"has a value, and there are also keys under {key + '/'!r}; delete the value or those keys"
         raise DocumentError("VALUE_AND_MAP", key, problem)
 

@@ -2,6 +2,7 @@
 
 import dataclasses
 import enum
+import functools
 import types
 import typing
 from collections import abc
@@ -16,6 +17,8 @@ from .setting_scalars import SCALARS, Scalar, choice_of, folded, is_integer_lite
 type Filler = Callable[[Node], Any]
 
 _PROBLEMS_SHOWN_MAX = 10
+#: For each dataclass, the number of different sets of names whose matching fields are remembered.
+_NAME_SETS_MAX = 16
 _COLLECTIONS: dict[object, Callable[[list[Any]], object]] = {
     list: list,
     tuple: tuple,
@@ -114,7 +117,7 @@ class _Compiler:
         return [
             _Field(
                 attribute=field.name,
-                folded_name=folded(field.name),
+                folded_name=folded(field.metadata.get("name", field.name)),
                 exact_name=field.metadata.get("name"),
                 fill=self.compile(hints[field.name], f"{cls.__name__}.{field.name}"),
                 has_default=field.default is not MISSING or field.default_factory is not MISSING,
@@ -157,6 +160,9 @@ class _Field:
     #: A missing dataclass is filled from an empty map, because its own fields may all have defaults.
     is_section: bool
 
+    def matching(self, spellings: list[str]) -> list[str]:
+        return [name for name in spellings if self.exact_name in (None, name)]
+
     def value_from(self, members: dict[str, Node], names: list[str]) -> object:
         """Takes the member that has one of these names. Returns MISSING if the field's default applies."""
         if len(names) > 1:
@@ -177,18 +183,18 @@ class _Field:
 
 
 def _dataclass(cls: type[Any], fields: list[_Field]) -> Filler:
+    @functools.lru_cache(_NAME_SETS_MAX)
+    def match(names: tuple[str, ...]) -> list[tuple[_Field, list[str]]]:
+        spellings: dict[str, list[str]] = {}
+        for name in names:
+            spellings.setdefault(folded(name), []).append(name)
+        return [(field, field.matching(spellings.get(field.folded_name, []))) for field in fields]
+
     def fill(node: Node) -> object:
         members = _members(node)
-        spellings: dict[str, list[str]] = {}
-        for name in members:
-            spellings.setdefault(folded(name), []).append(name)
         values = {}
         problems = []
-        for field in fields:
-            if field.exact_name is None:
-                names = spellings.get(field.folded_name, [])
-            else:
-                names = [field.exact_name] if field.exact_name in members else []
+        for field, names in match(tuple(members)):
             try:
                 if (value := field.value_from(members, names)) is not MISSING:
                     values[field.attribute] = value

@@ -9,7 +9,7 @@ from .._core.source import Source
 from .._errors import DecodeError, Error, is_outage
 from .._keys import Span
 from .cache import CacheFeed, OnError
-from .document import DocumentError, document_of
+from .document import DocumentError, Documents
 from .fallback_file import FallbackFile, State
 from .scope import WHOLE_STORE
 from .setting_types import Mismatch, filler_for
@@ -48,6 +48,7 @@ class SettingsFeed[T]:
             raise ValueError(f"the prefix of settings must end with a slash, as in 'shop/'; got {prefix!r}")
         self.cache = CacheFeed(engine, WHOLE_STORE, Span.prefix(prefix), max_bytes, on_error, with_locks=False)
         self._prefix = prefix
+        self._documents = Documents(prefix)
         self._fill = filler_for(schema)
         self._file = file
         self._on_error = on_error
@@ -94,6 +95,7 @@ class SettingsFeed[T]:
         """Continues in a forked child."""
         self.cache = self.cache.resumed_on(engine)
         # The fork may have interrupted an examination.
+        self._documents = Documents(self._prefix)
         self._examined = None
         self._examined_count = 0
         self.cache.start(self._examine_changes)
@@ -145,7 +147,7 @@ class SettingsFeed[T]:
     def _read(self, state: State) -> _Valid[T] | _Invalid:
         prefix = self._prefix.decode(errors="backslashreplace")
         try:
-            return _Valid(self._fill(document_of(self._prefix, state)), state)
+            return _Valid(self._fill(self._documents.of(state)), state)
         except Mismatch as mismatch:
             summary = mismatch.describe(prefix, with_details=False)
             reason = mismatch.describe(prefix, with_details=True)

@@ -1,11 +1,12 @@
 """The test vectors of docs/reference/documents.md, which all clients share."""
 
 import json
+import random
 import unittest
 from pathlib import Path
 from typing import Any
 
-from sundial._recipes.document import DocumentError, Node, Number, Value, document_of
+from sundial._recipes.document import DocumentError, Documents, Node, Number, Value
 
 KINDS = {type(None): "null", bool: "boolean", str: "string", Number: "number", list: "json", dict: "json"}
 
@@ -21,14 +22,21 @@ def vector_form(node: Node) -> object:
     return {name: vector_form(member) for name, member in node.items()}
 
 
-class Documents(unittest.TestCase):
+def outcome(documents: Documents, pairs: dict[bytes, bytes]) -> object:
+    try:
+        return vector_form(documents.of(pairs))
+    except DocumentError as error:
+        return error.code
+
+
+class Rebuilding(unittest.TestCase):
     def check(self, vector: dict[str, Any], pairs: dict[bytes, bytes]) -> None:
         prefix = vector["prefix"].encode()
         if "error" not in vector:
-            self.assertEqual(vector_form(document_of(prefix, pairs)), vector["document"])
+            self.assertEqual(vector_form(Documents(prefix).of(pairs)), vector["document"])
             return
         with self.assertRaises(DocumentError) as caught:
-            document_of(prefix, pairs)
+            Documents(prefix).of(pairs)
         self.assertEqual({name: getattr(caught.exception, name) for name in vector["error"]}, vector["error"])
 
     def test_shared_vectors(self) -> None:
@@ -42,3 +50,17 @@ class Documents(unittest.TestCase):
             with self.subTest(vector["name"]):
                 self.check(vector, dict(pairs))
                 self.check(vector, dict(reversed(pairs)))
+
+    def test_an_updated_document_equals_a_rebuilt_one(self) -> None:
+        texts = [b"", b"{}", b"1", b"x", b"[1]", b"\xff"]
+        marks = [b"{}", b'{"b":"string"}', b'{"b":"null"}', b'{"a/b":"name"}']
+        choices = {b"a": texts, b"a/": texts, b"a/b": texts, b"b": texts, b".sundial-types": marks}
+        generator = random.Random(1)
+        documents = Documents(b"")
+        pairs: dict[bytes, bytes] = {}
+        for _ in range(3000):
+            key = generator.choice(list(choices))
+            pairs = dict(sorted((pairs | {key: generator.choice(choices[key])}).items()))
+            if generator.random() < 0.3:
+                del pairs[generator.choice(list(pairs))]
+            self.assertEqual(outcome(documents, pairs), outcome(Documents(b""), pairs), pairs)

@@ -12,13 +12,13 @@ from pathlib import Path
 from typing import Annotated, Any, Literal, NewType
 from uuid import UUID
 
-from sundial._recipes.document import document_of
+from sundial._recipes.document import Documents
 from sundial._recipes.setting_types import Mismatch, filler_for
 
 
 def fill(schema: object, values: dict[str, str]) -> Any:  # noqa: ANN401
     pairs = {f"app/{key}".encode(): text.encode() for key, text in values.items()}
-    return filler_for(schema)(document_of(b"app/", pairs))
+    return filler_for(schema)(Documents(b"app/").of(pairs))
 
 
 class Level(enum.Enum):
