@@ -1,5 +1,6 @@
 // test-mostly-waits
 // test-limit-ms: 400000
+// test-budget-s: 25
 /** The commands and programs of "Configure an application" and "Write a service" do what the guides say. */
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
