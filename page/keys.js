@@ -66,6 +66,7 @@ function updateBrowser() {
   searchField.fill(search);
   byId("prefix-activity").setAttribute("href", activityLink(prefix));
   byId("prefix-history").setAttribute("href", linkTo(prefix, prefix));
+  if (list.prefix !== prefix && (key === undefined || key !== view.key)) forgetAge();
   if (list.prefix !== prefix) list = new KeyList(prefix, rights, redraw);
   show("levels", prefix, () => list.levels());
   if (view.key !== key) {
