@@ -1,45 +1,31 @@
-// test-budget-s: 60
+// test-budget-s: 75
 // test-limit-ms: 600000
 /** Finding and repairing keys in a real browser, on both engines, with the mouse and with the keyboard alone. */
 import { readFile } from "node:fs/promises";
-import type { Page, Route } from "playwright-core";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/index.ts";
 import { BROWSER_LACK, withPage } from "../../support/browser.ts";
-import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { HttpCaller } from "../../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
 import { testThatNeeds } from "../../support/needs.ts";
+import {
+  holdNext,
+  openKey,
+  type PageTask,
+  putMany,
+  totalOf,
+  visitEveryView,
+} from "../../support/page-tasks.ts";
 import { PageUser } from "../../support/page-user.ts";
 import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
+import { EDIT_TASKS } from "./keys-page-edits.ts";
 
 const MARKUP = "<img src=x>";
 const BINARY = Buffer.from([0xff, 0, 0x0d, 0x0a, 0x0a]);
 
-async function putMany(kv: KvClient, prefix: string, hundreds: number): Promise<void> {
-  for (let batch = 0; batch < hundreds; batch++) {
-    const txn = kv.txn();
-    for (let at = 0; at < 100; at++) txn.put(`${prefix}${1_000 + batch * 100 + at}`, "");
-    await txn.commit();
-  }
-}
-
-async function openKey(user: PageUser, page: Page, key: string): Promise<void> {
-  await user.fill("Prefix", key);
-  await user.activate(page.locator(`#entries a[href="#keys?prefix=${key}&key=${key}"]`));
-  await user.sees(key, "#key h2");
-}
-
-/** Holds back the next request that matches. The result waits until that request has been made. */
-async function holdNext(page: Page, url: RegExp): Promise<() => Promise<Route>> {
-  let held: Route | undefined;
-  await page.route(url, (route) => (held = route), { times: 1 });
-  return () => eventually(`a request for ${url}`, async () => held);
-}
-
-const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promise<void>> = {
+const TASKS: Record<string, PageTask> = {
   async "a search can be stopped and continued, and leads to a key"(user, page, kv) {
     await putMany(kv, "hosts/Zürich-", 3);
     await kv.put(`a/zürich${MARKUP}`, "found");
@@ -436,13 +422,18 @@ const MOUSE_TASKS: typeof TASKS = {
   },
 };
 
-async function runTasks(port: number, kv: KvClient, device: "mouse" | "keyboard"): Promise<void> {
+async function runTasks(
+  port: number,
+  kv: KvClient,
+  device: "mouse" | "keyboard",
+  tasks: typeof TASKS,
+): Promise<void> {
   const url = `http://localhost:${port}/keys`;
   await withPage(
     url,
     { expectedStatuses: [400, 409, 503, 504], timezoneId: "Asia/Kolkata" },
     async (page) => {
-      for (const [name, task] of Object.entries({ ...TASKS, ...(device === "mouse" && MOUSE_TASKS) })) {
+      for (const [name, task] of Object.entries(tasks)) {
         await task(new PageUser(page, device), page, kv).catch(async (error: Error) => {
           error.message += `\nTask: ${name}\nThe page ends with: ${(await page.textContent("body"))?.slice(-600)}`;
           throw error;
@@ -455,7 +446,7 @@ async function runTasks(port: number, kv: KvClient, device: "mouse" | "keyboard"
 
 testThatNeeds(BROWSER_LACK, "keys are found and repaired with the keyboard alone", async () => {
   const { cluster, ports } = await startHttpCluster(1);
-  await runTasks(ports[0]!, cluster.client(), "keyboard").finally(() => cluster.stop());
+  await runTasks(ports[0]!, cluster.client(), "keyboard", TASKS).finally(() => cluster.stop());
 });
 
 testThatNeeds(BROWSER_LACK ?? ETCD_LACK, "keys in etcd are found and repaired with the mouse", async () => {
@@ -464,7 +455,17 @@ testThatNeeds(BROWSER_LACK ?? ETCD_LACK, "keys in etcd are found and repaired wi
     const port = (await freePorts(1))[0]!;
     const { kv } = await etcd.gateway([PATIENT[0]!, `--http=${port}`, "--http-data"]);
     await new HttpCaller(port).ready();
-    await runTasks(port, kv, "mouse");
+    await runTasks(port, kv, "mouse", {
+      ...TASKS,
+      ...MOUSE_TASKS,
+      ...EDIT_TASKS,
+      async "every view works on a gateway, whose totals are unknown without etcd"(user, page) {
+        await visitEveryView(page, `http://localhost:${port}`, kv);
+        await etcd.kill(0);
+        await user.sees("does not reach etcd", "#verdict");
+        await totalOf(page, "Keys").getByText("unknown").waitFor();
+      },
+    });
   } finally {
     await etcd.stop();
   }

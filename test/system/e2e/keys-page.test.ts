@@ -1,6 +1,8 @@
 // test-budget-s: 45
 // test-limit-ms: 300000
 /** Keys, leases and locks in a real browser. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -8,6 +10,7 @@ import { BROWSER_LACK, withPage } from "../../support/browser.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startHttpCluster, startSecureHttp } from "../../support/http-cluster.ts";
 import { testThatNeeds } from "../../support/needs.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 const MARKUP = "<img src=x onerror=\"document.title='caught'\">";
 const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
@@ -172,6 +175,19 @@ testThatNeeds(
         await press(page, "Delete prefix…");
         await press(page, "Delete 1 key");
         await page.getByText("Deleted 1 key. Skipped: 1 key that you may not write.").waitFor();
+        await press(page, "Close");
+
+        for (const key of ["app/more/2", "app/more/kept"]) await root.ask(`PUT keys/${key}`);
+        await administer("access", "deny", "user:ann", "write", "app/more/kept");
+        await page.goto(`${origin}/keys#keys?prefix=app/more/&key=app/more/kept`);
+        await page.locator("#key h2").waitFor();
+        await press(page, "Delete prefix…");
+        await page.getByText("1 key will be deleted. Skipped: 1 key that you may not write.").waitFor();
+        await administer("access", "revoke", "--denial", "user:ann", "write", "app/more/kept");
+        await page.locator("#key button", { hasText: "Edit" }).waitFor();
+        await press(page, "Delete 1 key");
+        await page.getByText("Deleted 1 key. Skipped: 1 key that you may not write.").waitFor();
+        assert.is(await root.outcome("GET keys/app/more/kept"), "200");
       });
     } finally {
       await cluster.stop();
@@ -183,7 +199,8 @@ testThatNeeds(
   BROWSER_LACK,
   "no open view causes a denial, also after the permissions have changed",
   async () => {
-    const { cluster, port, root, ofAnn, administer } = await startSecureHttp();
+    const audit = join(scratchDirectory(), "audit.log");
+    const { cluster, port, root, ofAnn, administer } = await startSecureHttp([`--audit=${audit}`]);
     const origin = `https://localhost:${port}`;
     const options = { ignoreHTTPSErrors: true, clientCertificates: [{ origin, ...ofAnn }] };
     try {
@@ -206,6 +223,19 @@ testThatNeeds(
         await visit("leases", "Only administrators may list leases.");
         await administer("access", "revoke", "user:ann", "read", "app/");
         await visit("keys?prefix=app/&key=app/a", "You may not read this key.");
+        await administer("access", "grant", "user:ann", "write", "other/");
+        const { revision } = (await root.ask("PUT keys/other/a", { body: "mistake" })).json;
+        await visit("activity?prefix=other/", `Revision ${revision}`);
+        await page.locator("#revisions summary").first().click();
+        await press(page, `Undo revision ${revision}…`);
+        await page.getByText("may also have changed keys that you may not read").waitFor();
+        await press(page, "Undo");
+        await page.getByText("was undone by revision").waitFor();
+        const lines = await eventually("the undo is audited", () => {
+          const text = readFileSync(audit, "utf8");
+          return /^(?=.*\bann\b).*KV_TXN/m.test(text) ? text : undefined;
+        });
+        assert.not.match(lines, "DENIED");
         assert.equal(denied, []);
       });
     } finally {

@@ -17,6 +17,8 @@ export interface NginxCluster {
   /** Calls nginx as the user ann. */
   readonly http: HttpCaller;
   readonly credentials: Readonly<Record<"ca" | "cert" | "key", Buffer>>;
+  /** The directory with ann's certificate. */
+  readonly certs: string;
 }
 
 /** Runs three servers behind `ops/nginx.conf`, in which only addresses and paths are replaced. */
@@ -50,7 +52,7 @@ export async function withNginx(body: (running: NginxCluster) => Promise<void>):
   const credentials = { ca: file("ca.crt"), cert: file("client.crt"), key: file("client.key") };
   try {
     const http = await new HttpCaller(port, { ...credentials, host: "localhost", family: 4 }).ready();
-    await body({ cluster, http, credentials });
+    await body({ cluster, http, credentials, certs: join(home, "ann") });
   } catch (error) {
     console.error(nginx.stderr());
     throw error;

@@ -14,6 +14,7 @@ import { followInBrowser } from "../../support/event-source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { HttpCaller } from "../../support/http-api.ts";
 import { testThatNeeds } from "../../support/needs.ts";
+import { visitEveryView } from "../../support/page-tasks.ts";
 import { PageUser } from "../../support/page-user.ts";
 import type { RealCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
@@ -90,7 +91,10 @@ testThatNeeds(
           ignoreHTTPSErrors: true,
           clientCertificates: [{ origin, cert, key }],
         });
+        page.setDefaultTimeout(60_000);
+        await visitEveryView(page, origin, cluster.client({ certs: running.certs }));
         await page.goto(`${origin}/keys`);
+        await page.getByText("Choose a key").waitFor();
         const stream = await followInBrowser(page, "/v1/events?prefix=seat/");
         const stored = await createDuringKill(running);
 
@@ -98,6 +102,8 @@ testThatNeeds(
         assert.is(await http.outcome("GET keys/a"), "503 UNAVAILABLE");
         assert.is(await http.outcome("GET events"), "503 UNAVAILABLE");
         assert.is(await http.outcome("PUT keys/a"), "504 UNCERTAIN");
+        await page.getByRole("alert").getByText("The servers behind the proxy are unavailable").waitFor();
+        await page.locator(".stale #age").getByText("Last updated").waitFor();
         await stream.reopened();
         for (const server of cluster.servers.slice(1)) server.start();
         for (const name of ["seat/last", "motto"]) {

@@ -31,6 +31,21 @@ test("rates are by the second, of what clients want, and without the looks of th
   assert.equal([writes, reads, busy, writeMs], [12, 4, 0.2, null]);
 });
 
+test("failed requests are no traffic, but a missing key and a conflict are", () => {
+  const ended = (procedure: string, status: string): string => calls(procedure).replace("OK", status);
+  const after = metrics({
+    ...{ [START]: 7, [ended("put", "UNAVAILABLE")]: 8, [ended("put", "UNCERTAIN")]: 2 },
+    ...{ [ended("get", "NOT_FOUND")]: 3, [ended("get", "BUSY")]: 4, [bucket("0.01")]: 10 },
+  });
+  const { writes, failedWrites, reads, failedReads, writeMs } = figuresBetween(
+    metrics({ [START]: 7 }),
+    after,
+    1,
+  );
+  assert.equal([writes, failedWrites, reads, failedReads, writeMs], [0, 10, 3, 4, null]);
+  assert.is(figuresBetween(after, [...after, ...metrics({ [ended("put", "CONFLICT")]: 5 })], 1).writes, 5);
+});
+
 test("99 of 100 calls took at most what lies within the range that the 99th is in", () => {
   const zero = { [bucket("0.01")]: 0, [bucket("0.02")]: 0, [bucket("+Inf")]: 0 };
   const look = (...counts: readonly number[]): number | null =>
