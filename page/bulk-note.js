@@ -1,3 +1,4 @@
+import { field } from "./bytes.js";
 import { element } from "./elements.js";
 import { counted } from "./words.js";
 
@@ -26,10 +27,14 @@ export class BulkNote {
     const { oldest } = this;
     const isClose =
       older.time === null || oldest.time === null
-        ? older.revision === oldest.revision - 1
+        ? oldest.revision - older.revision <= oldest.changes.length
         : Date.parse(oldest.time) - Date.parse(older.time) <= BATCH_GAP_MS;
     const isBatch = older.changes.length >= BATCH_KEYS_MIN && !older.isExpiry && !oldest.isExpiry;
-    if (!isBatch || !isClose || older.author !== oldest.author) return false;
+    // The last batch may be small, and then looks like any write that follows a bulk change.
+    const isRelated =
+      oldest.changes.length >= BATCH_KEYS_MIN ||
+      topLevelOf(oldest.changes[0]) === topLevelOf(older.changes.at(-1));
+    if (!isBatch || !isClose || !isRelated || older.author !== oldest.author) return false;
     this.oldest = older;
     this.changeCount += older.changes.length;
     this.node.replaceChildren(
@@ -38,6 +43,12 @@ export class BulkNote {
     );
     return true;
   }
+}
+
+/** Returns the first level of a changed key, or "" if it has none. @param {unknown} change */
+function topLevelOf(change) {
+  const key = field(change, "key");
+  return key.slice(0, key.indexOf("/", 1) + 1);
 }
 
 /** Returns a sentence with the command that restores keys to their state before a revision. @param {string} purpose @param {number} revision */

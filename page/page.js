@@ -193,13 +193,10 @@ function card(server, { timeMs }) {
   );
   const place = element("p", { class: "address" }, address);
   if (role === "down") {
-    const since = element(
-      "p",
-      {},
+    const since =
       downSinceMs === undefined
-        ? "Not responding. It is not known since when."
-        : `Not responding since ${dateTime(new Date(downSinceMs))}`,
-    );
+        ? element("p", {}, "Not responding. It is not known since when.")
+        : element("p", {}, "Not responding since ", element("time", {}, dateTime(new Date(downSinceMs))));
     return element("li", { class: "down" }, head, place, since, element("p", {}, reason ?? ""));
   }
   const disk = (values["file_bytes"] ?? 0) + (values["disk_free_bytes"] ?? 0);
