@@ -141,7 +141,7 @@ for (const { name, lack, prepare } of LANGUAGES) {
 
   testThatNeeds(lack, `${name}: the service follows its settings, registers, leads and stops`, async () => {
     const command = await prepare("service");
-    const [firstPort, secondPort] = (await freePorts(2)) as [number, number];
+    const [firstPort, secondPort, closedPort] = (await freePorts(3)) as [number, number, number];
     await withLocalServer(async ({ kv, addresses }) => {
       const options = { cwd: scratchDirectory(), env: { SUNDIAL_SERVERS: addresses.join() } };
       const startOn = (port: number): RunningProgram =>
@@ -176,6 +176,13 @@ for (const { name, lack, prepare } of LANGUAGES) {
       await stopsCleanly(second);
       assert.is(await backendsOf(kv), "");
       assert.is(await kv.count({ prefix: "locks/", withLocks: true }), 0);
+
+      // Without a cluster, an instance still uses its settings, and stops while it waits to register.
+      const env = { SUNDIAL_SERVERS: `127.0.0.1:${closedPort}` };
+      const alone = start([...command, "127.0.0.1", String(firstPort)], { ...options, env });
+      await prints(alone, "database db2:6432");
+      await serves(firstPort, "Hi\n");
+      await stopsCleanly(alone);
     });
   });
 }
