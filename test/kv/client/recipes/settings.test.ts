@@ -65,6 +65,39 @@ test("a schema that reports one issue at a time, with path objects, gets every s
   );
 });
 
+test("a value gets its declared type inside a union, and under a coercion or a catch", async () => {
+  const login = z.object({ user: z.string(), password: z.string() });
+  const values = [
+    ["auth/password", "123456"],
+    ["auth/user", "1.10"],
+  ] as const;
+  for (const auth of [
+    z.union([login, z.object({ token: z.string() })]),
+    z.union([login, z.object({ token: z.string().optional() })]),
+    z.union([z.object({ password: z.int(), token: z.string() }), login]),
+    z.union([z.object({ password: z.int(), user: z.literal("root") }), login]),
+    z.object({ user: z.coerce.string(), password: z.string().catch("none") }),
+    z.intersection(z.object({ user: z.coerce.string() }), z.object({ password: z.coerce.string() })),
+    z.record(z.string(), z.coerce.string()),
+  ])
+    assert.equal(await read(z.object({ auth, id: z.bigint().optional() }), values), {
+      value: { auth: { user: "1.10", password: "123456" } },
+    });
+});
+
+test("a value keeps its type if a member of a union declares that type", async () => {
+  const schema = z.union([z.object({ to: z.email() }), z.object({ to: z.int() })]);
+  assert.equal(await read(schema, [["to", "5"]]), { value: { to: 5 } });
+});
+
+test("recursive unions do not multiply the work", async () => {
+  const tree: z.ZodType = z.lazy(() =>
+    z.union([z.object({ in: tree }), z.object({ in: tree, n: z.int().optional() }), z.coerce.string()]),
+  );
+  const reading = await read(tree, [[`${"in/".repeat(59)}in`, "1.10"]]);
+  assert.match(JSON.stringify(reading), '{"in":"1.10"}');
+});
+
 test("an error has the messages for both readings, and its summary has none", async () => {
   const schema = z.object({ port: z.int("no integer").max(65_535, "too large") });
   assert.equal(await problemOf(schema, [["port", "70000"]]), {
