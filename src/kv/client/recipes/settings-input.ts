@@ -1,4 +1,4 @@
-/** A document as the input of a schema, in which a value can have two readings (rules 21.5 and 21.6). */
+/** A document as the input of a schema, in which a value can have two readings (rules 21.5, 21.6 and 21.11). */
 import { type DocumentNode, type DocumentValue, kindOf } from "../../document/document.ts";
 
 /** One reading of a field. */
@@ -8,8 +8,8 @@ export type Shape = string | number | boolean | null | Field[] | Map<string, Fie
 export interface Field {
   readonly first: Shape;
   readonly second?: Shape | undefined;
-  /** The reading that the schema gets. */
-  reading: "first" | "second";
+  /** The reading that the schema gets. A null is left out as `missing`, and `only` rules that out (rule 21.11). */
+  reading: "first" | "second" | "missing" | "only";
 }
 
 /** Only a number with many digits or a large exponent can be too large for a float. */
@@ -27,6 +27,13 @@ export function fieldOf(node: DocumentNode): Field {
   return { first: shapeOfText(kind, text), second, reading: "first" };
 }
 
+/** Moves a field on from its first reading. Returns false if it has no further one. */
+export function readAgain(field: Field): boolean {
+  if (field.reading !== "first" || (field.first !== null && field.second === undefined)) return false;
+  field.reading = field.first === null ? "missing" : "second";
+  return true;
+}
+
 /** Returns the reading that the schema gets. */
 export function shapeOf({ first, second, reading }: Field): Shape | undefined {
   return reading === "second" ? second : first;
@@ -38,7 +45,7 @@ export function inputOf(field: Field): unknown {
   if (Array.isArray(shape)) return shape.map(inputOf);
   if (!(shape instanceof Map)) return shape;
   const members: [string, unknown][] = [];
-  for (const [name, member] of shape) members.push([name, inputOf(member)]);
+  for (const [name, member] of shape) if (member.reading !== "missing") members.push([name, inputOf(member)]);
   // Unlike an assignment, this treats `__proto__` as an ordinary name.
   return Object.fromEntries(members);
 }
@@ -70,7 +77,10 @@ function shapeOfText(kind: DocumentValue["kind"], text: string): Shape {
 
 function shapeOfJson(value: unknown): Shape {
   if (typeof value !== "object" || value === null) return value as Shape;
-  const fieldOfJson = (inner: unknown): Field => ({ first: shapeOfJson(inner), reading: "first" });
+  const fieldOfJson = (inner: unknown): Field => ({
+    first: shapeOfJson(inner),
+    reading: Array.isArray(value) ? "only" : "first",
+  });
   if (Array.isArray(value)) return value.map(fieldOfJson);
   return new Map(Object.entries(value).map(([name, inner]) => [name, fieldOfJson(inner)]));
 }

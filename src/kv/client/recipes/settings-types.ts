@@ -3,7 +3,7 @@
  * issues alone do not show them: a union reports no path into its members, and a coercion reports nothing.
  */
 import type { KvSchema } from "../keys/codecs.ts";
-import { type Field, type Shape, shapeOf } from "./settings-input.ts";
+import { type Field, readAgain, type Shape, shapeOf } from "./settings-input.ts";
 
 type JsonSchema = boolean | Keywords;
 
@@ -34,7 +34,7 @@ const CONVERSION = { target: "draft-2020-12", libraryOptions: { unrepresentable:
 
 const descriptions = new WeakMap<KvSchema<unknown>, JsonSchema>();
 
-/** Gives the second reading to each field under `root` whose declared type fits only that reading. */
+/** Gives each field under `root` its next reading, if its declared type fits only that one. */
 export function chooseReadings(root: Field, schema: KvSchema<unknown>): void {
   const description = descriptions.getOrInsertComputed(schema, describe);
   new DeclaredTypes(description).choose(root, [description]);
@@ -62,7 +62,9 @@ class DeclaredTypes {
   choose(field: Field, schemas: readonly JsonSchema[]): void {
     const { first, second } = field;
     const isAccepted = (shape: Shape): boolean => schemas.some((schema) => this.accepts(schema, shape));
-    if (second !== undefined && !isAccepted(first) && isAccepted(second)) field.reading = "second";
+    const hasAlternative = first === null || second !== undefined;
+    if (hasAlternative && !isAccepted(first) && (second === undefined || isAccepted(second)))
+      readAgain(field);
     const shape = shapeOf(field);
     if (!isContainer(shape)) return;
     const applicable = new Set<Keywords>();
@@ -70,7 +72,11 @@ class DeclaredTypes {
     const parents = [...applicable];
     for (const [name, member] of shape.entries()) {
       const declared = parents.map((parent) => memberOf(parent, name)).filter((inner) => inner !== undefined);
-      if (declared.length > 0) this.choose(member, declared);
+      if (declared.length === 0) continue;
+      // An entry of a record has no default.
+      if (member.first === null && !parents.some((parent) => hasProperty(parent, name)))
+        member.reading = "only";
+      this.choose(member, declared);
     }
   }
 
@@ -110,6 +116,7 @@ class DeclaredTypes {
     for (const [name, { first, second }] of shape.entries()) {
       const declared = memberOf(schema, name) ?? true;
       if (this.accepts(declared, first)) continue;
+      if (first === null && hasProperty(schema, name) && !schema.required?.includes(String(name))) continue;
       if (second === undefined || !this.accepts(declared, second)) return false;
     }
     return true;

@@ -7,7 +7,7 @@ import { fromLatin1 } from "../../protocol/model/latin1.ts";
 import { KvDecodeError } from "../errors.ts";
 import type { KvSchema, SchemaIssue } from "../keys/codecs.ts";
 import type { CachedPair } from "./cached-pairs.ts";
-import { type Field, fieldAt, fieldOf, inputOf } from "./settings-input.ts";
+import { type Field, fieldAt, fieldOf, inputOf, readAgain } from "./settings-input.ts";
 import { chooseReadings } from "./settings-types.ts";
 
 /** The whole keys under a prefix and their values, as Latin-1 strings in key order. */
@@ -61,11 +61,8 @@ async function validate<Value>(
     if (result.issues === undefined) return { value: result.value };
     const rejections = rejectionsOf(String(prefix), root, result.issues);
     const { size } = reread;
-    for (const { field, messages } of rejections.values()) {
-      if (field?.second === undefined || field.reading !== "first") continue;
-      field.reading = "second";
-      reread.set(field, messages);
-    }
+    for (const { field, messages } of rejections.values())
+      if (field !== undefined && readAgain(field)) reread.set(field, messages);
     if (reread.size === size) return rejected(prefix, rejections, reread);
   }
 }
@@ -87,6 +84,7 @@ function rejected(
 ): InvalidSettings {
   const named = rejections.entries().take(NAMED_KEYS_MAX).toArray();
   const problems = named.map(([key, { field, messages }]) => {
+    if (field?.reading === "missing") return `${key}: must not be null`;
     const first = (field && reread.get(field)) ?? messages;
     const second = [...messages.difference(first)];
     const form = typeof field?.second === "string" ? "as text" : "without its quotes";

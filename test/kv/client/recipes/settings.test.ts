@@ -42,6 +42,23 @@ test("a null does not become an empty string", async () => {
   assert.match((await problemOf(z.object({ host: z.string() }), values)).message, "s/host: ");
 });
 
+test("a null is missing only for a field that does not allow it", async () => {
+  const values = [["a", '{"n":null}']] as const;
+  const under = (a: z.ZodType) => z.object({ a });
+  for (const [n, expected] of [
+    [z.int().default(5), { n: 5 }],
+    [z.coerce.number().default(5), { n: 5 }],
+    [z.int().nullable().default(5), { n: null }],
+    [z.int().optional(), {}],
+  ] as const) {
+    const union = z.union([z.object({ n }), z.object({ other: z.int().default(0) })]);
+    for (const a of [z.object({ n }), union])
+      assert.equal(await read(under(a), values), { value: { a: expected } });
+  }
+  for (const a of [z.object({ n: z.coerce.string() }), z.record(z.string(), z.int())])
+    assert.is((await problemOf(under(a), values)).summary, "the schema rejects s/a/n");
+});
+
 test("the name __proto__ changes no prototype", async () => {
   const reading = await read(z.unknown(), [["__proto__/admin", "true"]]);
   assert.is(JSON.stringify(reading), '{"value":{"__proto__":{"admin":true}}}');

@@ -140,6 +140,25 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     }
   },
 
+  async "21.11: a null selects the default, and is invalid for a required field"({ drive, kv }) {
+    const client = drive();
+    const marks = JSON.stringify({ debug: "null", id: "null", ratio: "null", tags: "null" });
+    await kv
+      .txn()
+      .put("null/debug", "")
+      .put("null/id", "")
+      .put("null/ratio", "")
+      .put("null/tags", "")
+      .commit();
+    await kv.put("null/.sundial-types", marks);
+    await kv.put("null/db", '{"host":"db1","port":1,"password":null}');
+    await client.says("settings null/ → -", "settings-close → -", "settings-value → db1:1");
+    await client.says("setting debug → false", "setting id → 0", "setting ratio → 0.0");
+    await kv.put("null/db", '{"host":null,"port":1}');
+    await client.says("settings null/ → error UNDECODABLE");
+    await logs(client, "must not be null");
+  },
+
   async "21.6: an integer is never rounded"({ drive, kv }) {
     const client = drive();
     await putDatabase(kv, "big/", "db1", 1);
@@ -153,12 +172,7 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     }
   },
 
-  async "21.7, 21.8: the value stays through an outage, and after a restore"({
-    drive,
-    proxy,
-    port,
-    kv,
-  }) {
+  async "21.7, 21.8: the value stays through an outage, and after a restore"({ drive, proxy, port, kv }) {
     const client = drive();
     await putDatabase(kv, "lasting/", "db1", 1);
     await client.says("settings lasting/ → -", "settings-next → db1:1");
