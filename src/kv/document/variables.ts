@@ -20,14 +20,20 @@ export function variableName(name: string): string {
   return name.toUpperCase().replace(/[^\p{L}\p{M}\p{N}_]/gu, "_");
 }
 
+/** Returns the name of a value's variable. The mark is that of its last name. */
+export function variableOfPath(names: readonly string[], mark: string | undefined): string {
+  const last = names.at(-1)!;
+  const keepsName = mark === "variable" && NAME_IN_ENV_FILE.test(last);
+  return [...names.slice(0, -1).map(variableName), keepsName ? last : variableName(last)].join("_");
+}
+
 function addVariables(map: DocumentMap, start: string, variables: Map<string, DocumentValue>): void {
   for (const [name, node] of map.entries) {
     if (node.kind === "map") {
       addVariables(node, `${start}${variableName(name)}_`, variables);
       continue;
     }
-    const keepsName = node.mark === "variable" && NAME_IN_ENV_FILE.test(name);
-    const variable = start + (keepsName ? name : variableName(name));
+    const variable = start + variableOfPath([name], node.mark);
     requireUsable(variable, node, variables.get(variable));
     variables.set(variable, node);
   }

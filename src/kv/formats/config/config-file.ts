@@ -10,7 +10,7 @@ import { checkPaths } from "./config-marks.ts";
 import type { ConfigOptions } from "./config-options.ts";
 import type { ConfigNode } from "./config-tree.ts";
 import { type ConfigPair, flatten } from "./flatten.ts";
-import { mergeLayers } from "./layers.ts";
+import { checkVariables, mergeLayers } from "./layers.ts";
 import { FILE_BYTES_MAX } from "./limits.ts";
 
 export type ConfigFormat = "env" | "json" | "yaml";
@@ -73,6 +73,7 @@ export async function pairsOfLayers(
   }
   const merged = mergeLayers(parsed);
   checkPaths(merged);
+  checkVariables(merged, new Set(layers.filter(({ format }) => format === "env").map(({ file }) => file)));
   return merged;
 }
 

@@ -1,3 +1,6 @@
+import { variableOfPath } from "../../document/variables.ts";
+import { LineError } from "../line-error.ts";
+import { quoteName } from "./config-tree.ts";
 import type { ConfigPair } from "./flatten.ts";
 
 type Level = Map<string, Level | ConfigPair>;
@@ -11,6 +14,25 @@ export function mergeLayers(layers: readonly (readonly ConfigPair[])[]): ConfigP
     if (!(isEmptyMap(pair) && level.get(name) instanceof Map)) level.set(name, pair);
   }
   return [...pairsIn(root)];
+}
+
+/**
+ * Finds an entry of a `.env` file, such as `DB_HOST`, that is the same variable as another file's `db/host`. Neither would
+ * replace the other.
+ * @throws LineError
+ */
+export function checkVariables(merged: readonly ConfigPair[], envFiles: ReadonlySet<string>): void {
+  if (envFiles.size === 0) return;
+  for (const [variable, pairs] of Map.groupBy(merged, ({ names, mark }) => variableOfPath(names, mark))) {
+    const entry = pairs.findLast(({ file }) => envFiles.has(file!));
+    const other = entry && pairs.find(({ file }) => file !== entry.file);
+    if (entry === undefined || other === undefined) continue;
+    const [name, otherName] = [entry, other].map(({ names }) => quoteName(names.join("/")));
+    throw new LineError(
+      entry.line,
+      `${name} and ${otherName} in ${other.file} are different keys, so neither replaces the other, but both are the variable ${quoteName(variable)}; write ${otherName} as the name on this line`,
+    ).inFile(entry.file);
+  }
 }
 
 function innerLevel(level: Level, name: string): Level {

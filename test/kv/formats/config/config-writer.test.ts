@@ -129,4 +129,26 @@ test("layers merge their maps, and any other value replaces the earlier one", ()
     }),
   ));
 
+test("a .env layer must name the key that it replaces", async () => {
+  const base = ["yaml", "db: {host: dev}"] as const;
+  const pairsOf = (...layers: (readonly [ConfigFormat, string])[]) =>
+    pairsOfLayers(
+      layers.map(([format, text]) => ({ file: `a.${format}`, format, chunks: chunksOf(text) })),
+      {},
+      false,
+    );
+  const variable = ["env", "A=1\nDB_HOST=prod"] as const;
+  for (const layers of [
+    [base, variable],
+    [variable, base],
+  ]) {
+    const error = await failureOfClass(LineError, pairsOf(...layers));
+    assert.match(error.message, /"DB_HOST" and "db\/host" in a.yaml.*write "db\/host"/);
+    assert.is(error.line, 2);
+  }
+  const accepted = await pairsOf(base, ["env", "db/host=prod\nDB_PORT=1"]);
+  assert.is(await textOfDocument(documentOfConfig(accepted), "env"), "DB_HOST=prod\nDB_PORT=1\n");
+  assert.is((await pairsOf(base, ["json", '{"db.host": 2}'])).length, 2);
+});
+
 test.run();
