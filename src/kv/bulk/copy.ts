@@ -7,6 +7,7 @@ import { processClock } from "../platform/process-clock.ts";
 import { looksLikePlace } from "../protocol/lease.ts";
 import { expiryOf } from "../protocol/model/expiry.ts";
 import type { Change } from "./change.ts";
+import { planMark } from "./copy-mark.ts";
 import { BulkError } from "./errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
@@ -71,6 +72,7 @@ export class Copy implements Change {
       for (const pairing of page) {
         const { source, key } = pairing;
         const isWritten = this.planKey(plan, pairing);
+        if (isWritten && !request.isPrefix) await planMark(this.reader.kv, plan, source, key, request.isMove);
         siblings.add(source.key, isWritten);
         if (isWritten && mayJoin && continuesName(key, request.to.length))
           plan.findings.add("joinedName", key);

@@ -24,6 +24,8 @@ export class Plan implements AsyncDisposable {
   readonly findings: Findings = new Findings();
   readonly counts: WriteCounts = new WriteCounts();
   readonly kept: KeptKeys;
+  /** The keys outside the range `Change.unchanged` that must still have these revisions. */
+  readonly conditions: { readonly key: Buffer; readonly modRevision: number }[] = [];
   unchanged = 0;
   private bytes = 0;
 

@@ -81,6 +81,7 @@ export class StepWriter {
     return this.commit(steps, (txn) => {
       if (unchanged === undefined) return addChecks(txn, steps);
       txn.if(unchanged).isUnchangedSince(this.plan.revision);
+      for (const { key, modRevision } of this.plan.conditions) txn.if(key).hasRevision(modRevision);
       for (const { key, modRevision } of steps) if (modRevision === 0) txn.if(key).hasRevision(0);
     });
   }

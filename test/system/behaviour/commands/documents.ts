@@ -108,6 +108,24 @@ export const DOCUMENTS: CommandTests = {
     assert.equal(await contents(site.client(), "doc4/e/"), ["tag=1"]);
   },
 
+  async "cp and mv of one key carry its mark"(site) {
+    await output(site, importOf("doc12/", { tag: "1.10", n: 1, db: { pw: "123", ca: null }, "a/b": "2" }));
+    for (const line of [
+      "mv doc12/tag doc12/version",
+      "cp doc12/db/ca doc12/db/ca2",
+      "mv doc12/db/pw doc12/new/",
+      "cp doc12/a/b doc12/a/c",
+      "cp doc12/version doc12/old",
+      "cp doc12/n doc12/old",
+    ])
+      await output(site, line);
+    const rest = { version: "1.10", n: 1, old: 1, db: { ca: null, ca2: null }, "a/b": "2", "a/c": "2" };
+    await assertDocument(site, "doc12/", { ...rest, new: { pw: "123" } });
+    await output(site, "mv doc12/new/pw doc12/pw");
+    await assertDocument(site, "doc12/", { ...rest, pw: "123" });
+    assert.equal(await contents(site.client(), "doc12/new/"), []);
+  },
+
   async "marks that exceed one value continue in further keys"(site) {
     const names = Array.from({ length: 50 }, (_, at) => `${at}`.padEnd(3_000, "x"));
     const document = Object.fromEntries(names.map((name) => [name, null]));

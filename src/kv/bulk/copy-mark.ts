@@ -1,0 +1,129 @@
+/** Gives the target of a single copied key the mark of its source, so that a value of a document keeps its type (ADR 67). */
+import { isUtf8 } from "node:buffer";
+import { isForbidden } from "../client/calls/try-failure.ts";
+import type { KvEntry } from "../client/keys/entries.ts";
+import type { KvClient } from "../client/kv-client.ts";
+import { DocumentError } from "../document/document-error.ts";
+import {
+  isMarksKey,
+  MARKS_NAME,
+  type Marks,
+  marksKeys,
+  nextMarksKey,
+  parseMarks,
+} from "../document/marks.ts";
+import { KV_KEY_MAX } from "../gen/kv.ts";
+import type { Plan } from "./plan.ts";
+
+interface Directory {
+  readonly path: string;
+  readonly marks: Marks;
+  /** The keys that hold the marks. */
+  readonly stored: Map<string, KvEntry>;
+}
+
+/** Where the mark of a key is, or would be. */
+interface Place {
+  readonly directory: Directory;
+  readonly name: string;
+  readonly mark: string | undefined;
+}
+
+/** Adds the changes of marks to a plan that fits in one transaction. */
+export async function planMark(
+  kv: KvClient,
+  plan: Plan,
+  source: KvEntry,
+  targetKey: Buffer,
+  isMove: boolean,
+): Promise<void> {
+  if ([source.key, targetKey].some((key) => !isUtf8(key) || isMarksKey(key))) return;
+  const from = source.key.toString();
+  const to = targetKey.toString();
+  const paths = new Set([from, to].flatMap(directoriesOf));
+  const directories = await Promise.all(Array.from(paths, (path) => readDirectory(kv, path, plan.revision)));
+  const byPath = new Map(directories.map((directory) => [directory.path, directory]));
+
+  const origin = markedPlace(from, byPath);
+  // A key that is renamed within its level stays in its map, even if its name contains a slash.
+  const isSibling = levelOf(from) === levelOf(to);
+  const home = isSibling && origin !== undefined ? origin.directory : byPath.get(levelOf(to))!;
+  const target = markedPlace(to, byPath) ?? {
+    directory: home,
+    name: to.slice(home.path.length),
+    mark: undefined,
+  };
+  const mark = markOfTarget(origin, target, source.value, isSibling);
+
+  const changed = new Set<Directory>();
+  if (mark !== target.mark) {
+    if (mark === undefined) target.directory.marks.delete(target.name);
+    else target.directory.marks.set(target.name, mark);
+    changed.add(target.directory);
+  }
+  // The keys below a name with a slash need its mark too.
+  if (isMove && origin !== undefined && !origin.name.includes("/")) {
+    origin.directory.marks.delete(origin.name);
+    changed.add(origin.directory);
+  }
+  for (const directory of changed) planDirectory(plan, directory);
+}
+
+function markOfTarget(
+  origin: Place | undefined,
+  target: Place,
+  value: Buffer,
+  isSibling: boolean,
+): string | undefined {
+  const mark = origin?.mark;
+  if (target.mark === "variable") return "variable";
+  if (mark === "variable" && (isSibling || origin?.name === target.name)) return mark;
+  if (mark === "string" || mark === "unquoted" || (mark === "null" && value.length === 0)) return mark;
+  return target.name.includes("/") ? "name" : undefined;
+}
+
+function levelOf(key: string): string {
+  return key.slice(0, key.lastIndexOf("/") + 1);
+}
+
+function directoriesOf(key: string): string[] {
+  return ["", ...key.matchAll(/\//g).map(({ index }) => key.slice(0, index + 1))];
+}
+
+function markedPlace(key: string, byPath: ReadonlyMap<string, Directory>): Place | undefined {
+  return directoriesOf(key)
+    .map((path) => {
+      const directory = byPath.get(path)!;
+      const name = key.slice(path.length);
+      return { directory, name, mark: directory.marks.get(name) };
+    })
+    .find(({ mark }) => mark !== undefined);
+}
+
+/** Leaves out marks that are invalid, or that the user may not read. */
+async function readDirectory(kv: KvClient, path: string, revision: number): Promise<Directory> {
+  const directory: Directory = { path, marks: new Map(), stored: new Map() };
+  try {
+    for (let key = path + MARKS_NAME; Buffer.byteLength(key) <= KV_KEY_MAX; key = nextMarksKey(key)) {
+      const entry = await kv.entry(key, { values: true, revision });
+      if (entry === undefined) break;
+      directory.stored.set(key, entry);
+      parseMarks(key, entry.value.toString(), directory.marks);
+    }
+  } catch (error) {
+    if (!isForbidden(error) && !(error instanceof DocumentError)) throw error;
+  }
+  return directory;
+}
+
+function planDirectory(plan: Plan, { path, marks, stored }: Directory): void {
+  const wanted = marksKeys(path, marks);
+  for (const name of new Set([...wanted.keys(), ...stored.keys()])) {
+    const key = Buffer.from(name);
+    const text = wanted.get(name);
+    const modRevision = stored.get(name)?.modRevision ?? 0;
+    if (modRevision !== 0) plan.conditions.push({ key, modRevision });
+    if (text !== stored.get(name)?.value.toString())
+      plan.add({ key, value: text === undefined ? undefined : Buffer.from(text), modRevision });
+  }
+}
