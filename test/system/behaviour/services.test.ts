@@ -6,8 +6,9 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_CLIENT } from "../../support/child-programs.ts";
+import { KV_CLIENT, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
+import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { onBothEngines, printed } from "./site.ts";
 
@@ -152,5 +153,35 @@ onBothEngines({
     assert.is(String((await kv.get("hung"))?.value), "theirs");
   },
 });
+
+test("put --ttl keeps its command through a restore, and replaces the key that the backup holds", () =>
+  withCluster({ size: 1 }, async (own) => {
+    const server = own.servers[0]!;
+    const backup = join(scratchDirectory(), "backup");
+    assert.is((await own.kvClient("--timeout=60s", "put", "web/1", "earlier", "--ttl=10m")).code, 0);
+    assert.is((await own.kvClient("snapshot", "save", backup)).code, 0);
+    const put = start([
+      process.execPath,
+      KV_CLIENT,
+      `--server=${server.address}`,
+      "put",
+      "web/1",
+      "up",
+      "--ttl=2s",
+      ...shell("echo up; exec sleep 600"),
+    ]);
+    await printed(put, /^up\n/);
+    await server.kill("SIGKILL");
+    server.flags = [...server.flags, `--data-dir=${scratchDirectory()}`, `--restore=${backup}`];
+    server.start();
+    await printed(put, /the cluster was restored/);
+    await eventually(
+      "the key is put again",
+      async () => (await own.kvClient("get", "web/1")).stdout === "up\n" || undefined,
+    );
+    put.process.kill("SIGTERM");
+    assert.is((await put.ended).code, 143);
+    assert.is((await own.kvClient("get", "web/1")).code, 1);
+  }));
 
 test.run();

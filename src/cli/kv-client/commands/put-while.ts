@@ -1,4 +1,4 @@
-import { isHopeless } from "../../../kv/client/calls/try-failure.ts";
+import { hasCode, isHopeless } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { FULL_STORE_PAUSE_MS } from "../../../kv/client/policy.ts";
@@ -16,9 +16,9 @@ import { runJob } from "../job/job-runner.ts";
 export interface RegisteredKey {
   readonly key: Buffer;
   readonly ttlMs: number;
-  put(lease: string): Promise<unknown>;
+  put(kv: KvClient, lease: string): Promise<unknown>;
   /** Writes the key after its lease has ended. Rejects with a `KvConflictError` if it belongs to another client. */
-  putAgain(lease: string): Promise<unknown>;
+  putAgain(kv: KvClient, lease: string): Promise<unknown>;
 }
 
 const CHECK_EVERY_MAX_MS = 60_000;
@@ -30,9 +30,9 @@ const REMOVAL_WAIT_MS = 2_000;
  * key that another client deletes or writes.
  */
 class Registration {
-  private readonly kv: KvClient;
+  private kv: KvClient;
   private readonly target: RegisteredKey;
-  private readonly leased: LeasedKey;
+  private leased: LeasedKey;
   /** The lease of the last successful put. */
   private held: string | undefined;
   private wasPut = false;
@@ -46,13 +46,46 @@ class Registration {
   }
 
   async register(signal?: AbortSignal): Promise<void> {
-    await this.leased.put(this.wasPut ? this.target.putAgain : this.target.put, { signal });
+    const put = this.wasPut ? this.target.putAgain : this.target.put;
+    await this.leased.put((lease) => put(this.kv, lease), { signal });
     this.held = this.leased.lease;
     this.wasPut = true;
   }
 
+  /** Keeps the key, also in a cluster that is restored from a backup. */
+  async keepThroughRestores(
+    context: CommandContext,
+    check: HealthCheck | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (;;) {
+      try {
+        return await (check === undefined
+          ? this.keep(context, signal)
+          : this.keepWhile(check, context, signal));
+      } catch (error) {
+        // A shell keeps its client, which is bound to the old cluster.
+        if (!hasCode(error, "OTHER_CLUSTER") || signal.aborted || context.session !== undefined) throw error;
+        this.startOver(context.connect());
+        await context.note("the cluster was restored or replaced, so the key is written again");
+      }
+    }
+  }
+
+  /** The next put counts as the first, because the backup may hold the key of an earlier process, which is about to expire. */
+  private startOver(kv: KvClient): void {
+    const { lease } = this.leased;
+    this.kv.close();
+    this.kv = kv;
+    this.leased = new LeasedKey(kv, this.target.ttlMs);
+    // The backup may also hold this lease, which the next put revokes.
+    this.leased.lease = lease;
+    this.held = undefined;
+    this.wasPut = false;
+  }
+
   /** Puts the key if necessary, and keeps it until `signal` is aborted. Resolves earlier if it gives the key up. */
-  async keep(context: CommandContext, signal: AbortSignal): Promise<void> {
+  private async keep(context: CommandContext, signal: AbortSignal): Promise<void> {
     const over = new AbortController();
     const either = AbortSignal.any([signal, over.signal]);
     const renewing = this.renew(context, either);
@@ -61,7 +94,7 @@ class Registration {
   }
 
   /** Keeps the key only while the check succeeds. */
-  async keepWhile(check: HealthCheck, context: CommandContext, signal: AbortSignal): Promise<void> {
+  private async keepWhile(check: HealthCheck, context: CommandContext, signal: AbortSignal): Promise<void> {
     while (await check.untilSuccess(signal)) {
       if (this.wasPut) await context.note("the check has succeeded again");
       const healthy = new AbortController();
@@ -156,11 +189,8 @@ export async function runRegistered(
   };
   try {
     if (checkOptions === undefined) await registration.register();
-    const keeping =
-      checkOptions === undefined
-        ? registration.keep(context, ended.signal)
-        : registration.keepWhile(new HealthCheck(context, checkOptions), context, ended.signal);
-    keeping.catch((error: unknown) => {
+    const check = checkOptions && new HealthCheck(context, checkOptions);
+    registration.keepThroughRestores(context, check, ended.signal).catch((error: unknown) => {
       if (!ended.signal.aborted) lost.abort(error);
     });
     const { code } = await runJob(context, toRun, {

@@ -53,23 +53,25 @@ export async function put(
   const ifRevision = options.ifAbsent === true ? 0 : await resolveCondition(context, key, options.ifRevision);
   const kv = context.connect();
   const { lease, ttl: ttlMs, keepTtl: keepLease, ifExists = false } = options;
-  const putWith = (bound: KvPutOptions): Promise<KvPutOk> =>
+  const putWith = (client: KvClient, bound: KvPutOptions): Promise<KvPutOk> =>
     withCondition(key, hex, ifRevision, (condition) =>
-      kv.put(key, value, { ...condition, ...bound, ...(ifExists && { ifExists }) }),
+      client.put(key, value, { ...condition, ...bound, ...(ifExists && { ifExists }) }),
     );
   if (toRun.length > 0) {
     const { runRegistered } = await import("./put-while.ts");
-    const putFirst = (own: string): Promise<KvPutOk> => putWith({ lease: own });
-    const putAgain = async (own: string): Promise<KvPutOk> => {
+    const putFirst = (client: KvClient, own: string): Promise<KvPutOk> => putWith(client, { lease: own });
+    const putAgain = async (client: KvClient, own: string): Promise<KvPutOk> => {
       if (ifExists) throw new CommandFailure(ExitCode.NO, CANNOT_CREATE);
-      return ifRevision === undefined ? kv.put(key, value, { lease: own, ifRevision: 0 }) : putFirst(own);
+      return ifRevision === undefined
+        ? client.put(key, value, { lease: own, ifRevision: 0 })
+        : putFirst(client, own);
     };
     const { check: line, checkInterval: intervalMs } = options;
     const check = line === undefined ? undefined : { line, intervalMs, timeoutMs: ttlMs! };
     return runRegistered(context, kv, { key, ttlMs: ttlMs!, put: putFirst, putAgain }, toRun, check);
   }
   const startMs = performance.now();
-  const ok = await putWith({
+  const ok = await putWith(kv, {
     ...(lease !== undefined && { lease }),
     ...(ttlMs !== undefined && { ttlMs }),
     ...(keepLease && { keepLease }),
