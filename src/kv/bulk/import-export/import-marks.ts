@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../client/keys/entries.ts";
-import { pathOf } from "../../document/document.ts";
+import { kindOf, pathOf } from "../../document/document.ts";
 import { DocumentError } from "../../document/document-error.ts";
 import {
   directoryOfMarksKey,
@@ -12,6 +12,7 @@ import {
   parseMarks,
 } from "../../document/marks.ts";
 import { type MarkedPath, marksOf, needsMarks, stepsOf } from "../../formats/config/config-marks.ts";
+import { dependsOnReader } from "../../formats/config/yaml-scalar.ts";
 import { KV_KEY_MAX } from "../../gen/kv.ts";
 import { startsWith } from "../key-prefix.ts";
 import { BATCH_STEPS } from "../policy.ts";
@@ -36,8 +37,8 @@ export class ImportMarks {
   private readonly selection: Selection;
   private readonly deletesOthers: boolean;
   private readonly strippedLength: number;
-  /** The path of each key to import. */
-  private readonly paths = new Map<string, MarkedPath>();
+  /** The path and value of each key to import. */
+  private readonly paths = new Map<string, MarkedPath & { readonly value: Buffer }>();
   /** The other keys that the deletion has left in the store. */
   private readonly remaining: string[] = [];
   /** The keys that may hold marks to change. */
@@ -50,9 +51,9 @@ export class ImportMarks {
   }
 
   /** Records a value that is imported. */
-  add(pathInFile: MarkedPath): void {
+  add(pathInFile: MarkedPath, value: Buffer): void {
     const path = withoutStart(pathInFile, this.strippedLength);
-    this.paths.set(path.names.join("/"), path);
+    this.paths.set(path.names.join("/"), { ...path, value });
   }
 
   /** Takes over a key that the deletion has found, if it holds marks. Returns whether it does. */
@@ -69,20 +70,38 @@ export class ImportMarks {
     if (!this.paths.has(rest)) this.remaining.push(rest);
   }
 
-  /** Reads the stored marks, and returns each key that has marks now or afterwards. */
-  async changes(reader: StoreReader): Promise<MarksChange[]> {
+  /**
+   * Reads the stored marks, and returns each key that has marks now or afterwards.
+   * @param changesValues  if false, marks that `put` or `del` has left without effect stay, so that they are no difference
+   */
+  async changes(reader: StoreReader, changesValues: boolean): Promise<MarksChange[]> {
     this.addCandidatesOfPaths();
     const stored = await this.readCandidates(reader);
-    const marks = marksIn(stored);
+    const { marks, areValid } = marksIn(stored);
+    this.result = marks;
+    if (!changesValues && areValid && this.matchesFile(marks))
+      return Array.from(stored.values(), (current) => ({ key: current.key, value: current.value, current }));
     if (this.deletesOthers) this.dropUnused(marks);
     this.applyPaths(marks);
-    this.result = marks;
     const wanted = new Map([...marks].flatMap(([directory, names]) => [...marksKeys(directory, names)]));
     return [...new Set([...wanted.keys(), ...stored.keys()])].map((key) => ({
       key: this.storeKey(key),
       value: wanted.has(key) ? Buffer.from(wanted.get(key)!) : undefined,
       current: stored.get(key),
     }));
+  }
+
+  /** Whether the marks give each imported key the path and the meaning that it has in the file. */
+  private matchesFile(marks: ReadonlyMap<string, Marks>): boolean {
+    return this.paths.entries().every(([key, { names, mark, value }]) => {
+      const steps = pathOf(key, 0, marks);
+      if (steps.some(({ name }, at) => name !== names[at])) return false;
+      const { directory, name } = steps.at(-1)!;
+      const stored = marks.get(directory)?.get(name);
+      if (stored === mark) return true;
+      // Any mark turns a folder into a value.
+      return name !== "" && effectOf(stored, value.toString()) === effectOf(mark, value.toString());
+    });
   }
 
   private addCandidatesOfPaths(): void {
@@ -156,6 +175,13 @@ export class ImportMarks {
   }
 }
 
+/** Returns the mark if it changes how a value is read or exported. */
+function effectOf(mark: string | undefined, text: string): string | undefined {
+  const kind = kindOf(text);
+  if (mark === "unquoted") return kind === "string" && dependsOnReader(text) ? mark : undefined;
+  return mark === "variable" || kindOf(text, mark) !== kind ? mark : undefined;
+}
+
 /** Removes the first characters of a path's key. That can shorten a name. */
 function withoutStart(path: MarkedPath, length: number): MarkedPath {
   if (length === 0) return path;
@@ -166,13 +192,15 @@ function withoutStart(path: MarkedPath, length: number): MarkedPath {
 }
 
 /** Returns the marks of each directory. Invalid marks are left out, so that an import repairs them. */
-function marksIn(stored: ReadonlyMap<string, KvEntry>): Map<string, Marks> {
+function marksIn(stored: ReadonlyMap<string, KvEntry>): { marks: Map<string, Marks>; areValid: boolean } {
   const marks = new Map<string, Marks>();
+  let areValid = true;
   for (const [key, { value }] of stored)
     try {
       parseMarks(key, value.toString(), marks.getOrInsert(directoryOfMarksKey(key)!, new Map()));
     } catch (error) {
       if (!(error instanceof DocumentError)) throw error;
+      areValid = false;
     }
-  return marks;
+  return { marks, areValid };
 }

@@ -137,7 +137,7 @@ export class Import implements Change {
     for await (const { pairs, targets } of batches) {
       for (const [at, pair] of pairs.entries()) {
         const { key, marker, path } = pair;
-        if (path !== undefined) this.marks?.add(path);
+        if (path !== undefined) this.marks?.add(path, pair.value);
         const isWritten = this.planPut(plan, pair, targets[at]);
         siblings.add(key, isWritten);
         if (!isWritten) continue;
@@ -182,7 +182,7 @@ export class Import implements Change {
 
   private async planMarks(plan: Plan): Promise<void> {
     const { findings } = plan;
-    const changes = (await this.marks?.changes(this.reader)) ?? [];
+    const changes = (await this.marks?.changes(this.reader, plan.writes > 0)) ?? [];
     while (changes.length > 0) {
       const page = changes.splice(0, BATCH_STEPS).filter(({ key }) => {
         if (this.request.exclusions.has(key)) findings.add("excluded", key);

@@ -65,6 +65,18 @@ export const DOCUMENTS: CommandTests = {
     assert.equal(await contents(kv, "doc2/"), ["db/port=1"]);
   },
 
+  async "marks that a put or a deletion has left without effect are no difference"(site) {
+    const kv = site.client();
+    await output(site, importOf("doc13/", { url: null, tag: "1", id: "2", old: { "a/b": "3" } }));
+    await kv.txn().put("doc13/url", "x").put("doc13/tag", "latest").delete("doc13/old/a/b").commit();
+    const syncing = (id: unknown): string =>
+      `${importOf("doc13/", { url: "x", tag: "latest", id })} --delete-others`;
+    await exitsWith(0, site, `${syncing("2")} --dry-run --exit-code`);
+    await exitsWith(1, site, `${syncing(2)} --dry-run --exit-code`);
+    await output(site, syncing(2));
+    assert.equal(await contents(kv, "doc13/"), ["id=2", "tag=latest", "url=x"]);
+  },
+
   async "an import keeps the marks of the keys that stay"(site) {
     await output(site, importOf("doc3/", { a: "1", b: "2", "x/y": 3, old: { secret: "4", gone: "5" } }));
     await output(site, importOf("doc3/", { a: 1, c: null, x: { y: 3 } }));
