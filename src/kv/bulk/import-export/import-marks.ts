@@ -12,7 +12,7 @@ import {
   parseMarks,
 } from "../../document/marks.ts";
 import { type MarkedPath, marksOf, needsMarks, stepsOf } from "../../formats/config/config-marks.ts";
-import { dependsOnReader } from "../../formats/config/yaml-scalar.ts";
+import { dependsOnReader, isStringInOldYaml } from "../../formats/config/yaml-scalar.ts";
 import { KV_KEY_MAX } from "../../gen/kv.ts";
 import { startsWith } from "../key-prefix.ts";
 import { BATCH_STEPS } from "../policy.ts";
@@ -178,6 +178,7 @@ export class ImportMarks {
 /** Returns the mark if it changes how a value is read or exported. */
 function effectOf(mark: string | undefined, text: string): string | undefined {
   const kind = kindOf(text);
+  if (mark === "unquoted" && kind === "number") return isStringInOldYaml(text) ? mark : undefined;
   if (mark === "unquoted") return kind === "string" && dependsOnReader(text) ? mark : undefined;
   return mark === "variable" || kindOf(text, mark) !== kind ? mark : undefined;
 }

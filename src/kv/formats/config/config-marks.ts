@@ -22,8 +22,8 @@ interface Origin {
 export function markOf(name: string, value: ConfigNode): Mark | undefined {
   if (value.kind === "null") return "null";
   if (value.kind === "untyped") return variableName(name) === name ? undefined : "variable";
+  if ("isUnquoted" in value && value.isUnquoted) return "unquoted";
   if (value.kind !== "string") return undefined;
-  if (value.isUnquoted) return "unquoted";
   // Only a tag such as `!!int` gives quoted text a type problem. The text then shows the type.
   if (value.typeProblem !== undefined) return undefined;
   const looksLikeFolder = name === "" && value.text === "";

@@ -40,6 +40,11 @@ export function dependsOnReader(text: string): boolean {
   return RARELY_TYPED.test(text) || problemOf(text) !== undefined;
 }
 
+/** Whether a JSON number is a string in YAML 1.1, where an exponent needs a sign, and a dot before it. */
+export function isStringInOldYaml(number: string): boolean {
+  return /e/i.test(number) && !/\.\d+e[+-]/i.test(number);
+}
+
 function problemOf(text: string): string | undefined {
   return OTHER_TYPES.find(({ spellings }) => spellings.some((spelling) => spelling.test(text)))?.problem;
 }
@@ -56,7 +61,8 @@ export function scalarOf(
   if (tag === "!!timestamp") return { kind: "string", line, text, isUnquoted: true };
   if ((isPlain || tag === "!!bool") && BOOLEAN.test(text)) return { kind: "boolean", line, text };
   if (isPlain && NULL.test(text)) return { kind: "null", line, text: "" };
-  if (isPlain && JSON_NUMBER.test(text)) return { kind: "number", line, text };
+  if (isPlain && JSON_NUMBER.test(text))
+    return { kind: "number", line, text, isUnquoted: tag === undefined && isStringInOldYaml(text) };
   const typeProblem = tag === undefined ? problemOf(text) : TAG_IN_LIST;
   return { kind: "string", line, text, typeProblem, isUnquoted: dependsOnReader(text) };
 }

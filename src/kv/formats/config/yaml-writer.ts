@@ -8,7 +8,7 @@ import { LineError } from "../line-error.ts";
 import type { ConfigNode } from "./config-tree.ts";
 import { parseJson } from "./json.ts";
 import { DEPTH_MAX } from "./limits.ts";
-import { dependsOnReader } from "./yaml-scalar.ts";
+import { dependsOnReader, isStringInOldYaml } from "./yaml-scalar.ts";
 
 type Node = DocumentNode | ConfigNode;
 
@@ -72,8 +72,11 @@ function scalarOf(node: Node, indent: string): string {
   if (node.kind === "list") return "[]";
   if (node.kind === "null") return "null";
   const { kind, text } = node;
+  const wasUnquoted = "mark" in node && node.mark === "unquoted";
+  // Unlike another spelling of the number, the tag lets an import store the same text again.
+  if (kind === "number" && isStringInOldYaml(text) && !wasUnquoted) return `!!float ${text}`;
   if (kind !== "string") return text;
-  if ("mark" in node && node.mark === "unquoted" && dependsOnReader(text)) return text;
+  if (wasUnquoted && dependsOnReader(text)) return text;
   if (!text.includes("\n") || NOT_IN_BLOCK.test(text)) return stringOf(text);
   const header = text.endsWith("\n") ? "|" : "|-";
   return `${header}\n${text.replace(/\n$/, "").replace(/^(?=.)/gm, indent)}`;

@@ -78,6 +78,15 @@ script: |
   assert.is(await converted('a: !!int "5"\nb: !!str 5\n', "yaml", "yaml"), 'a: 5\nb: "5"\n');
 });
 
+test("a number that YAML 1.1 would read as a string gets a tag, unless a YAML file had none", async () => {
+  const json = '{"a":1e-05,"b":1.5e3,"c":1.5e+3,"d":[2E5]}';
+  const yaml = "a: !!float 1e-05\nb: !!float 1.5e3\nc: 1.5e+3\nd:\n  - !!float 2E5\n";
+  assert.is(await converted(json, "json", "yaml"), yaml);
+  for (const version of ["1.1", "1.2"] as const) deepStrictEqual(parse(yaml, { version }), JSON.parse(json));
+  assert.is((await converted(yaml, "yaml", "json")).replace(/\s/g, ""), json);
+  assert.is(await converted(`${yaml}commit: 12e45\n`, "yaml", "yaml"), `${yaml}commit: 12e45\n`);
+});
+
 test("a .env file keeps its names, and ordinary names need no marks", async () => {
   const text =
     "PORT=80\nON=true\nEMPTY=\nA='x $y'\nB=\"it's \\$y\"\nhttp_proxy=a\nLogging__Level=b\nlog.level=c\n";
