@@ -21,7 +21,8 @@ interface Origin {
 /** Returns the mark of a value that its text alone would not describe. */
 export function markOf(name: string, value: ConfigNode): Mark | undefined {
   if (value.kind === "null") return "null";
-  if (value.kind === "untyped") return variableName(name) === name ? undefined : "variable";
+  if (value.kind === "untyped")
+    return variableName(name) === name && !/^\d/.test(name) ? undefined : "variable";
   if ("isUnquoted" in value && value.isUnquoted) return "unquoted";
   if (value.kind !== "string") return undefined;
   // Only a tag such as `!!int` gives quoted text a type problem. The text then shows the type.

@@ -9,7 +9,18 @@ const NEEDS_DOUBLE_QUOTES = /['\r]|\\$/;
 
 /** @throws DocumentError */
 export function writeEnv(document: DocumentMap): string {
-  return Array.from(variablesOf(document), ([name, value]) => `${name}=${quoted(value)}\n`).join("");
+  return Array.from(variablesOf(document), ([name, value]) => lineOf(name, value)).join("");
+}
+
+function lineOf(name: string, value: DocumentValue): string {
+  // A shell would run the line as a command, and print its value in the error. A name from a `.env` file has another reader.
+  if (/^\d/.test(name) && value.mark !== "variable")
+    throw new DocumentError(
+      "NOT_IN_FORMAT",
+      value.key,
+      `would be the variable ${name}, which a shell cannot set because it starts with a digit; rename or exclude the key, or use another format`,
+    );
+  return `${name}=${quoted(value)}\n`;
 }
 
 function quoted({ key, text }: DocumentValue): string {

@@ -101,6 +101,13 @@ test("a value that a format cannot hold is an error", async () => {
   assert.match((await failureOfClass(DocumentError, written('{"a":1,"a":2}', "yaml"))).message, "as JSON");
 });
 
+test("a variable starts with a digit only if a .env file had that name", async () => {
+  const error = await failureOfClass(DocumentError, converted("2fa: {secret: x}", "yaml", "env"));
+  assert.match(error.message, /"2fa\/secret".*2FA_SECRET.*starts with a digit/);
+  assert.is(await converted("auth: {2fa: x}", "yaml", "env"), "AUTH_2FA=x\n");
+  assert.is(await converted("2FA=x", "env", "env"), "2FA=x\n");
+});
+
 test("input that would come out differently is rejected", async () => {
   for (const [format, text, problem] of [
     ["yaml", "a/b: {x: 1}\na: {b: {y: 2}}", /"a\/b\/y" would be read as a part of the entry "a\/b"/],
