@@ -214,22 +214,22 @@ export const SETTINGS_SCENARIOS: Scenarios = {
   async "21.9: the fallback file is private, and has the last valid state"({ drive, kv }) {
     const client = drive();
     const file = join(scratchDirectory(), "new", "settings.json");
-    await putDatabase(kv, "kept/", "db1", 1);
-    await client.says(`settings kept/ ${file} → -`);
-    assert.is(readFileSync(file, "utf8"), fallbackOf("kept/", "db1", 1));
-    await putDatabase(kv, "kept/", "db2", 2);
-    await fileHas(file, fallbackOf("kept/", "db2", 2));
-    await putDatabase(kv, "kept/", "db3", "three");
+    await putDatabase(kv, "saved-settings/", "db1", 1);
+    await client.says(`settings saved-settings/ ${file} → -`);
+    assert.is(readFileSync(file, "utf8"), fallbackOf("saved-settings/", "db1", 1));
+    await putDatabase(kv, "saved-settings/", "db2", 2);
+    await fileHas(file, fallbackOf("saved-settings/", "db2", 2));
+    await putDatabase(kv, "saved-settings/", "db3", "three");
     await repeatUntil(client, "settings-invalid", /^1$/);
     await client.says("settings-close → -");
-    assert.is(readFileSync(file, "utf8"), fallbackOf("kept/", "db2", 2));
+    assert.is(readFileSync(file, "utf8"), fallbackOf("saved-settings/", "db2", 2));
     assert.equal(readdirSync(dirname(file)), ["settings.json"]);
     assert.is(statSync(file).mode & 0o777, 0o600);
     assert.is(statSync(dirname(file)).mode & 0o777, 0o700);
 
     const unwritable = join(file, "below-a-file.json");
-    await putDatabase(kv, "kept/", "db4", 4);
-    await client.says(`settings kept/ ${unwritable} → -`, "settings-value → db4:4");
+    await putDatabase(kv, "saved-settings/", "db4", 4);
+    await client.says(`settings saved-settings/ ${unwritable} → -`, "settings-value → db4:4");
     await logs(client, unwritable);
   },
 
