@@ -1,10 +1,11 @@
-/** Gives the target of a single copied key the mark of its source, so that a value of a document keeps its type (ADR 67). */
+/** Keeps the marks right when keys are copied, so that the values of a document keep their types (ADR 67). */
 import { isUtf8 } from "node:buffer";
 import { isForbidden } from "../client/calls/try-failure.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { DocumentError } from "../document/document-error.ts";
 import {
+  directoryOfMarksKey,
   isMarksKey,
   MARKS_NAME,
   type Marks,
@@ -67,6 +68,29 @@ export async function planMark(
     changed.add(origin.directory);
   }
   for (const directory of changed) planDirectory(plan, directory);
+}
+
+/**
+ * Returns the value for a key of marks that is copied with its directory. It keeps the target's marks for the names that
+ * the source does not have. Marks that need several keys are copied as they are.
+ */
+export async function mergedMarks(
+  kv: KvClient,
+  { revision }: Plan,
+  source: KvEntry,
+  targetKey: Buffer,
+): Promise<KvEntry["value"]> {
+  const [from, to] = await Promise.all([
+    readDirectory(kv, directoryOfMarksKey(source.key.toString())!, revision),
+    readDirectory(kv, directoryOfMarksKey(targetKey.toString())!, revision),
+  ]);
+  if (from.stored.size !== 1 || to.stored.size !== 1) return source.value;
+  const merged: Marks = new Map(from.marks);
+  for (const [name, mark] of to.marks)
+    if (!merged.has(name) && (await kv.entry(from.path + name, { revision })) === undefined)
+      merged.set(name, mark);
+  const [value, ...further] = marksKeys(to.path, merged).values();
+  return merged.size === from.marks.size || further.length > 0 ? source.value : Buffer.from(value!);
 }
 
 function markOfTarget(

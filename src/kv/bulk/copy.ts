@@ -2,12 +2,13 @@ import { hasCode, isForbidden } from "../client/calls/try-failure.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
+import { isMarksKey } from "../document/marks.ts";
 import { KV_KEY_MAX } from "../gen/kv.ts";
 import { processClock } from "../platform/process-clock.ts";
 import { looksLikePlace } from "../protocol/lease.ts";
 import { expiryOf } from "../protocol/model/expiry.ts";
 import type { Change } from "./change.ts";
-import { planMark } from "./copy-mark.ts";
+import { mergedMarks, planMark } from "./copy-mark.ts";
 import { BulkError } from "./errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
@@ -71,7 +72,13 @@ export class Copy implements Change {
     for await (const page of readAhead(this.pairings(plan))) {
       for (const pairing of page) {
         const { source, key } = pairing;
-        const isWritten = this.planKey(plan, pairing);
+        const mergesMarks =
+          checksNames && pairing.replaced !== undefined && [source.key, key].every(isMarksKey);
+        const value = mergesMarks ? await mergedMarks(this.reader.kv, plan, source, key) : undefined;
+        const isWritten = this.planKey(
+          plan,
+          value === undefined ? pairing : { ...pairing, source: { ...source, value } },
+        );
         if (isWritten && !request.isPrefix) await planMark(this.reader.kv, plan, source, key, request.isMove);
         siblings.add(source.key, isWritten);
         if (isWritten && mayJoin && continuesName(key, request.to.length))

@@ -120,6 +120,13 @@ export const DOCUMENTS: CommandTests = {
     assert.equal(await contents(site.client(), "doc4/e/"), ["tag=1"]);
   },
 
+  async "a copy into a directory keeps the types of the keys that it does not replace"(site) {
+    await output(site, importOf("doc20/from/", { tag: "1.10", size: 2 }));
+    await output(site, importOf("doc20/to/", { size: "1", pin: "1234" }));
+    await output(site, "cp --prefix doc20/from/ doc20/to/");
+    await assertDocument(site, "doc20/to/", { tag: "1.10", size: 2, pin: "1234" });
+  },
+
   async "cp and mv of one key carry its mark"(site) {
     await output(site, importOf("doc12/", { tag: "1.10", n: 1, db: { pw: "123", ca: null }, "a/b": "2" }));
     for (const line of [
