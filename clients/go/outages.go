@@ -116,6 +116,8 @@ func (o *outages) begin(err error, recoveries uint64) {
 	o.isReported = true
 	if o.report != nil {
 		o.callbacks.add(o.report, err)
+	} else if errors.Is(err, ErrDenied) {
+		slog.Warn("the Sundial client lacks a permission, and keeps retrying. Check its certificate and permissions", "error", err)
 	} else if isRejection(err) {
 		slog.Warn("the Sundial servers reject a job; the client keeps retrying. Check its certificate and permissions", "error", err)
 	} else {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"slices"
+	"strings"
 	"testing"
 
 	wire "sundial.example/kv/gen/kv"
@@ -52,6 +53,25 @@ func TestAWatchLogsOneWarningPerOutageBeforeItsCallTimesOut(t *testing.T) {
 		}
 		<-lines
 		client.outages.end()
+	}
+}
+
+func TestTheWarningForADeniedJobNamesThePermission(t *testing.T) {
+	lines := make(logLines, 100)
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(lines)
+	client := cutOffClient(t)
+	client.outages.warningDelay = 0
+	defer client.outages.beginRejection()()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	w := watch{client: client, onFailure: cancel}
+	if _, err := w.ask(ctx, 0); len(lines) != 0 {
+		t.Fatal("a single attempt was logged:", <-lines, err)
+	}
+	client.outages.warnIfProlonged()(ErrDenied)
+	if line := <-lines; !strings.Contains(line, "lacks a permission") {
+		t.Fatal(line)
 	}
 }
 

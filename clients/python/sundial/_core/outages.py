@@ -5,7 +5,7 @@ import logging
 import time
 from collections.abc import Callable
 
-from .._errors import Error
+from .._errors import DeniedError, Error
 
 OnOutage = Callable[[Error | None], object]
 
@@ -28,7 +28,8 @@ class Outages:
             self._report(error)
         if self._callback is None and not self._has_warned and time.monotonic() - self._began >= _WARNING_DELAY:
             self._has_warned = True
-            _logger.warning("the client has been cut off for %d seconds, and keeps retrying: %s", _WARNING_DELAY, error)
+            problem = "lacked a permission" if isinstance(error, DeniedError) else "been cut off"
+            _logger.warning("the client has %s for %d seconds, and keeps retrying: %s", problem, _WARNING_DELAY, error)
 
     def note_response(self) -> None:
         if self._began is not None and not self.rejected_requests:

@@ -44,10 +44,14 @@ export class Outages {
   ): Promise<Result> {
     const { signal, job } = options;
     let cutOff: { readonly sinceMs: number; readonly recoveries: number } | undefined;
-    const onFailure = (reason: string): void => {
+    const warnIfProlonged = (reason: string, isDenied: boolean): void => {
       const nowMs = this.servers.world.nowMs();
       if (cutOff?.recoveries !== this.recoveries) cutOff = { sinceMs: nowMs, recoveries: this.recoveries };
-      if (nowMs - cutOff.sinceMs >= OUTAGE_WARNING_MS) this.warn(reason);
+      if (nowMs - cutOff.sinceMs >= OUTAGE_WARNING_MS) this.warn(reason, isDenied);
+    };
+    // One attempt cannot tell a missing permission from a missing certificate, so a rejection waits for the call's error.
+    const onFailure = (reason: string): void => {
+      if (this.rejectedRequests === 0) warnIfProlonged(reason, false);
     };
     let rejections = 0;
     let denial: KvError | undefined;
@@ -70,7 +74,7 @@ export class Outages {
           if (job !== undefined && denial !== undefined) job.denial = denial;
           // Record an outage only if no outage has ended since this call began. Otherwise, this failure is outdated.
           if (recoveries === this.recoveries) this.note(asOutage(error));
-          onFailure(error.message);
+          warnIfProlonged(error.message, hasCode(error, "DENIED"));
           await this.pause(Math.min(OUTAGE_PAUSE_MS * 2 ** rejections, REJECTED_PAUSE_MAX_MS), signal);
         }
       }
@@ -108,10 +112,11 @@ export class Outages {
     return this.servers.shared.hasReachedServer || beforeFirstContact === true;
   }
 
-  private warn(reason: string): void {
+  private warn(reason: string, isDenied: boolean): void {
     if (this.tell !== undefined || this.hasWarned) return;
     this.hasWarned = true;
-    const message = `no Sundial server has been available for ${OUTAGE_WARNING_MS / 1_000} s (${reason})`;
+    const problem = isDenied ? "the client has lacked a permission" : "no Sundial server has been available";
+    const message = `${problem} for ${OUTAGE_WARNING_MS / 1_000} s (${reason})`;
     const suspects =
       this.rejectedRequests > 0
         ? "the client's certificate and permissions"

@@ -24,4 +24,26 @@ test("onOutage gets UNAVAILABLE for a denied job, with the denial as its cause",
   assert.is(reports[0]?.cause, denial);
 });
 
+test("the warning for a denied job names the permission, and not the guess of one attempt", async () => {
+  let nowMs = 0;
+  const warnings: string[] = [];
+  const servers = {
+    world: { nowMs: () => nowMs, warn: (message: string) => warnings.push(message) },
+    pauses: {
+      async wait(ms: number) {
+        nowMs += ms;
+      },
+    },
+    replaceDeniedConnections() {},
+  };
+  const job = new Job();
+  job.hasSucceeded = true;
+  await new Outages(servers as unknown as ServerList).outlast({ job }, async (onFailure) => {
+    if (warnings.length > 0) return;
+    onFailure("the server requires TLS");
+    throw new KvDeniedError('this needs the permission to read "s/"', undefined);
+  });
+  assert.match(warnings[0]!, /^the client has lacked a permission for 10 s \(denied: .* read "s\/"\)/);
+});
+
 test.run();

@@ -380,6 +380,11 @@ class LongLivedClients(WithClient):
         eventually(lambda: all(endpoint.address != "unix:removed" for endpoint in servers.endpoints))
         self.assertEqual(servers.endpoints[0].address, ADDRESS)
 
+    def test_the_warning_for_a_denial_names_the_permission(self) -> None:
+        with self.assertLogs("sundial") as logs, mock.patch.object(outages, "_WARNING_DELAY", 0):
+            outages.Outages(None).note_failed_round(sundial.DeniedError("denied"))
+        self.assertIn("lacked a permission", logs.output[0])
+
     def test_each_long_outage_logs_one_warning(self) -> None:
         reporter = outages.Outages(None)
         with self.assertLogs("sundial") as logs, mock.patch.object(outages, "time") as clock:

@@ -307,6 +307,8 @@ export const SECURE_SETTINGS_SCENARIOS: Scenarios = {
     const file = fileWith(fallbackOf("guarded/", "saved", 1));
     await putDatabase(admin, "guarded/", "db1", 1);
     await client.says(`settings guarded/ ${file} → error DENIED`);
+    await logs(client, "permission");
+    assert.not.match(client.log, /requires? (TLS|a client certificate)/);
 
     await admin.access.change({ granted: rights });
     await client.says(`settings guarded/ ${file} → -`, "settings-next → db1:1");
