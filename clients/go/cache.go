@@ -60,6 +60,7 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 		return nil, errBothLockOptions
 	}
 	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes), n.decodeError)
+	state.hides = n.hides
 	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withLocks: options.WithLocks, state: state, hurry: newWakeup()}
 	feed.reports.onError = options.OnError
 	feed.job.waitsForCluster = options.WaitForCluster

@@ -126,7 +126,9 @@ func (f *cacheFeed) readAll(ctx context.Context, outlasts bool) (*cachedPairs, e
 			return nil, err
 		}
 		for _, pair := range page.Pairs {
-			loaded.apply(KindPut, pair)
+			if !f.state.hides(pair) {
+				loaded.apply(KindPut, pair)
+			}
 		}
 		if err = loaded.requireAtMost(f.state.maxBytes); err != nil {
 			return nil, err

@@ -22,6 +22,8 @@ type cacheState struct {
 	maxBytes int
 	// decodeError returns the reason why the codec rejects a value, or nil.
 	decodeError func(Pair) error
+	// hides selects pairs of the range that the cache leaves out.
+	hides func(Pair) bool
 
 	mu    sync.RWMutex
 	pairs *cachedPairs
@@ -41,6 +43,7 @@ func newCacheState(maxBytes int, decodeError func(Pair) error) *cacheState {
 	s := &cacheState{
 		maxBytes:    maxBytes,
 		decodeError: decodeError,
+		hides:       func(Pair) bool { return false },
 		pairs:       newCachedPairs(),
 		advanced:    make(chan struct{}),
 		backlogs:    map[*changeBacklog]struct{}{},
@@ -138,7 +141,7 @@ func (s *cacheState) unsubscribe(backlog *changeBacklog) {
 func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt time.Duration) (invalid []invalidValue) {
 	// Decoding comes before the lock, so that it delays no reader.
 	decodeErrors := mapSlice(answer.Events, func(event wire.KvEvent) error {
-		if kindOf(event) == KindDelete {
+		if kindOf(event) == KindDelete || s.hides(event.Pair) {
 			return nil
 		}
 		return s.decodeError(event.Pair)
@@ -156,7 +159,7 @@ func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64, sentAt 
 		if err != nil {
 			invalid = append(invalid, invalidValue{event.Pair, err})
 		}
-		if err == nil || s.validPair(event.Pair.Key) == nil {
+		if !s.hides(event.Pair) && (err == nil || s.validPair(event.Pair.Key) == nil) {
 			changes = append(changes, s.pairs.apply(kindOf(event), event.Pair))
 		}
 		if index+1 < len(answer.Events) && answer.Events[index+1].Pair.ModRevision == revision {

@@ -103,5 +103,6 @@ func (n *Namespace[T]) change(change Change) ItemChange[T] {
 }
 
 func (n *Namespace[T]) batch(batch Batch) ItemBatch[T] {
-	return ItemBatch[T]{batch.Kind, batch.Revision, mapSlice(batch.Changes, n.change), batch.Position}
+	shown := slices.DeleteFunc(slices.Clone(batch.Changes), n.hidesChange)
+	return ItemBatch[T]{batch.Kind, batch.Revision, mapSlice(shown, n.change), batch.Position}
 }

@@ -3,7 +3,10 @@ package kv
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
+
+	"sundial.example/kv/internal/document"
 )
 
 // Namespace is the part of the store under a prefix, with values of type T. All keys, ranges and lock names that its
@@ -12,21 +15,33 @@ type Namespace[T any] struct {
 	client *Client
 	prefix keyPrefix
 	codec  Codec[T]
+	// hasCodec is true if WithCodec has set the codec.
+	hasCodec bool
 }
 
 // Namespace returns the namespace with this prefix, which usually ends with "/". Use WithCodec for typed values.
 func (c *Client) Namespace(prefix string) *Namespace[[]byte] {
-	return &Namespace[[]byte]{c, keyPrefix(prefix), Bytes()}
+	return &Namespace[[]byte]{c, keyPrefix(prefix), Bytes(), false}
 }
 
 // WithCodec returns a namespace with the same prefix and another codec.
 func WithCodec[T, Old any](namespace *Namespace[Old], codec Codec[T]) *Namespace[T] {
-	return &Namespace[T]{namespace.client, namespace.prefix, codec}
+	return &Namespace[T]{namespace.client, namespace.prefix, codec, true}
 }
 
 // Namespace returns a nested namespace with the same codec.
 func (n *Namespace[T]) Namespace(prefix string) *Namespace[T] {
-	return &Namespace[T]{n.client, n.prefix + keyPrefix(prefix), n.codec}
+	return &Namespace[T]{n.client, n.prefix + keyPrefix(prefix), n.codec, n.hasCodec}
+}
+
+// hides reports whether ranges, watches and caches leave a pair out, because its marks are no value of the codec (rule 17.5).
+func (n *Namespace[T]) hides(pair Pair) bool { return n.hasCodec && document.IsMarksKey(pair.Key) }
+
+func (n *Namespace[T]) hidesChange(change Change) bool { return n.hides(change.Pair) }
+
+func (n *Namespace[T]) hidesBatch(batch Batch) bool {
+	isShown := func(change Change) bool { return !n.hidesChange(change) }
+	return len(batch.Changes) > 0 && !slices.ContainsFunc(batch.Changes, isShown)
 }
 
 // Get is like Client.Get.
@@ -109,13 +124,13 @@ func (n *Namespace[T]) Txn(ctx context.Context, branches ...Branch) (Done, error
 // Pages is like Client.Pages.
 func (n *Namespace[T]) Pages(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[ItemPage[T], error] {
 	return mapSeq(n.client.Pages(ctx, n.prefix.span(span), options...), func(page Page) ItemPage[T] {
-		return ItemPage[T]{mapSlice(page.Pairs, n.item), page.Revision}
+		return ItemPage[T]{mapSlice(slices.DeleteFunc(page.Pairs, n.hides), n.item), page.Revision}
 	})
 }
 
 // Scan is like Client.Scan.
 func (n *Namespace[T]) Scan(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[Item[T], error] {
-	return mapSeq(n.client.Scan(ctx, n.prefix.span(span), options...), n.item)
+	return mapSeq(without(n.client.Scan(ctx, n.prefix.span(span), options...), n.hides), n.item)
 }
 
 // Keys is like Client.Keys.
@@ -147,12 +162,12 @@ func (n *Namespace[T]) History(ctx context.Context, key string, options ...ReadO
 
 // Watch is like Client.Watch.
 func (n *Namespace[T]) Watch(ctx context.Context, span Span, options WatchOptions) iter.Seq2[ItemChange[T], error] {
-	return mapSeq(n.client.Watch(ctx, n.prefix.span(span), options), n.change)
+	return mapSeq(without(n.client.Watch(ctx, n.prefix.span(span), options), n.hidesChange), n.change)
 }
 
 // WatchBatches is like Client.WatchBatches.
 func (n *Namespace[T]) WatchBatches(ctx context.Context, span Span, options WatchOptions) iter.Seq2[ItemBatch[T], error] {
-	return mapSeq(n.client.WatchBatches(ctx, n.prefix.span(span), options), n.batch)
+	return mapSeq(without(n.client.WatchBatches(ctx, n.prefix.span(span), options), n.hidesBatch), n.batch)
 }
 
 // Lock is like Client.Lock.

@@ -93,3 +93,13 @@ func mapSeq[From, To any](items iter.Seq2[From, error], convert func(From) To) i
 		}
 	}
 }
+
+func without[T any](items iter.Seq2[T, error], isLeftOut func(T) bool) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for item, err := range items {
+			if (err != nil || !isLeftOut(item)) && !yield(item, err) {
+				return
+			}
+		}
+	}
+}

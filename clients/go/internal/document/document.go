@@ -22,6 +22,9 @@ var (
 	marksKey = regexp.MustCompile(`\.sundial-types(\.[0-9]+)?$`)
 )
 
+// IsMarksKey reports whether a key holds marks instead of data.
+func IsMarksKey(key []byte) bool { return marksKey.Match(key) }
+
 // Pair has a whole key, including the document's prefix.
 type Pair struct{ Key, Value string }
 

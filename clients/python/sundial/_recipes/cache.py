@@ -228,7 +228,8 @@ class CacheFeed(Service):
             raise
         operation.require_running()
         invalid: Invalid = []
-        for revision, events in itertools.groupby(polled.events, lambda event: event.pair.mod_revision):
+        shown = (event for event in polled.events if self._scope.shows(event.pair))
+        for revision, events in itertools.groupby(shown, lambda event: event.pair.mod_revision):
             if revision > self.revision:
                 changed: Pairs = {event.pair.key: None if event.kind else event.pair for event in events}
                 invalid += self._apply_valid(revision, changed, self._find_invalid(changed.values()))
@@ -274,10 +275,11 @@ class CacheFeed(Service):
         while not listing.is_done:
             [page] = await listing.fetch(operation)
             operation.restart_timeout()
-            size += sum(map(_size, page.pairs))
+            pairs = list(filter(self._scope.shows, page.pairs))
+            size += sum(map(_size, pairs))
             self._require_room(size)
-            loaded.update((pair.key, pair) for pair in page.pairs)
-            invalid += self._find_invalid(page.pairs)
+            loaded.update((pair.key, pair) for pair in pairs)
+            invalid += self._find_invalid(pairs)
         return page.revision, loaded, invalid
 
     def _find_invalid(self, pairs: Iterable[kv.KvPair | None]) -> Invalid:

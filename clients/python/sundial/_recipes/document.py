@@ -11,6 +11,10 @@ _MARKS_NAME = ".sundial-types"
 _MARKS_KEY = re.compile(r"\.sundial-types(?:\.[0-9]+)?\Z")
 
 
+def is_marks_key(key: bytes) -> bool:
+    return _MARKS_KEY.search(key.decode("latin-1")) is not None
+
+
 class Number(str):
     """The text of a number, so that it keeps all its digits until its type is known."""
 

@@ -19,6 +19,8 @@ interface FeedOptions {
   readonly signal: AbortSignal;
   /** Called after the pairs have reached a revision. */
   readonly onRevision: (revision: number, changes: readonly CachedChange[]) => void;
+  /** Selects keys of the range that the feed leaves out. */
+  readonly hides?: (key: Uint8Array) => boolean;
   readonly decodeError: (pair: CachedPair) => KvDecodeError | undefined;
   /** Called with the invalid values of a load or a response, after its valid values have been applied. */
   readonly onInvalid: (invalid: readonly InvalidValue[]) => void;
@@ -156,7 +158,7 @@ export class CacheFeed {
     const invalid: InvalidValue[] = [];
     try {
       for await (const { pairs, revision } of this.store.pages({ ...this.options.range, ...limits })) {
-        for (const pair of pairs.map(toCached)) {
+        for (const pair of pairs.filter(({ key }) => !this.options.hides?.(key)).map(toCached)) {
           loaded.apply(KvEventKind.KV_EVENT_PUT, pair);
           const error = this.options.decodeError(pair);
           if (error !== undefined) invalid.push({ pair, error });
@@ -177,7 +179,7 @@ export class CacheFeed {
     const invalid: InvalidValue[] = [];
     for (const event of events) {
       const revision = event.pair.modRevision;
-      if (revision <= pairs.revision) continue;
+      if (revision <= pairs.revision || options.hides?.(event.pair.key)) continue;
       const pair = toCached(event.pair);
       const error = event.kind === KvEventKind.KV_EVENT_PUT ? options.decodeError(pair) : undefined;
       if (error !== undefined) {

@@ -107,6 +107,7 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
       maxBytes: checkedInteger("maxBytes", options.maxBytes ?? CACHE_MAX_BYTES),
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),
+      hides: (key) => scope.hides(key),
       decodeError: (pair) => scope.decodeError(() => fromCached(pair)),
       onInvalid: (invalid) => this.reportInvalid(invalid),
     });

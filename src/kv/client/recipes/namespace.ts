@@ -197,7 +197,7 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
   /** Reads pairs one by one. */
   scan(options: KvRangeOptions = {}): AsyncGenerator<KvTypedPair<Value>, void> {
     return mapped(this.store.scan(this.scope.range(RANGE_OPTIONS, options)), (pair) =>
-      this.scope.pairWithText(pair),
+      this.scope.hides(pair.key) ? undefined : this.scope.pairWithText(pair),
     );
   }
 
@@ -266,17 +266,20 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
   /** Yields each change once and in order. */
   watch(options: KvWatchOptions = {}): AsyncGenerator<KvTypedChange<Value>, void> {
     return leavable(options, (signal) =>
-      mapped(this.store.watch({ ...this.watched(options), signal }), (change) => this.scope.change(change)),
+      mapped(this.store.watch({ ...this.watched(options), signal }), (change) =>
+        this.scope.hides(change.key) ? undefined : this.scope.change(change),
+      ),
     );
   }
 
   /** Yields one batch of changes per revision. */
   watchBatches(options: KvWatchOptions = {}): AsyncGenerator<KvTypedBatch<Value>, void> {
     return leavable(options, (signal) =>
-      mapped(this.store.watchBatches({ ...this.watched(options), signal }), (batch) => ({
-        ...batch,
-        changes: batch.changes.map((change) => this.scope.change(change)),
-      })),
+      mapped(this.store.watchBatches({ ...this.watched(options), signal }), (batch) => {
+        const shown = batch.changes.filter(({ key }) => !this.scope.hides(key));
+        if (shown.length === 0 && batch.changes.length > 0) return undefined;
+        return { ...batch, changes: shown.map((change) => this.scope.change(change)) };
+      }),
     );
   }
 
@@ -360,7 +363,8 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
   }
 
   private pageOf(page: KvRange): KvTypedRange<Value> {
-    return { ...page, pairs: page.pairs.map((pair) => this.scope.pairWithText(pair)) };
+    const shown = page.pairs.filter(({ key }) => !this.scope.hides(key));
+    return { ...page, pairs: shown.map((pair) => this.scope.pairWithText(pair)) };
   }
 
   private entryOf(entry: KvEntry, hasValue: boolean | undefined): KvEntry<Value | undefined> {
@@ -382,9 +386,13 @@ export class KvNamespace<Value = Buffer<ArrayBuffer>> {
   }
 }
 
+/** Leaves out the items for which `convert` returns undefined. */
 async function* mapped<Item, Result>(
   items: AsyncIterable<Item>,
-  convert: (item: Item) => Result,
+  convert: (item: Item) => Result | undefined,
 ): AsyncGenerator<Result, void> {
-  for await (const item of items) yield convert(item);
+  for await (const item of items) {
+    const result = convert(item);
+    if (result !== undefined) yield result;
+  }
 }

@@ -762,6 +762,48 @@ func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	return strings.Join(texts, " "), err
 }
 
+func typedKeys(ctx context.Context, prefix, from string) (string, error) {
+	typed := kv.WithCodec(client.Namespace(prefix), kv.JSON[any]())
+	first, err := strconv.ParseUint(from, 10, 64)
+	if err != nil {
+		return "", err
+	}
+	var keys []string
+	for item, err := range typed.Scan(ctx, kv.Span{}) {
+		if err != nil {
+			return "", err
+		}
+		keys = append(keys, item.Key)
+	}
+	for page, err := range typed.Pages(ctx, kv.Span{}) {
+		if err != nil {
+			return "", err
+		}
+		for _, item := range page.Items {
+			keys = append(keys, item.Key)
+		}
+	}
+	for change, err := range typed.Watch(ctx, kv.Span{}, kv.WatchOptions{From: first}) {
+		if err != nil {
+			return "", err
+		}
+		keys = append(keys, change.Key)
+		break
+	}
+	for batch, err := range typed.WatchBatches(ctx, kv.Span{}, kv.WatchOptions{From: first}) {
+		if err != nil {
+			return "", err
+		}
+		for _, change := range batch.Changes {
+			keys = append(keys, change.Key)
+		}
+		if batch.Kind == kv.KindChanges {
+			break
+		}
+	}
+	return strings.Join(keys, " "), nil
+}
+
 type guest struct {
 	Visits int    `json:"visits"`
 	Name   string `json:"name,omitempty"`
@@ -860,6 +902,8 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		prefixes = append(prefixes, key)
 	case "get-many":
 		return getMany(ctx, arguments)
+	case "typed-keys":
+		return typedKeys(ctx, key, w[0])
 	case "numbers":
 		return cachedNumbers(ctx, key)
 	case "put-invalid-text":

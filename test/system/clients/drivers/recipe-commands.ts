@@ -230,6 +230,20 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
   },
 
   /** Caches a namespace of JSON numbers, and lists each key with its value or its error code. */
+  /** Prints the keys that a namespace with a codec gets from a scan, its pages, and a watch's first change and batch. */
+  async "typed-keys"(prefix, from) {
+    const typed = kv().namespace(prefix, { codec: json() });
+    const scanned = await Array.fromAsync(typed.scan());
+    const paged = (await Array.fromAsync(typed.pages())).flatMap(({ pairs }) => pairs);
+    const keys = [...scanned, ...paged].map(({ key }) => key);
+    for await (const { key } of typed.watch({ from: Number(from) })) {
+      keys.push(key);
+      break;
+    }
+    for await (const { kind, changes } of typed.watchBatches({ from: Number(from) }))
+      if (kind === "changes") return [...keys, ...changes.map(({ key }) => key)].join(" ");
+    return undefined;
+  },
   async numbers(prefix) {
     const numbers = await kv().namespace(prefix, { codec: json<number>() }).cache();
     const words = numbers.entries().map((pair) => {

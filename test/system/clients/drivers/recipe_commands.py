@@ -6,7 +6,7 @@ import itertools
 import time
 from collections.abc import Callable, Coroutine
 
-from either_client import IS_BLOCKING, Dynamic, call, next_of, value_of
+from either_client import IS_BLOCKING, Dynamic, all_of, call, next_of, value_of
 
 import sundial
 from sundial import Span
@@ -32,6 +32,16 @@ def value_or_code(pair: Dynamic) -> object:
         return pair.value
     except sundial.Error as error:
         return error.code
+
+
+async def typed_keys(typed: Dynamic, first: int) -> str:
+    pairs = await all_of(typed.scan())
+    pairs += [pair for page in await all_of(typed.pages()) for pair in page.pairs]
+    pairs.append(await next_of(typed.watch(from_revision=first)))
+    batches = typed.watch_batches(from_revision=first)
+    while (batch := await next_of(batches)).kind != "changes":
+        pass
+    return " ".join(pair.key_text for pair in [*pairs, *batch.changes])
 
 
 class RecipeCommands:
@@ -99,6 +109,8 @@ class RecipeCommands:
                 batch = await next_of(self.changes)
                 changes = [b"delete," + key for key in batch.deleted] + [b"put," + pair.key for pair in batch.updated]
                 return b" ".join(sorted(changes)).decode()
+            case ["typed-keys", prefix, first]:
+                return await typed_keys(kv.namespace(prefix, sundial.codec.json()), int(first))
             case ["numbers", prefix]:
                 numbers = await call(kv.namespace(prefix, sundial.codec.json()).cache)
                 return " ".join(f"{pair.key.decode()}={value_or_code(pair)}" for pair in numbers.entries())
