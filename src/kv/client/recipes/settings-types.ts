@@ -80,7 +80,7 @@ class DeclaredTypes {
     }
   }
 
-  /** Adds the schemas that apply to a container. Of a union, those are the members that fit, or else all. */
+  /** Adds the schemas that apply to a container. A union adds the members that fit, or else all its members. */
   private collect(schema: JsonSchema, shape: Container, applicable: Set<Keywords>): void {
     if (typeof schema === "boolean" || applicable.has(schema)) return;
     applicable.add(schema);
