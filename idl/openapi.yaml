@@ -309,6 +309,10 @@ paths:
         nothing is written. Lock entries and keys with a lease are skipped. If every key is skipped, the status is
         409 too.
       parameters:
+        - name: planId
+          in: query
+          description: The `planId` of a preview. If the undo would now change other keys, the status is 409.
+          schema: { type: string }
         - $ref: "#/components/parameters/idempotencyKey"
       responses:
         "200": { $ref: "#/components/responses/Undo" }
@@ -814,6 +818,8 @@ components:
       required: [restored, deleted, skipped, otherKeys, mayHaveHiddenKeys]
       properties:
         revision: { type: integer, description: The revision of the undo. Absent in a preview. }
+        planId:
+          { type: string, description: Identifies the changes of a preview. Absent in the result of an undo. }
         restored: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
         deleted: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
         skipped: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }

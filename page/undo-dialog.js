@@ -26,6 +26,9 @@ export class UndoDialog {
   /** All attempts use one key, so that repeating an undo with an unknown outcome applies it once. */
   idempotencyKey = newIdempotencyKey();
   mayHaveWritten = false;
+  hadUnknownOutcome = false;
+  /** Identifies the plan that the user saw. The server refuses to apply any other. */
+  planId = "";
 
   /** @param {number} revision @param {string} prefix @param {() => void} onUndone */
   constructor(revision, prefix, onUndone) {
@@ -50,6 +53,7 @@ export class UndoDialog {
     this.dialog.showModal();
     try {
       const plan = await ask("undo", this.query);
+      this.planId = plan.planId;
       this.showPlan(plan);
       this.confirm.hidden = plan.restored.length + plan.deleted.length === 0;
       this.status.textContent = this.confirm.hidden
@@ -72,12 +76,14 @@ export class UndoDialog {
     this.mayHaveWritten = true;
     try {
       const headers = { "idempotency-key": this.idempotencyKey };
-      const { revision } = await ask("undo", this.query, { method: "POST", headers });
+      const query = { ...this.query, planId: this.planId };
+      const { revision } = await ask("undo", query, { method: "POST", headers });
       this.status.textContent = `Revision ${this.query.revision} was undone by revision ${revision}.`;
     } catch (error) {
-      this.status.textContent = isUncertain(error)
-        ? "It is safe to choose Undo again."
-        : "Nothing was changed.";
+      this.hadUnknownOutcome ||= isUncertain(error);
+      if (isUncertain(error)) this.status.textContent = "It is safe to choose Undo again.";
+      else if (this.hadUnknownOutcome) this.status.textContent = "An earlier attempt may have been applied.";
+      else this.status.textContent = "Nothing was changed.";
       this.showFailure(error);
       this.confirm.hidden = !isUncertain(error);
     }

@@ -71,11 +71,13 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
       otherKeys: 1,
       mayHaveHiddenKeys: false,
     };
-    assert.equal((await a.ask(`GET ${path}`)).json, plan);
+    const { planId, ...preview } = (await a.ask(`GET ${path}`)).json;
+    assert.equal(preview, plan);
+    assert.is(await b.outcome(`POST undo?revision=${revision}&planId=${planId}`), "409 CONFLICT");
     const sent = { headers: { "idempotency-key": "undo once" } };
-    const { json } = await a.ask(`POST ${path}`, sent);
+    const { json } = await a.ask(`POST ${path}&planId=${planId}`, sent);
     assert.equal(json, { revision: (await kv.get("undo/changed"))!.modRevision, ...plan });
-    assert.equal((await b.ask(`POST ${path}`, sent)).json, json);
+    assert.equal((await b.ask(`POST ${path}&planId=${planId}`, sent)).json, json);
     assert.is(await b.outcome(`POST ${path}`), "409 CONFLICT");
     assert.equal(await stored(kv, "undo"), ["undo/changed=old", "undo/deleted=old", "undone=new"]);
     assert.is(await a.outcome(`POST undo?revision=${revision}&prefix=other/`), "404 NOT_FOUND");

@@ -202,7 +202,11 @@ testThatNeeds(
     const audit = join(scratchDirectory(), "audit.log");
     const { cluster, port, root, ofAnn, administer } = await startSecureHttp([`--audit=${audit}`]);
     const origin = `https://localhost:${port}`;
-    const options = { ignoreHTTPSErrors: true, clientCertificates: [{ origin, ...ofAnn }] };
+    const options = {
+      ignoreHTTPSErrors: true,
+      clientCertificates: [{ origin, ...ofAnn }],
+      expectedStatuses: [409],
+    };
     try {
       for (const key of ["app/a", "other/a"]) await root.ask(`PUT keys/${key}`);
       await root.ask("POST locks/other/job", { body: { ttlMs: 600_000 } });
@@ -224,6 +228,19 @@ testThatNeeds(
         await administer("access", "revoke", "user:ann", "read", "app/");
         await visit("keys?prefix=app/&key=app/a", "You may not read this key.");
         await administer("access", "grant", "user:ann", "write", "other/");
+        await administer("access", "deny", "user:ann", "read,write", "other/secret/");
+        const then = ["other/b", "other/secret/b"].map((key) => ({ op: "put", key, value: "" }));
+        const { revision: partlyHidden } = (await root.ask("POST txn", { body: { then } })).json;
+        await visit("activity?prefix=other/", `Revision ${partlyHidden}`);
+        await page.locator("#revisions summary").first().click();
+        await press(page, `Undo revision ${partlyHidden}…`);
+        await page.locator("dialog").getByText("other/b").waitFor();
+        await administer("access", "revoke", "--denial", "user:ann", "read,write", "other/secret/");
+        await press(page, "Undo");
+        await page.getByText("would change other keys than its preview listed").waitFor();
+        assert.is(await root.outcome("GET keys/other/secret/b"), "200");
+        await press(page, "Close");
+        await visit("leases", "Only administrators may list leases.");
         const { revision } = (await root.ask("PUT keys/other/a", { body: "mistake" })).json;
         await visit("activity?prefix=other/", `Revision ${revision}`);
         await page.locator("#revisions summary").first().click();

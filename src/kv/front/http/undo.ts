@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { jsonData } from "../../../base/json-data.ts";
 import { AtomicUndo } from "../../bulk/atomic-undo.ts";
 import { SiblingCheck } from "../../bulk/separators.ts";
@@ -16,7 +17,7 @@ const PARAMETERS = ["revision", "prefix", "readableOnly"];
 
 export const UNDO_ROUTES: readonly Route[] = [
   { method: "GET", path: "undo", parameters: PARAMETERS, lane: "listings", answer: preview },
-  { method: "POST", path: "undo", parameters: PARAMETERS, lane: "listings", answer: undo },
+  { method: "POST", path: "undo", parameters: [...PARAMETERS, "planId"], lane: "listings", answer: undo },
 ];
 
 const SKIP_REASONS: Readonly<Record<RestoreObstacle, string>> = {
@@ -43,11 +44,17 @@ async function preview(request: ApiRequest): Promise<Reply> {
   const plan = await planUndo(request);
   const conflict = await findConflict(request.kv, plan);
   if (conflict !== undefined) throw conflict;
-  return { buildJson: () => planJson(plan) };
+  return { buildJson: () => ({ ...planJson(plan), planId: planIdOf(plan) }) };
 }
 
 async function undo(request: ApiRequest): Promise<Reply> {
   const plan = await planUndo(request);
+  const previewed = request.query.text("planId");
+  if (previewed !== undefined && previewed !== planIdOf(plan))
+    throw new Problem(
+      "CONFLICT",
+      "the undo would change other keys than its preview listed, perhaps because your permissions have changed; preview it again",
+    );
   await requireNoConflict(request, plan);
   if (plan.reversal.restored.length + plan.reversal.deleted.length === 0) {
     const detail = "nothing was undone, because every key of the revision was skipped";
@@ -160,6 +167,12 @@ function tooLarge(revision: number): Problem {
     "TOO_LARGE",
     `the undo does not fit in one transaction; use kv_client rollback --undo ${revision} --batches`,
   );
+}
+
+/** Identifies the writes of a plan. They depend on the caller's permissions, which can change after a preview. */
+function planIdOf({ reversal: { revision, restored, deleted } }: UndoPlan): string {
+  const keys = [restored, deleted].map((checks) => checks.map(({ key }) => key.toString("hex")));
+  return hash("sha256", JSON.stringify([revision, keys]));
 }
 
 function planJson({ reversal, otherKeys, mayHaveHiddenKeys }: UndoPlan): Record<string, unknown> {
