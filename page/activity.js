@@ -1,6 +1,5 @@
 import { ActivityEntry } from "./activity-entry.js";
 import { ask, Refusal, sentenceOf } from "./api.js";
-import { BulkNote } from "./bulk-note.js";
 import { button, byId, element } from "./elements.js";
 import { withOffset } from "./words.js";
 
@@ -22,8 +21,6 @@ export class Activity {
   newest = undefined;
   /** The revision at which older changes continue. @type {number | undefined} */
   next = undefined;
-  /** The note on the last revisions in the list, and the first of their items. @type {{ note: BulkNote, item: Element } | undefined} */
-  bulk = undefined;
 
   /** @param {Filter} filter @param {import("./api.js").Rights} rights */
   constructor(filter, rights) {
@@ -43,7 +40,6 @@ export class Activity {
     this.running = new AbortController();
     this.newest = undefined;
     this.next = undefined;
-    this.bulk = undefined;
     this.newer.hidden = true;
     this.older.hidden = true;
     this.list.replaceChildren();
@@ -87,19 +83,12 @@ export class Activity {
       signal.throwIfAborted();
       this.newest ??= page.revision;
       this.next = page.next;
-      for (const entry of page.entries) this.append(entry);
+      for (const entry of page.entries)
+        this.list.append(new ActivityEntry(entry, this.filter.prefix, this.rights, () => this.reload()).node);
       limit -= page.entries.length;
       const pauses = requests === REQUESTS_MAX || performance.now() >= pauseAtMs;
       if (page.next === undefined || limit === 0 || pauses) return page.cutOff;
     }
-  }
-
-  /** @param {import("./bulk-note.js").LogEntry} entry */
-  append(entry) {
-    const item = new ActivityEntry(entry, this.filter.prefix, this.rights, () => this.reload()).node;
-    this.list.append(item);
-    if (this.bulk?.note.add(entry)) this.bulk.item.before(this.bulk.note.node);
-    else this.bulk = { note: new BulkNote(entry), item };
   }
 
   /** @param {boolean} isCutOff */

@@ -1,6 +1,5 @@
 import { linkTo } from "./address.js";
 import { ask, isUncertain, newIdempotencyKey, Refusal, sentenceOf } from "./api.js";
-import { rollbackAdvice } from "./bulk-note.js";
 import { field, shown } from "./bytes.js";
 import { button, element } from "./elements.js";
 import { levelOf } from "./key-list.js";
@@ -96,11 +95,13 @@ export class UndoDialog {
     if (key === "") return;
     const link = element("a", { class: "data", href: linkTo(levelOf(key), key) }, shown(key));
     link.addEventListener("click", () => this.dialog.close());
+    const rollback = `kv_client rollback --dry-run --prefix PREFIX --to ${this.query.revision - 1}`;
     this.nextSteps.replaceChildren(
       "Open ",
       link,
-      " to restore a version from its history. ",
-      ...rollbackAdvice("To discard the later changes too", this.query.revision),
+      " to restore a version from its history. To see what discarding all later changes too would do, run ",
+      element("code", { class: "data" }, rollback),
+      " with the prefix of the keys.",
     );
   }
 

@@ -129,16 +129,17 @@ export const EDIT_TASKS: Record<string, PageTask> = {
     assert.equal(dialogs, ["confirm", "confirm"]);
   },
 
-  async "a refused undo links to the key, and the batches of a bulk change are named"(user, page, kv) {
+  async "a refused undo links to the key, and only a dry run of a rollback is advised"(user, page, kv) {
     await putMany(kv, "bulk/", 3);
     const first = (await kv.get("bulk/1000"))!.modRevision;
     await kv.put("elsewhere", "");
     await kv.put("bulk/1001", "later");
     await page.evaluate('location.hash = "#activity?prefix=bulk/"');
-    await user.sees(new RegExp(`^Revisions ${first} to ${first + 2} look like .* 300 keys`));
+    await user.sees(`Revision ${first}`, "#revisions summary");
+    assert.not.match((await page.locator("#log").textContent())!, "rollback");
     await user.activate(page.locator("#revisions summary").last());
     await user.press(`Undo revision ${first}…`);
-    await user.sees(`--to ${first - 1}`, "dialog");
+    await user.sees(`kv_client rollback --dry-run --prefix PREFIX --to ${first - 1}`, "dialog");
     await user.activate(page.locator("dialog").getByRole("link", { name: "bulk/1001" }));
     await user.sees("later", "#value");
     assert.is(await page.locator("dialog").count(), 0);

@@ -51,7 +51,6 @@ const SCRIPTS = [
   "stamps",
   "activity",
   "activity-entry",
-  "bulk-note",
   "undo-dialog",
 ].map((name) => `${name}.js`);
 
