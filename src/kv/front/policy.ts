@@ -223,6 +223,8 @@ export const ORDINARY_WAIT_MS = 1_000;
 export const CLUSTER_POLL_MS = 5_000;
 /** The timeout of such a poll on a fast network. */
 export const CLUSTER_POLL_TIMEOUT_MS = 1_000;
+/** A poll that began longer ago than this no longer describes the cluster. */
+export const CLUSTER_POLL_AGE_MAX_MS: number = 3 * CLUSTER_POLL_MS;
 /** The number of polls to keep, which covers an hour. */
 export const CLUSTER_POLLS_KEPT = 720;
 

@@ -126,7 +126,8 @@ export class Site implements HttpSite {
   private async cluster({ tls }: HttpConnection, sinceMs: number): Promise<Reply> {
     if (this.watch === undefined) return plain(503, this.obstacle ?? "");
     const { watch } = this;
-    const [{ self }] = await Promise.all([this.monitor!.seats(), watch.firstLook]);
+    const [{ self }, isCurrent] = await Promise.all([this.monitor!.seats(), watch.refresh()]);
+    if (!isCurrent) return plain(503, "it could not poll the cluster in time");
     const viewer = { sinceMs, isAdmin: this.monitor!.mayAdminister(tls) };
     return json(pageData(watch, self, this.clock.timeOfDayMs(), viewer));
   }

@@ -15,7 +15,12 @@ import type { Clock, Link } from "../../platform/ports.ts";
 import { needsAttention } from "../../protocol/resources.ts";
 import { type ClientList, listClients } from "../diagnosis/client-list.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
-import { CLUSTER_POLL_MS, CLUSTER_POLL_TIMEOUT_MS, CLUSTER_POLLS_KEPT } from "../policy.ts";
+import {
+  CLUSTER_POLL_AGE_MAX_MS,
+  CLUSTER_POLL_MS,
+  CLUSTER_POLL_TIMEOUT_MS,
+  CLUSTER_POLLS_KEPT,
+} from "../policy.ts";
 import { type Figures, figuresBetween } from "./figures.ts";
 import type { Monitor } from "./monitor.ts";
 
@@ -27,7 +32,7 @@ export interface ObservedMember extends MemberView {
   readonly metrics: readonly KvMetric[];
   /** The member's latest journal lines, which are kept when it stops answering. */
   readonly lines: readonly KvLine[];
-  /** The time of the first poll at which the member stopped responding. It is undefined if no poll has reached the member. */
+  /** The time of the first poll at which the member stopped responding. It is undefined if no poll saw that happen. */
   readonly downSinceMs?: number | undefined;
 }
 
@@ -54,12 +59,15 @@ export class ClusterWatch {
   private seen: readonly ObservedMember[] = [];
   private past: readonly Moment[] = [];
   private polledMs = 0;
+  /** The time of day at which the poll of `seen` began. Unlike the monotonic clock, it counts a machine's sleep. */
+  private seenAtMs = Number.NEGATIVE_INFINITY;
+  private runningPoll: Promise<void> | undefined;
   private cancel: () => void = () => {};
   private isClosed = false;
 
   constructor(parts: ClusterWatchParts) {
     this.parts = parts;
-    this.firstLook = this.pollRepeatedly();
+    this.firstLook = this.pollNow();
   }
 
   get members(): readonly ObservedMember[] {
@@ -71,10 +79,18 @@ export class ClusterWatch {
     return this.past;
   }
 
+  /** Polls again if the last poll is old, as it is after this server has hung. Returns whether `members` is current. */
+  async refresh(): Promise<boolean> {
+    // A poll that is already running may have begun before the hang.
+    if (!this.isCurrent) await this.runningPoll;
+    if (!this.isCurrent && !this.isClosed) await this.pollNow();
+    return this.isCurrent;
+  }
+
   /** Asks all members for their clients. The caller must check the viewer's permission. */
   async clients(): Promise<ClientList> {
     const { monitor } = this.parts;
-    const [{ self }] = await Promise.all([monitor.seats(), this.firstLook]);
+    const [{ self }] = await Promise.all([monitor.seats(), this.refresh()]);
     const own = this.seen.find(({ seat }) => seat?.server === self)?.report.address;
     return listClients(this.seen, (address) => {
       if (address === own) return monitor.askForClients();
@@ -89,14 +105,26 @@ export class ClusterWatch {
     for (const link of this.links.values()) link.close();
   }
 
-  private async pollRepeatedly(): Promise<void> {
+  private get isCurrent(): boolean {
+    return Math.abs(this.parts.clock.timeOfDayMs() - this.seenAtMs) <= CLUSTER_POLL_AGE_MAX_MS;
+  }
+
+  private pollNow(): Promise<void> {
+    this.runningPoll ??= this.pollAndSchedule();
+    return this.runningPoll;
+  }
+
+  private async pollAndSchedule(): Promise<void> {
+    this.cancel();
     await this.poll().catch((error: unknown) => debug("%O", error));
+    this.runningPoll = undefined;
     if (this.isClosed) return;
-    this.cancel = this.parts.clock.after(CLUSTER_POLL_MS, () => void this.pollRepeatedly());
+    this.cancel = this.parts.clock.after(CLUSTER_POLL_MS, () => void this.pollNow());
   }
 
   private async poll(): Promise<void> {
     const { monitor, clock } = this.parts;
+    const startedAtMs = clock.timeOfDayMs();
     const { self, seats } = await monitor.seats();
     const before = new Map(this.seen.map((member) => [member.seat?.server, member.metrics]));
     const members = await Promise.all(
@@ -112,6 +140,7 @@ export class ClusterWatch {
     }
     this.polledMs = nowMs;
     this.seen = members;
+    this.seenAtMs = startedAtMs;
     this.past = [...this.past, { timeMs: clock.timeOfDayMs(), figures }].slice(-CLUSTER_POLLS_KEPT);
     this.forget(seats);
   }
@@ -155,7 +184,9 @@ export class ClusterWatch {
       const { reason } = failureOfError(cause);
       const error = new KvUnavailableError(`${address}: ${reason}`, [{ server: address, reason }], undefined);
       const earlier = this.seen.find((member) => member.seat?.server === seat.server);
-      const downSinceMs = earlier?.report.up ? this.parts.clock.timeOfDayMs() : earlier?.downSinceMs;
+      // After a gap in the polls, the member may have stopped at any time.
+      const recent = this.isCurrent ? earlier : undefined;
+      const downSinceMs = recent?.report.up ? this.parts.clock.timeOfDayMs() : recent?.downSinceMs;
       const lines = earlier?.lines ?? [];
       return { seat, report: { up: false, address, reason, error }, metrics: [], lines, downSinceMs };
     }

@@ -54,7 +54,7 @@ export interface ServerData {
   readonly role: string;
   /** Why the server is considered down. */
   readonly reason?: string;
-  /** When polling first found the server down, or undefined if it has been down for as long as it was polled. */
+  /** When polling first found the server down, or undefined if no poll saw that happen. */
   readonly downSinceMs?: number | undefined;
   readonly version?: string;
   readonly health?: Health;

@@ -17,20 +17,22 @@ import { callHandler } from "../../../../src/kv/protocol/handlers.ts";
 import { RpcTransportError } from "../../../../src/oncrpc/index.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 
-test("what a server has said last can be read after it has ended", async () => {
+const SAID = { timeMs: 1, severity: KvSeverity.KV_ERROR, text: "the disk failed" };
+
+/** Starts a watch of one other server, which responds until `stopPeer` is called. */
+async function watchPeer(): Promise<{ time: SimulatedClock; watch: ClusterWatch; stopPeer: () => void }> {
   const time = new SimulatedClock();
   const clock = new ProcessClock(time, 0);
   const seat: KvSeat = {
     ...{ server: 2, address: "localhost:2", standing: KvStanding.KV_VOTER },
     ...{ reachable: true, matchIndex: 0 },
   };
-  const said = { timeMs: 1, severity: KvSeverity.KV_ERROR, text: "the disk failed" };
   const status = await callHandler(unformedKvHandlers(2, seat.address), "status", undefined);
   const { header } = status;
   const answers = new Map<number, unknown>([
     [KV_STATUS.proc, status],
     [KV_METRICS.proc, { header, metrics: [] }],
-    [KV_JOURNAL.proc, { header, lines: [said] }],
+    [KV_JOURNAL.proc, { header, lines: [SAID] }],
   ]);
   let isUp = true;
   const link = {
@@ -46,10 +48,36 @@ test("what a server has said last can be read after it has ended", async () => {
   } as unknown as Monitor;
   const watch = new ClusterWatch({ clock, monitor });
   await watch.firstLook;
-  assert.equal(watch.members[0]!.lines, [said]);
-  isUp = false;
+  const stopPeer = (): void => {
+    isUp = false;
+  };
+  return { time, watch, stopPeer };
+}
+
+test("what a server has said last can be read after it has ended", async () => {
+  const { time, watch, stopPeer } = await watchPeer();
+  assert.equal(watch.members[0]!.lines, [SAID]);
+  stopPeer();
   await time.until(() => !watch.members[0]!.report.up, 10_000, "it is missed");
-  assert.equal(watch.members[0]!.lines, [said]);
+  assert.equal(watch.members[0]!.lines, [SAID]);
+  assert.type(watch.members[0]!.downSinceMs, "number");
+  watch.close();
+});
+
+test("a recent poll is not repeated for a viewer", async () => {
+  const { watch } = await watchPeer();
+  assert.ok(await watch.refresh());
+  assert.is(watch.moments.length, 1);
+  watch.close();
+});
+
+test("after a hang, viewers share a new poll, which does not date a failure that it missed", async () => {
+  const { time, watch, stopPeer } = await watchPeer();
+  stopPeer();
+  time.standStill(60_000);
+  assert.equal(await Promise.all([watch.refresh(), watch.refresh()]), [true, true]);
+  const { report, downSinceMs } = watch.members[0]!;
+  assert.equal([report.up, downSinceMs, watch.moments.length], [false, undefined, 2]);
   watch.close();
 });
 
