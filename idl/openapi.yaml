@@ -490,6 +490,14 @@ paths:
       description: Each request scans up to 50,000 keys. Values larger than 256 bytes are omitted.
       parameters:
         - $ref: "#/components/parameters/prefix"
+        - name: start
+          in: query
+          description: In place of a prefix, the first key of a range. A lock is listed if its whole queue is in the range.
+          schema: { type: string }
+        - name: end
+          in: query
+          description: The first key after that range. Without it, the range includes all later keys.
+          schema: { type: string }
         - $ref: "#/components/parameters/cursor"
       responses:
         "200":

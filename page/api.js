@@ -153,6 +153,21 @@ export class Rights {
     return this.isUnrestricted || (isGranted && !isDenied);
   }
 
+  /** The longest ranges that the user may read, in order. An empty `end` includes all later keys. */
+  get readableRanges() {
+    const bounds = [...new Set(this.boundsIn(""))].sort();
+    /** @type {{ start: string, end: string }[]} */
+    const ranges = [];
+    for (const [at, start] of bounds.entries()) {
+      if (!this.mayRead(start)) continue;
+      const end = bounds[at + 1] ?? "";
+      const previous = ranges.at(-1);
+      if (previous?.end === start) previous.end = end;
+      else ranges.push({ start, end });
+    }
+    return ranges;
+  }
+
   get readablePrefixes() {
     return this.all.filter(({ denied, may }) => !denied && may.includes("read")).map(({ start }) => start);
   }

@@ -9,10 +9,8 @@ import { span } from "./words.js";
 
 /** @typedef {import("./api.js").Rights} Rights */
 
-/** The server looks through 50,000 keys for each. */
+/** The limit for one range. The server looks through 50,000 keys for each. */
 const SEARCHES_MAX = 20;
-/** A user who may not read all keys needs a request for each lock. */
-const READABLE_LOCKS_MAX = 100;
 
 const FRAME = {
   name: "locks",
@@ -23,7 +21,7 @@ const FRAME = {
 /** @param {Rights} rights @param {AbortSignal} signal */
 export async function drawLocks(rights, signal) {
   const seesAll = rights.mayReadAll("");
-  const { locks, isWhole } = await (seesAll ? allLocks(signal) : readableLocks(rights, signal));
+  const { locks, isWhole } = await readableLocks(rights, signal);
   signal.throwIfAborted();
   const rows = locks.flatMap((lock) =>
     lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => ({
@@ -59,35 +57,19 @@ function positionIn({ queue, limit, more }, at) {
 
 /** Finds the locks in the ranges that the user may read. @param {Rights} rights @param {AbortSignal} signal */
 async function readableLocks(rights, signal) {
-  /** @type {Set<string>} */
-  const names = new Set();
-  /** @type {string | undefined} */
-  let cursor;
-  for (let searches = 0; searches < SEARCHES_MAX; searches++) {
-    const page = await ask("search", { contains: "/00", withLocks: true, cursor }, { signal });
-    for (const entry of page.entries) {
-      // This only finds candidates. The server reports which of them are locks.
-      const name = /^(.*)\/00[0-9a-f]{14}$/s.exec(field(entry, "key"))?.[1];
-      if (name && rights.mayReadAll(`${name}/00`)) names.add(name);
-    }
-    cursor = page.cursor;
-    if (cursor === undefined) break;
-  }
-  const fetchLock = async (/** @type {string} */ name) => {
-    const page = await ask("locks", { prefix: `${name}/00` }, { signal });
-    return page.locks.filter((/** @type {any} */ lock) => field(lock, "name") === name);
-  };
-  const locks = await Promise.all([...names].slice(0, READABLE_LOCKS_MAX).map(fetchLock));
-  return { locks: locks.flat(), isWhole: cursor === undefined && locks.length === names.size };
+  // A permission for a single key cannot cover a lock's queue.
+  const ranges = rights.readableRanges.filter(({ start, end }) => end !== `${start}\0`);
+  const found = await Promise.all(ranges.map((range) => locksIn(range, signal)));
+  return { locks: found.flatMap(({ locks }) => locks), isWhole: found.every(({ isWhole }) => isWhole) };
 }
 
-/** @param {AbortSignal} signal */
-async function allLocks(signal) {
+/** @param {{ start: string, end: string }} range @param {AbortSignal} signal */
+async function locksIn({ start, end }, signal) {
   /** @type {any[]} */
   const locks = [];
   for (let searches = 1, cursor; ; searches++) {
     /** @type {any} */
-    const page = await ask("locks", { cursor }, { signal });
+    const page = await ask("locks", { start: start || undefined, end: end || undefined, cursor }, { signal });
     locks.push(...page.locks);
     ({ cursor } = page);
     if (cursor === undefined || searches === SEARCHES_MAX) return { locks, isWhole: cursor === undefined };

@@ -55,6 +55,20 @@ testThatNeeds(BROWSER_LACK, "a lock names its users, and a lease its keys, also 
       assert.ok(expiry.x + expiry.width <= 320, "the expiry is on the screen");
       assert.is(await page.evaluate("document.documentElement.scrollWidth"), 320);
 
+      // A denial splits the readable prefix, and a grant of one entry does not cover its queue.
+      await administer("access", "deny", "user:ann", "read", "app/private/");
+      await root.ask("POST locks/app/private/job", { body });
+      const { place } = (await root.ask("POST locks/other/job", { body })).json;
+      await administer("access", "grant", "user:ann", "read", place);
+      await root.ask("POST locks/app/weekly", { body });
+      const searches: string[] = [];
+      page.on("request", (request) => request.url().includes("/search") && searches.push(request.url()));
+      await page.reload();
+      await page.getByText("app/weekly").waitFor();
+      assert.equal(await cells("Lock").allTextContents(), ["app/nightly-report", "", "app/weekly"]);
+      assert.equal(searches, [], "names that resemble a lock's do not matter");
+      assert.is(await root.outcome("GET locks?prefix=app/&end=b"), "400 INVALID");
+
       await page.getByRole("link", { name: "Leases" }).click();
       await page.getByLabel("Open a lease by its id").fill(id);
       await page.getByText("It has 1 key that you may not read.").waitFor();

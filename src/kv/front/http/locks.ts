@@ -11,6 +11,7 @@ import type { QueueEntry } from "../../client/front-end-client.ts";
 import { isTaken, type LockWait } from "../../client/locks/lock-queue.ts";
 import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import type { KeySpan } from "../../protocol/arguments.ts";
 import { LOCK_HELD } from "../../protocol/frozen-texts.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import {
@@ -32,13 +33,19 @@ import { cursorOf, cursorText, deleteKey } from "./keys.ts";
 import { checkedTtl } from "./leases.ts";
 import { retryWhileBusy, uncertainWith, undo } from "./leftovers.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
-import { percentEncoded } from "./query.ts";
+import { percentEncoded, type Query } from "./query.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
 
 export const LOCK_ROUTES: readonly Route[] = [
-  { method: "GET", path: "locks", parameters: ["prefix", "cursor"], lane: "listings", answer: list },
+  {
+    method: "GET",
+    path: "locks",
+    parameters: ["prefix", "start", "end", "cursor"],
+    lane: "listings",
+    answer: list,
+  },
   {
     method: "GET",
     path: "locks/{name}",
@@ -358,19 +365,35 @@ async function readQueue(kv: Store, name: Buffer, shownBytes = Number.POSITIVE_I
   return { name, limit, places: queue, more: next !== undefined };
 }
 
+/** Returns the range to search for locks. */
+function searchedSpan(query: Query): KeySpan {
+  const [prefix, start, end] = [query.bytes("prefix"), query.bytes("start"), query.bytes("end")];
+  if (prefix === undefined) return { start: start ?? Buffer.alloc(0), end: end ?? Buffer.alloc(0) };
+  if (start !== undefined || end !== undefined) throw invalid("prefix cannot be combined with start or end");
+  return { start: prefix, end: endOfPrefix(prefix) };
+}
+
+/** Whether a range has a lock's whole queue. The caller may have no permission to read beyond the range. */
+function hasQueue({ start, end }: KeySpan, name: Uint8Array): boolean {
+  const queue = queueOf(name);
+  return Buffer.compare(start, queue.start) <= 0 && (end.length === 0 || Buffer.compare(queue.end, end) <= 0);
+}
+
 async function list({ kv, query }: ApiRequest): Promise<Reply> {
-  const prefix = query.bytes("prefix") ?? Buffer.alloc(0);
-  const start = cursorOf(query)?.from ?? prefix;
+  const span = searchedSpan(query);
+  const isByPrefix = query.bytes("prefix") !== undefined;
+  const start = cursorOf(query)?.from ?? span.start;
   const names = new Map<string, Buffer>();
   let next: Buffer | undefined;
   for await (const { entries, more } of kv.list({
     start,
-    end: endOfPrefix(prefix),
+    end: span.end,
     limit: SEARCH.keys,
     withLocks: true,
   })) {
     for (const { key } of entries)
-      if (looksLikePlace(key)) names.set(toLatin1(lockOf(key)), Buffer.from(lockOf(key)));
+      if (looksLikePlace(key) && (isByPrefix || hasQueue(span, lockOf(key))))
+        names.set(toLatin1(lockOf(key)), Buffer.from(lockOf(key)));
     const last = entries.at(-1)?.key;
     next = more
       ? Buffer.from(looksLikePlace(last!) ? queueOf(lockOf(last!)).end : keyAfter(last!))
