@@ -11,6 +11,8 @@ import { span } from "./words.js";
 
 /** The limit for one range. The server looks through 50,000 keys for each. */
 const SEARCHES_MAX = 20;
+const STUCK_ADVICE =
+  'To free a lock, stop its holder, or see "A lock is stuck" in docs/operations/troubleshooting.md.';
 
 const FRAME = {
   name: "locks",
@@ -43,7 +45,8 @@ export async function drawLocks(rights, signal) {
   if (!seesAll)
     note = `Only the locks that you may read are listed.${rows.length === 0 ? " None of them is held." : ""}`;
   if (!isWhole) note = "There may be more locks, because not all keys were searched.";
-  drawTable(FRAME, rows, [note]);
+  const advice = rows.length === 0 ? "" : ` ${STUCK_ADVICE}`;
+  drawTable(FRAME, rows, [note, advice]);
 }
 
 /** Describes the entry at an index of a lock's queue. @param {any} lock @param {number} at */

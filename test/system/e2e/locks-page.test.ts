@@ -20,6 +20,7 @@ testThatNeeds(BROWSER_LACK, "all holders of a lock are shown, even with the high
       const positions = await page.locator("#holders td:nth-child(2)").allTextContents();
       const holders = Array.from({ length: options.limit }, (_, at) => `holder ${at + 1} of 256`);
       assert.equal(positions, [...holders, "waiter 1"]);
+      await page.getByText('see "A lock is stuck"').waitFor();
     });
   } finally {
     await cluster.stop();
