@@ -24,7 +24,8 @@ function draw(data) {
   document.title = `${{ well: "✓", worry: "!", bad: "✕" }[state]} Sundial`;
   show("asked", data.self, () => [`Reported by ${data.self === 0 ? "this gateway" : nameOf(data.self)}`]);
   const [worst] = problems;
-  const outcome = state === "worry" ? " The cluster still serves reads and writes." : "";
+  const isServing = state === "worry" && data.currentServer !== undefined;
+  const outcome = isServing ? " The cluster still serves reads and writes." : "";
   const verdict = worst === undefined ? healthySummary(servers) : `${capital(worst.text)}.${outcome}`;
   show("verdict", verdict, () => [verdict]);
   show("advice", worst?.advice ?? "", () => (worst === undefined ? [] : adviceNodes(worst.advice)));

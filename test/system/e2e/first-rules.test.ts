@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { certificates, KvDeniedError } from "../../../src/kv/index.ts";
+import { certificates, KvDeniedError, KvUncertainError } from "../../../src/kv/index.ts";
 import { KV_SERVER } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
@@ -49,7 +49,12 @@ async function guestIsDenied(cluster: RealCluster): Promise<void> {
   const transport = certificates(await certsOf("guest"));
   const calls = cluster.addresses.flatMap((address) => {
     const kv = cluster.client({ servers: [address], transport, timeoutMs: 120_000 });
-    return [kv.put("a", "guest"), kv.get("a", { serializable: true })];
+    // A put that a killed server had received is uncertain, even if its retry is denied.
+    const put = kv.put("a", "guest").catch((error: unknown) => {
+      if (error instanceof KvUncertainError) return kv.put("a", "guest");
+      throw error;
+    });
+    return [put, kv.get("a", { serializable: true })];
   });
   await Promise.all(calls.map((call) => failureOfClass(KvDeniedError, call)));
 }
@@ -75,6 +80,7 @@ test("no server of a new cluster serves a stranger, even if all are killed while
     assert.equal(await holders(addresses), ["user:admin", "group:admin"]);
     const admin = cluster.client({ transport: certificates(await certsOf("admin")) });
     assert.is((await admin.access.list()).rightsVersion, 1);
+    assert.is(await admin.get("a"), undefined);
     assert.not.match(await as("admin", addresses, "status"), "no permissions");
   }));
 
