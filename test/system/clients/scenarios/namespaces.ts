@@ -33,14 +33,17 @@ export const NAMESPACE_SCENARIOS: Scenarios = {
 
   async "17.5: with a codec, ranges, watches and caches leave out the keys of marks"({ drive, kv }) {
     const client = drive();
-    const { revision } = await kv.put("marked/.sundial-types", "{}");
-    await kv.txn().put("marked/.sundial-types.2", "{}").put("marked/a", "1").commit();
-    await client.says(`typed-keys marked/ ${revision} → a a a a`, "numbers marked/ → a=1");
-    await client.says("digits-only → -", "cache marked/ → -");
-    await kv.delete("marked/.sundial-types.2");
-    await kv.txn().put("marked/b", "2").put("marked/c/.sundial-types", "{}").commit();
-    await client.says("cache-next → put,marked/b", "cache-entries → marked/a=1 marked/b=2");
-    await client.says("namespace marked/ → -", "scan  10 → .sundial-types={} a=1 b=2 c/.sundial-types={}");
+    const { revision } = await kv.put("with-marks/.sundial-types", "{}");
+    await kv.txn().put("with-marks/.sundial-types.2", "{}").put("with-marks/a", "1").commit();
+    await client.says(`typed-keys with-marks/ ${revision} → a a a a`, "numbers with-marks/ → a=1");
+    await client.says("digits-only → -", "cache with-marks/ → -");
+    await kv.delete("with-marks/.sundial-types.2");
+    await kv.txn().put("with-marks/b", "2").put("with-marks/c/.sundial-types", "{}").commit();
+    await client.says("cache-next → put,with-marks/b", "cache-entries → with-marks/a=1 with-marks/b=2");
+    await client.says(
+      "namespace with-marks/ → -",
+      "scan  10 → .sundial-types={} a=1 b=2 c/.sundial-types={}",
+    );
   },
 
   async "17.2: an undecodable value does not affect other keys"({ drive, kv }) {
