@@ -73,7 +73,7 @@ test("context use and context set apply to the following lines of a shell", () =
     );
   }));
 
-const JOB_COMMANDS = ["lock l", "elect e me", "put p 1 --ttl=1h", "watch name --with-state"];
+const JOB_COMMANDS = ["lock l", "elect e me", "put p 1 --ttl=1h", "watch name --from=1"];
 
 /** Returns the three cluster variables as the job saw them, and the warnings of its `kv_client`. */
 async function seenByJob(line: string, variables: Record<string, string> = {}) {

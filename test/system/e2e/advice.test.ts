@@ -11,7 +11,7 @@ import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 /** The commands that work on local files, and so need no flags. */
 const LOCAL =
-  /^(?:cert(?! revoke)|context|snapshot status|access grants|itself|is|an|txn|mount|export|lock)\b/;
+  /^(?:cert(?! revoke)|context|snapshot status|access grants|itself|is|an|txn|mount|export|lock|run)\b/;
 
 function paste(line: string) {
   return run(["sh", "-c", line], {

@@ -84,7 +84,7 @@ test("the built program finds the parsers of configuration files", () =>
     await run(
       `echo 'a: 007' | kv_client import --format=yaml && echo '{"b":1.10}' | kv_client import --format=json`,
     );
-    assert.equal(await contents(kv), ["a=007", "b=1.10"]);
+    assert.equal(await contents(kv), ['.sundial-types={"a":"unquoted"}', "a=007", "b=1.10"]);
   }));
 
 test.run();
