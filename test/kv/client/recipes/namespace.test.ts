@@ -31,6 +31,18 @@ simulated("ranges cover the namespace, cannot leave it, and return relative keys
   assert.is(keysOf((await kv.range()).pairs), "n n/ n0");
 });
 
+simulated(
+  "a pair is a plain object that can be copied and wrapped, and decodes its value once",
+  async ({ kv }) => {
+    await kv.put("n/a", '{"size":1}');
+    const pair = (await kv.namespace("n/", { codec: json() }).get("a"))!;
+    assert.is(Object.getPrototypeOf(pair), Object.prototype);
+    assert.is(new Proxy(pair, {}).value, pair.value);
+    assert.equal(Reflect.ownKeys({ ...pair }), Object.keys(pair));
+    assert.equal(structuredClone(pair).value, { size: 1 });
+  },
+);
+
 simulated("conditions, numbered keys, locks and registrations are inside the namespace", async ({ kv }) => {
   await kv.put("q/outside", "");
   const space = kv.namespace("n/", { codec: int32Codec });
