@@ -40,11 +40,25 @@ function readRevision(source: Uint8Array, start: number): number {
 }
 
 /** An LMDB encoder that returns records without copying them, as views that are valid until the next read. */
-const recordViews = {
-  encode: (record: Uint8Array): Uint8Array => record,
-  decode: (buffer: Uint8Array, size: number): Uint8Array =>
-    new Uint8Array(buffer.buffer, buffer.byteOffset, size),
-};
+class RecordViews {
+  /** The lmdb package passes the same array for most records. Asking it for its buffer costs more than a view does. */
+  private source: Uint8Array = new Uint8Array(0);
+  private buffer: ArrayBufferLike = this.source.buffer;
+  private byteOffset = 0;
+
+  encode(record: Uint8Array): Uint8Array {
+    return record;
+  }
+
+  decode(source: Uint8Array, size: number): Uint8Array {
+    if (source !== this.source) {
+      this.source = source;
+      this.buffer = source.buffer;
+      this.byteOffset = source.byteOffset;
+    }
+    return new Uint8Array(this.buffer, this.byteOffset, size);
+  }
+}
 
 /** The page statistics of a B-tree, from the lmdb package's `getStats`. Its typings omit them. */
 interface TreeStats {
@@ -110,7 +124,7 @@ export function openEnvironment({ open }: LmdbLibrary, path: string): LmdbEnviro
   const bytes = { encoding: "binary", keyEncoding: "binary" } as const;
   // Keep the options in a variable to avoid a type error: the lmdb package documents `keyEncoder`,
   // but its typings omit it.
-  const recordOptions = { encoding: "binary", keyEncoder: revisionKeys, encoder: recordViews } as const;
+  const recordOptions = { encoding: "binary", keyEncoder: revisionKeys, encoder: new RecordViews() } as const;
   return {
     root,
     records: root.openDB("records", recordOptions),
