@@ -1,9 +1,12 @@
 import type { Codec } from "../../xdr/index.ts";
 import {
+  STORE_KEY_MAX,
+  STORE_VALUE_MAX,
   type StoreRecord,
   StoreRecordKind,
   type StoreTogether,
   storeRecordCodec,
+  storeRecordKindCodec,
   storeTogetherCodec,
 } from "../gen/store.ts";
 
@@ -18,6 +21,7 @@ export interface Change extends StoreRecord {
 }
 
 const { STORE_PUT, STORE_DELETE, STORE_PUT_TOGETHER, STORE_DELETE_TOGETHER } = StoreRecordKind;
+const EMPTY_OPAQUE_BYTES = 4;
 
 /** A store_record, followed in some cases by a store_together (`idl/store.x`). */
 export const changeCodec: Codec<Change> = {
@@ -47,5 +51,28 @@ export const changeCodec: Codec<Change> = {
     const together = storeTogetherCodec.decode(reader);
     const plain = kind === STORE_PUT_TOGETHER ? STORE_PUT : STORE_DELETE;
     return { kind: plain, recordRevision, createRevision, keyVersion, key, value, together };
+  },
+};
+
+/** The facts about a change that the verification of a backup needs. */
+export interface ChangeOutline extends Pick<StoreRecord, "recordRevision" | "keyVersion"> {
+  readonly isPut: boolean;
+  /** It is false only for a leap. */
+  readonly hasKey: boolean;
+}
+
+/** Rejects the same records as `changeCodec`, with the same errors, but creates no view of the key or the value. */
+export const changeOutlineDecoder: Pick<Codec<ChangeOutline>, "decode"> = {
+  decode(reader) {
+    const kind = storeRecordKindCodec.decode(reader);
+    const recordRevision = reader.uhyperNumber("store_record.record_revision");
+    reader.uhyperNumber("store_record.create_revision");
+    const keyVersion = reader.uhyperNumber("store_record.key_version");
+    const keyAt = reader.position;
+    reader.skipVarOpaque(STORE_KEY_MAX, "store_record.key");
+    const hasKey = reader.position - keyAt > EMPTY_OPAQUE_BYTES;
+    reader.skipVarOpaque(STORE_VALUE_MAX, "store_record.value");
+    if (kind !== STORE_PUT && kind !== STORE_DELETE) storeTogetherCodec.decode(reader);
+    return { recordRevision, keyVersion, isPut: kind === STORE_PUT || kind === STORE_PUT_TOGETHER, hasKey };
   },
 };

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
-import { XdrWriter } from "../../xdr/index.ts";
+import { type XdrReader, XdrWriter } from "../../xdr/index.ts";
 import { SNAPSHOT_ITEM_MAX } from "../gen/snapshot.ts";
-import { CHECKSUM_BYTES, isWhole, wordAt } from "./record-codec.ts";
+import { CHECKSUM_BYTES, hyperAt, isWhole, REVISION_AT, wordAt } from "./record-codec.ts";
 
 /** The size of the length that precedes each item. */
 export const LENGTH_BYTES = 4;
@@ -18,40 +18,49 @@ export function encodedItemBytes(itemBytes: number): number {
 }
 
 /**
- * Sealed items in one buffer, encoded as in a backup file. For a small record, a buffer or a call of `crc32` costs more
- * than its bytes do, so a run shares both among its items.
+ * Sealed items in one buffer, encoded as in a backup file and in a response to KV_SNAPSHOT_READ. For a small record, a
+ * buffer or a call of `crc32` costs more than its bytes do, so a run shares both among its items.
  */
 export class ItemRun {
-  private readonly writer: XdrWriter;
+  /** The encoded items. */
+  readonly bytes: Uint8Array;
   /** The offset of each item in `bytes`, after its length. */
-  private readonly starts: number[] = [];
+  private readonly starts: readonly number[];
 
   /** Copies items into a new run. */
   static of(items: readonly Uint8Array[]): ItemRun {
-    const run = new ItemRun(items.reduce((bytes, { length }) => bytes + encodedItemBytes(length), 0));
+    const run = new ItemRunBuilder(items.reduce((bytes, { length }) => bytes + encodedItemBytes(length), 0));
     for (const item of items) run.add(item);
-    return run;
+    return run.finish();
   }
 
-  /** @param expectedBytes  the initial size of the buffer, which grows if necessary */
-  constructor(expectedBytes: number) {
-    this.writer = new XdrWriter(expectedBytes);
+  /**
+   * Copies the next `count` encoded items from `reader` into a new run. It checks their lengths and padding.
+   * @throws XdrError
+   */
+  static read(reader: XdrReader, count: number, field: string): ItemRun {
+    const first = reader.position;
+    const starts: number[] = [];
+    for (let left = count; left > 0; left--) {
+      starts.push(reader.position - first + LENGTH_BYTES);
+      reader.skipVarOpaque(SNAPSHOT_ITEM_MAX, field);
+    }
+    return new ItemRun(Buffer.from(new Uint8Array(reader.viewFrom(first)).buffer), starts);
+  }
+
+  constructor(bytes: Uint8Array, starts: readonly number[]) {
+    this.bytes = bytes;
+    this.starts = starts;
   }
 
   get count(): number {
     return this.starts.length;
   }
 
-  /** The encoded items. */
-  get bytes(): Uint8Array {
-    return this.writer.view();
-  }
-
-  /** Appends a copy of an item. */
-  add(item: Uint8Array): void {
-    const start = this.writer.position + LENGTH_BYTES;
-    this.writer.varOpaque(item, SNAPSHOT_ITEM_MAX, "snapshot_item");
-    this.starts.push(start);
+  /** The revision of the last item, which must be a record, or undefined if the run is empty. It is not verified. */
+  get lastRevision(): number | undefined {
+    const start = this.starts.at(-1);
+    return start === undefined ? undefined : hyperAt(this.bytes, start + REVISION_AT);
   }
 
   /** Calls `visit` with the position of each item in `bytes`. */
@@ -101,5 +110,32 @@ export class ItemRun {
       previous = checksum;
     }
     return crc32(scratch.subarray(0, bytes.length)) === previous >>> 0;
+  }
+}
+
+/** Collects the items of an `ItemRun`. */
+export class ItemRunBuilder {
+  private readonly writer: XdrWriter;
+  private readonly starts: number[] = [];
+
+  /** @param expectedBytes  the initial size of the buffer, which grows if necessary */
+  constructor(expectedBytes: number) {
+    this.writer = new XdrWriter(expectedBytes);
+  }
+
+  get count(): number {
+    return this.starts.length;
+  }
+
+  /** Appends a copy of an item. */
+  add(item: Uint8Array): void {
+    const start = this.writer.position + LENGTH_BYTES;
+    this.writer.varOpaque(item, SNAPSHOT_ITEM_MAX, "snapshot_item");
+    this.starts.push(start);
+  }
+
+  /** Returns the run. No item may be added afterwards. */
+  finish(): ItemRun {
+    return new ItemRun(this.writer.view(), this.starts);
   }
 }

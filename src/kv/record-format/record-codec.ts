@@ -66,7 +66,12 @@ export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
  * Decodes the item from `start` to `end` of `bytes`, whose checksum must already have been verified.
  * @throws SealError
  */
-export function decodeVerified<T>(codec: Codec<T>, bytes: Uint8Array, start: number, end: number): T {
+export function decodeVerified<T>(
+  codec: Pick<Codec<T>, "decode">,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): T {
   try {
     return decodeFrom(codec, bytes, start + CHECKSUM_BYTES, end);
   } catch (error) {
@@ -83,7 +88,7 @@ export function decodeBody<T>(codec: Codec<T>, body: Uint8Array): T {
   return decodeFrom(codec, body, 0, body.length);
 }
 
-function decodeFrom<T>(codec: Codec<T>, bytes: Uint8Array, start: number, end: number): T {
+function decodeFrom<T>(codec: Pick<Codec<T>, "decode">, bytes: Uint8Array, start: number, end: number): T {
   reader.reset(bytes, start, end);
   const value = codec.decode(reader);
   reader.finish();

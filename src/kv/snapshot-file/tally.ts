@@ -1,7 +1,6 @@
-import { StoreRecordKind, storeStateItemCodec } from "../gen/store.ts";
-import { type Change, changeCodec } from "../record-format/change-codec.ts";
+import { storeStateItemCodec } from "../gen/store.ts";
+import { type ChangeOutline, changeOutlineDecoder } from "../record-format/change-codec.ts";
 import type { ItemRun } from "../record-format/item-run.ts";
-import { isLeap } from "../record-format/leap.ts";
 import { LEVEL_ITEM_ID } from "../record-format/level-item.ts";
 import { RecordChain } from "../record-format/record-chain.ts";
 import { decodeVerified, requireChecksum, SealError, wordAt } from "../record-format/record-codec.ts";
@@ -103,7 +102,7 @@ export class SnapshotTally {
   private addVerified(bytes: Uint8Array, start: number, end: number): void {
     const checksum = wordAt(bytes, start);
     if (this.hasAllStateItems) {
-      this.addRecord(decodeVerified(changeCodec, bytes, start, end), checksum);
+      this.addRecord(decodeVerified(changeOutlineDecoder, bytes, start, end), checksum);
       return;
     }
     const { id, state } = decodeVerified(storeStateItemCodec, bytes, start, end);
@@ -113,14 +112,16 @@ export class SnapshotTally {
     this.stateItemsSum += checksum;
   }
 
-  private addRecord({ kind, recordRevision: revision, keyVersion, key }: Change, checksum: number): void {
+  private addRecord(
+    { recordRevision: revision, keyVersion, isPut, hasKey }: ChangeOutline,
+    checksum: number,
+  ): void {
     const expected = this.chain.revision + 1;
     if (!this.chain.add(revision, checksum))
       throw new SnapshotPartError(
         `found the record of revision ${revision} where revision ${expected} was expected`,
       );
-    if (isLeap({ key })) return;
-    const isPut = kind === StoreRecordKind.STORE_PUT;
+    if (!hasKey) return;
     // Count the keys that exist. In the compacted part there is one record for each key. Elsewhere, version 1 creates a
     // key, and only an existing key can be deleted.
     if (revision <= this.about.missing.gapsUntil) this.keyCount += isPut ? 1 : 0;

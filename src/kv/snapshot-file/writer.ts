@@ -31,7 +31,14 @@ export class SnapshotFileWriter {
    * @throws SnapshotPartError
    */
   items(items: readonly Uint8Array[]): Uint8Array {
-    const run = ItemRun.of(items);
+    return this.run(ItemRun.of(items));
+  }
+
+  /**
+   * Like `items`, for items that are already encoded. It returns the bytes of `run`.
+   * @throws SnapshotPartError
+   */
+  run(run: ItemRun): Uint8Array {
     this.tally.addRun(run);
     return this.hashed(run.bytes);
   }

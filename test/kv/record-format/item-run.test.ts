@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import zlib from "node:zlib";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { ItemRun } from "../../../src/kv/record-format/item-run.ts";
+import { ItemRun, ItemRunBuilder } from "../../../src/kv/record-format/item-run.ts";
 
 function sealed(bodyBytes: number, seed: number): Buffer {
   const item = Buffer.from(Array.from({ length: 4 + bodyBytes }, (_, at) => at * 31 + seed));
@@ -17,12 +17,13 @@ function itemsOf(...bodySizes: number[]): Buffer[] {
 
 test("a run returns copies of its items, also after its buffer has grown", () => {
   const items = itemsOf(8, 0, 5, 300, 4);
-  const run = new ItemRun(16);
+  const builder = new ItemRunBuilder(16);
   for (const item of items) {
     const source = Buffer.from(item);
-    run.add(source);
+    builder.add(source);
     source.fill(0);
   }
+  const run = builder.finish();
   const visited: Uint8Array[] = [];
   run.visitItems((bytes, start, end) => {
     visited.push(bytes.subarray(start, end));

@@ -1,14 +1,10 @@
-import {
-  type KvSnapshotOpenOk,
-  type KvSnapshotReadArgs,
-  type KvSnapshotReadOk,
-  KvStatus,
-} from "../../gen/kv.ts";
+import { type KvSnapshotOpenOk, type KvSnapshotReadArgs, KvStatus } from "../../gen/kv.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
 import { endOfTurn } from "../../platform/sleep.ts";
 import type { ResourceUse } from "../../protocol/resources.ts";
+import { ItemRun } from "../../record-format/item-run.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
-import { revisionOf } from "../../record-format/record-codec.ts";
+import type { EncodedPiece } from "../../record-format/snapshot-piece.ts";
 import type { Checkpointer } from "../node/background/checkpointer.ts";
 import type { StateMemory } from "../node/state-memory.ts";
 import { OPEN_SNAPSHOTS_MAX } from "../policy.ts";
@@ -32,6 +28,8 @@ export interface NoSnapshot {
   readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_UNAVAILABLE;
   readonly message: string;
 }
+
+const NO_ITEMS = ItemRun.of([]);
 
 const TOO_MANY: NoSnapshot = {
   status: KvStatus.KV_BUSY,
@@ -156,20 +154,22 @@ export class ClientSnapshots {
    * "unexplained" if the snapshot lacks some history and the client has not called `history`.
    * @throws StoreDamagedError
    */
-  read({ id, fromSession, fromRevision }: KvSnapshotReadArgs): KvSnapshotReadOk | "unexplained" | null {
+  read({ id, fromSession, fromRevision }: KvSnapshotReadArgs): EncodedPiece | "unexplained" | null {
     const snapshot = this.open.use(id, id);
     if (snapshot === undefined) return null;
     const { pieceBytes } = this.parts;
-    if (fromSession < snapshot.position.stateItems)
-      return { sessions: snapshot.stateItemsFrom(fromSession, PIECE_ITEMS, pieceBytes), records: [] };
+    if (fromSession < snapshot.position.stateItems) {
+      const sessions = ItemRun.of(snapshot.stateItemsFrom(fromSession, PIECE_ITEMS, pieceBytes));
+      return { sessions, records: NO_ITEMS };
+    }
     const { compacted, gapsUntil } = snapshot.missing;
     if ((compacted > 0 || gapsUntil > 0) && !this.explained.has(id)) return "unexplained";
     const first = Math.max(1, fromRevision);
-    const records = snapshot.recordsFrom(first, PIECE_ITEMS, pieceBytes, snapshot.kept?.filter());
+    const records = snapshot.runFrom(first, PIECE_ITEMS, pieceBytes, snapshot.kept?.filter());
     // Close the snapshot after its last record. If this response is lost, the client opens another for the rest.
-    const last = records.at(-1);
-    if (last === undefined || revisionOf(last) === snapshot.position.revision) this.open.delete(id);
-    return { sessions: [], records };
+    const last = records.lastRevision;
+    if (last === undefined || last === snapshot.position.revision) this.open.delete(id);
+    return { sessions: NO_ITEMS, records };
   }
 
   isOpen(id: number): boolean {

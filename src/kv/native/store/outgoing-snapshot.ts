@@ -1,6 +1,6 @@
 import { SNAPSHOT_ITEM_MAX } from "../../gen/snapshot.ts";
 import type { StoreMeta } from "../../gen/store.ts";
-import { ItemRun } from "../../record-format/item-run.ts";
+import { type ItemRun, ItemRunBuilder } from "../../record-format/item-run.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
 import type { MissingHistory } from "../../record-format/record-chain.ts";
 import { isWhole } from "../../record-format/record-codec.ts";
@@ -61,13 +61,8 @@ export class OutgoingSnapshot {
    * @param isWanted must accept the first record. Those that it rejects count towards the limits.
    * @throws StoreDamagedError
    */
-  recordsFrom(
-    firstRevision: number,
-    limitRecords: number,
-    limitBytes: number,
-    isWanted?: RecordFilter,
-  ): Uint8Array[] {
-    const run = new ItemRun(Math.min(limitBytes, EXPECTED_PIECE_BYTES));
+  runFrom(firstRevision: number, limitRecords: number, limitBytes: number, isWanted?: RecordFilter): ItemRun {
+    const builder = new ItemRunBuilder(Math.min(limitBytes, EXPECTED_PIECE_BYTES));
     const revisions: number[] = [];
     let count = 0;
     let bytes = 0;
@@ -78,19 +73,28 @@ export class OutgoingSnapshot {
       if (revision !== next && revision > this.missing.gapsUntil + 1 && !mayBeLeap(revision)) return false;
       next = revision + 1;
       bytes += item.length;
-      if (run.count > 0 && bytes > limitBytes) return false;
+      if (builder.count > 0 && bytes > limitBytes) return false;
       if (isWanted?.(revision, item) === false) return true;
       // Only damage makes a record too long for a run.
       if (item.length > SNAPSHOT_ITEM_MAX) this.requireWhole(item, revision);
-      run.add(item);
+      builder.add(item);
       revisions.push(revision);
       return true;
     });
+    const run = builder.finish();
     if (run.count === 0 && firstRevision <= last)
       throw new StoreDamagedError(this.records.path, firstRevision, "the record is missing");
-    const items = run.items();
-    if (!run.isWhole()) for (const [at, item] of items.entries()) this.requireWhole(item, revisions[at]!);
-    return items;
+    if (!run.isWhole())
+      for (const [at, item] of run.items().entries()) this.requireWhole(item, revisions[at]!);
+    return run;
+  }
+
+  /**
+   * Like `runFrom`, but returns a view of each record.
+   * @throws StoreDamagedError
+   */
+  recordsFrom(firstRevision: number, limitRecords: number, limitBytes: number): Uint8Array[] {
+    return this.runFrom(firstRevision, limitRecords, limitBytes).items();
   }
 
   /**

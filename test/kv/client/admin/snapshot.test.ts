@@ -169,20 +169,32 @@ test("after a failover to a server that cannot describe its history, a download 
   assert.match((await failureOfClass(Error, reading)).message, "no history");
 });
 
-test("a record that is damaged on its way to the client is refused", async () => {
-  const { cluster, kv, stores } = clusterWithStores();
-  const { service } = stores[0]!;
-  cluster.servers[0]!.snapshots = {
-    ...service,
-    async snapshotRead(args, context) {
-      const res = await callHandler(service, "snapshotRead", args, context);
-      if (args.fromRevision > 1 && res.result.status === KvStatus.KV_OK) res.result.ok.records[1]![40]! ^= 1;
-      return res;
-    },
-  };
-  const { message } = await failureOfClass(KvSnapshotError, read(kv));
-  assert.match(message, /the record of revision \d+ is damaged: it fails its checksum$/);
-  kv.close();
-});
+const DAMAGES: readonly [string, (records: Uint8Array[]) => unknown, RegExp][] = [
+  ["a changed byte", (records) => (records[1]![40]! ^= 1), /revision \d+ is damaged: it fails its checksum$/],
+  ["a changed last revision", (records) => (records.at(-1)![12]! ^= 1), /is damaged: it fails its checksum$/],
+  ["a truncated record", (records) => records.push(records.pop()!.subarray(0, 3)), /it fails its checksum$/],
+  [
+    "a missing record",
+    (records) => records.shift(),
+    /found the record of revision \d+ where revision \d+ was/,
+  ],
+];
+
+for (const [name, damage, expected] of DAMAGES)
+  test(`a piece that reaches the client with ${name} is refused`, async () => {
+    const { cluster, kv, stores } = clusterWithStores();
+    const { service } = stores[0]!;
+    cluster.servers[0]!.snapshots = {
+      ...service,
+      async snapshotRead(args, context) {
+        const res = await callHandler(service, "snapshotRead", args, context);
+        if (args.fromRevision > 1 && res.result.status === KvStatus.KV_OK)
+          damage(res.result.ok.records as Uint8Array[]);
+        return res;
+      },
+    };
+    assert.match((await failureOfClass(KvSnapshotError, read(kv))).message, expected);
+    kv.close();
+  });
 
 test.run();

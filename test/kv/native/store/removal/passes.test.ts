@@ -67,8 +67,8 @@ async function keysInBackup(store: MvccStore) {
   while (!tally.isComplete) {
     const args = { id: opened.id, fromSession: 0, fromRevision: tally.revision + 1 };
     const piece = snapshots.read((await snapshots.seek(args)) ?? args);
-    assert.ok(piece !== null && piece !== "unexplained" && piece.records.length > 0);
-    for (const record of piece.records) tally.add(record);
+    assert.ok(piece !== null && piece !== "unexplained" && piece.records.count > 0);
+    tally.addRun(piece.records);
   }
   tally.requireWhole();
   return tally.keys;
