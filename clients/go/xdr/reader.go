@@ -1,7 +1,6 @@
 package xdr
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"math"
@@ -14,8 +13,6 @@ const (
 	// Four bytes can claim 2^32 - 1 elements that take no bytes. So many may be in one message.
 	emptyElementsLimit = 4096
 )
-
-var zeros [8]byte
 
 // Options configures decoding. The zero value is strict.
 type Options struct {
@@ -35,36 +32,53 @@ type Options struct {
 // values.
 type Reader struct {
 	checks
-	options       Options
-	rest          []byte
+	options Options
+	data    []byte
+	// at is the offset of the next byte. Advancing a slice instead would need a write barrier for each field.
+	at            int
 	depth         int
 	emptyElements uint64
 	loan          loan.Input
 	borrower      *Reader
 }
 
-func NewReader(data []byte) *Reader { return &Reader{rest: data} }
+func NewReader(data []byte) *Reader { return &Reader{data: data} }
 
 // NewReaderWith is like NewReader, but takes options.
 func NewReaderWith(data []byte, options Options) *Reader {
-	return &Reader{rest: data, options: options}
+	return &Reader{data: data, options: options}
 }
+
+func (r *Reader) left() int { return len(r.data) - r.at }
 
 // Has reports whether count bytes remain, and records an error if not.
 func (r *Reader) Has(count uint64, field string) bool {
-	if count > uint64(len(r.rest)) {
-		r.fail(ErrTruncated, "%s: unexpected end of data", field)
+	if count > uint64(r.left()) {
+		r.failTruncated(field)
 	}
 	return r.err == nil
 }
 
-func (r *Reader) number(size uint64) []byte {
-	if !r.Has(size, "number") {
-		return zeros[:]
+func (r *Reader) failTruncated(field string) {
+	r.fail(ErrTruncated, "%s: unexpected end of data", field)
+}
+
+func (r *Reader) Uint32() uint32 {
+	if r.left() < 4 || r.err != nil {
+		r.failTruncated("number")
+		return 0
 	}
-	taken := r.rest
-	r.rest = taken[size:]
-	return taken
+	r.at += 4
+	return binary.BigEndian.Uint32(r.data[r.at-4:])
+}
+
+func (r *Reader) Uint64() uint64 {
+	if r.left() < 8 || r.err != nil {
+		r.failTruncated("number")
+		return 0
+	}
+	r.at += 8
+	return binary.BigEndian.Uint64(r.data[r.at-8:])
 }
 
 func (r *Reader) padded(length uint64, field string) []byte {
@@ -72,10 +86,12 @@ func (r *Reader) padded(length uint64, field string) []byte {
 	if !r.Has(end, field) {
 		return nil
 	}
-	taken := r.rest
-	r.rest = taken[end:]
-	if !bytes.Equal(taken[length:end], zeros[:end-length]) && !r.options.AllowNonZeroPadding {
-		r.fail(ErrBadPadding, "%s: the padding is not zero; Options.AllowNonZeroPadding accepts that", field)
+	taken := r.data[r.at:]
+	r.at += int(end)
+	for _, padding := range taken[length:end] {
+		if padding != 0 && !r.options.AllowNonZeroPadding {
+			r.fail(ErrBadPadding, "%s: the padding is not zero; Options.AllowNonZeroPadding accepts that", field)
+		}
 	}
 	return taken[:length]
 }
@@ -87,8 +103,6 @@ func (r *Reader) counted(limit uint32, field string) []byte {
 }
 
 func (r *Reader) Void() struct{}   { return struct{}{} }
-func (r *Reader) Uint32() uint32   { return binary.BigEndian.Uint32(r.number(4)) }
-func (r *Reader) Uint64() uint64   { return binary.BigEndian.Uint64(r.number(8)) }
 func (r *Reader) Int32() int32     { return int32(r.Uint32()) }
 func (r *Reader) Int64() int64     { return int64(r.Uint64()) }
 func (r *Reader) Float32() float32 { return math.Float32frombits(r.Uint32()) }
@@ -114,7 +128,14 @@ func (r *Reader) FixedOpaque(into []byte, field string) {
 }
 
 func (r *Reader) Opaque(limit uint32, field string) []byte {
-	return bytes.Clone(r.counted(limit, field))
+	source := r.counted(limit, field)
+	if source == nil {
+		return nil
+	}
+	// The compiler turns these two lines into one step, which is faster than the append in bytes.Clone.
+	value := make([]byte, len(source))
+	copy(value, source)
+	return value
 }
 
 func (r *Reader) Text(limit uint32, field string) string { return string(r.counted(limit, field)) }
@@ -132,12 +153,12 @@ func (r *Reader) Leave() { r.depth-- }
 
 // Finish records an error if bytes are left over, unless the options allow that. It returns the first error.
 func (r *Reader) Finish() error {
-	if len(r.rest) > 0 && !r.options.AllowTrailingBytes {
-		r.fail(ErrTrailing, "%d bytes are left over; Options.AllowTrailingBytes accepts that", len(r.rest))
+	if r.left() > 0 && !r.options.AllowTrailingBytes {
+		r.fail(ErrTrailing, "%d bytes are left over; Options.AllowTrailingBytes accepts that", r.left())
 	}
-	if len(r.rest) == 0 {
+	if r.left() == 0 {
 		// An empty slice would keep the whole input in memory.
-		r.rest = nil
+		r.data, r.at = nil, 0
 		// A copy of the reader must not end the loan, because the original may still read.
 		if r.borrower == r {
 			r.borrower = nil

@@ -7,6 +7,8 @@ import (
 	"sundial.example/kv/internal/loan"
 )
 
+var zeros [3]byte
+
 // Writer appends encoded values to Data. After an error, Data is invalid.
 type Writer struct {
 	checks
