@@ -8,6 +8,8 @@ import (
 )
 
 const (
+	// largeValueBytes is the size above which a value of a reply is worth a buffer.
+	largeValueBytes     = 64 << 10
 	smallestBufferBytes = 256 << 10
 	// spareBytesMax bounds the memory of the buffers that are kept for the next messages.
 	spareBytesMax = 64 << 20

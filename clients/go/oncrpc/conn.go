@@ -28,12 +28,12 @@ type Conn struct {
 	isOneWay   bool
 }
 
-// link is the transport of a Conn. It gets each call from beginCall, and fills in the xid.
+// link is the transport of a Conn. It gets each call from beginCall, fills in the xid, and then owns the call.
 type link interface {
 	// exchange returns the reply to a call.
-	exchange(ctx context.Context, call []byte) ([]byte, error)
+	exchange(ctx context.Context, call *callRecord) ([]byte, error)
 	// post sends a one-way call.
-	post(ctx context.Context, call []byte) error
+	post(ctx context.Context, call *callRecord) error
 	// unconfirmed returns the program of the latest one-way call, unless a normal call has confirmed it or failed.
 	unconfirmed() (prog, vers uint32, ok bool)
 	close()
@@ -78,24 +78,27 @@ func (c *Conn) OneWay() *Conn {
 }
 
 // Call calls a procedure. Only over UDP is the call sent again, until its reply arrives or the context ends. It returns
-// an *Error, or an error from package xdr if the arguments cannot be encoded.
+// an *Error, or an error from package xdr if the arguments cannot be encoded. The functions write and read must not keep
+// their arguments, whose memory later calls reuse.
 func Call[T any](
 	ctx context.Context, c *Conn, prog, vers, proc uint32, write func(*xdr.Writer), read func(*xdr.Reader) T,
 ) (result T, err error) {
-	w := beginCall(prog, vers, proc, c.credential)
-	if write(w); w.Err() != nil {
-		return result, w.Err()
+	call := beginCall(prog, vers, proc, c.credential)
+	if write(&call.Writer); call.Err() != nil {
+		return result, call.Err()
 	}
-	if size := len(w.Data) - markBytes; size > c.callLimit {
+	if size := len(call.Data) - markBytes; size > c.callLimit {
 		return result, &Error{ErrTooLarge, false, fmt.Errorf("the call has %d bytes; Options.RecordLimit is %d", size, c.callLimit)}
 	}
 	if c.isOneWay {
-		return result, c.link.post(ctx, w.Data)
+		return result, c.link.post(ctx, call)
 	}
-	reply, err := c.link.exchange(ctx, w.Data)
+	reply, err := c.link.exchange(ctx, call)
 	if err != nil {
 		return result, err
 	}
+	// A reader returns only copies.
+	defer recycleRecord(reply)
 	r := xdr.NewReaderWith(reply, c.decoding)
 	if _, err = readHeader(r); err != nil {
 		return result, err

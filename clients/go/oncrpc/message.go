@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"sync/atomic"
 
 	"sundial.example/kv/xdr"
@@ -83,15 +82,6 @@ func writeWords(w *xdr.Writer, words ...uint32) {
 	}
 }
 
-// beginCall writes all before the arguments, with room for what finishCall fills in.
-func beginCall(prog, vers, proc uint32, credential []byte) *xdr.Writer {
-	w := &xdr.Writer{Data: make([]byte, 12, 512)}
-	writeWords(w, rpcVersion, prog, vers, proc)
-	w.FixedOpaque(credential)
-	w.FixedOpaque(authNone)
-	return w
-}
-
 func finishCall(call []byte, xid uint32) {
 	binary.BigEndian.PutUint32(call, lastFragment|uint32(len(call)-4))
 	binary.BigEndian.PutUint32(call[4:], xid)
@@ -103,6 +93,7 @@ type recordReader struct {
 	limit int
 	// lastFragmentAfter is the size at which a record ends without the last-fragment bit, or 0.
 	lastFragmentAfter int
+	mark              [markBytes]byte
 
 	// The progress of the current record, which other goroutines read to explain a timeout.
 	isInside     atomic.Bool
@@ -114,7 +105,7 @@ func readRecord(in io.Reader, limit int) ([]byte, error) {
 }
 
 func (r *recordReader) next() (record []byte, err error) {
-	for room, mark := r.limit, make([]byte, 4); ; room -= 4 {
+	for room, mark := r.limit, r.mark[:]; ; room -= 4 {
 		if _, err = io.ReadFull(r.in, mark); err != nil {
 			return nil, err
 		}
@@ -123,7 +114,7 @@ func (r *recordReader) next() (record []byte, err error) {
 		if length > room-start {
 			return nil, &Error{ErrBadReply, true, fmt.Errorf("the record exceeds the limit of %d bytes (Options.RecordLimit)", r.limit)}
 		}
-		record = slices.Grow(record, length)[:start+length]
+		record = growRecord(record, length)[:start+length]
 		if err = r.fill(record[start:]); err != nil {
 			return nil, err
 		}

@@ -266,6 +266,9 @@ func (c *serverConn) ReturnInput() {
 
 // GrowOutput leaves room for the fields behind a large value too.
 func (c *serverConn) GrowOutput(data []byte, more int) []byte {
+	if more <= largeValueBytes {
+		return data
+	}
 	return c.server.buffers.grow(&c.output, data, len(data)+more+smallFragmentBytes)
 }
 

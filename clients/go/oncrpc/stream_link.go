@@ -44,7 +44,8 @@ const progOffset = markBytes + 12
 
 // queuedCall is a call that waits to be written to the socket.
 type queuedCall struct {
-	record []byte
+	// record belongs to the sender, which may still be writing it when the call has ended.
+	record *callRecord
 	taken  atomic.Bool
 	// written is closed when a one-way call is in the socket. It is nil for other calls.
 	written chan struct{}
@@ -54,7 +55,9 @@ type queuedCall struct {
 func (q *queuedCall) take() bool { return q.taken.CompareAndSwap(false, true) }
 
 func (q *queuedCall) writeTo(out *bufio.Writer) error {
-	if _, err := out.Write(q.record); err != nil || q.written == nil {
+	_, err := out.Write(q.record.Data)
+	q.record.recycle()
+	if err != nil || q.written == nil {
 		return err
 	}
 	if err := out.Flush(); err != nil {
@@ -89,12 +92,12 @@ func (c *streamLink) unconfirmed() (prog, vers uint32, ok bool) {
 	return c.postedProg, c.postedVers, c.settled < c.posted
 }
 
-func (c *streamLink) notePosted(call []byte) {
+func (c *streamLink) notePosted(prog, vers uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.posted++
-	c.postedProg = binary.BigEndian.Uint32(call[progOffset:])
-	c.postedVers = binary.BigEndian.Uint32(call[progOffset+4:])
+	c.postedProg = prog
+	c.postedVers = vers
 }
 
 func (c *streamLink) settleAll() {
@@ -103,17 +106,27 @@ func (c *streamLink) settleAll() {
 	c.settled = c.posted
 }
 
-func (c *streamLink) exchange(ctx context.Context, call []byte) ([]byte, error) {
-	reply := make(chan []byte, 1)
+var spareReplyChannels = sync.Pool{New: func() any { return make(chan []byte, 1) }}
+
+func (c *streamLink) exchange(ctx context.Context, call *callRecord) ([]byte, error) {
+	reply := spareReplyChannels.Get().(chan []byte)
+	// The channel is empty and forgotten when this function returns.
+	defer spareReplyChannels.Put(reply)
 	c.mu.Lock()
 	c.xid += 2
 	xid, posted := c.xid, c.posted
 	c.waiting[xid] = reply
 	c.mu.Unlock()
-	finishCall(call, xid)
+	finishCall(call.Data, xid)
 	calls := c.calls
 	queued := &queuedCall{record: call}
 	for ctx.Err() == nil && c.isOpen() {
+		// The queue nearly always has room, and this form locks only one channel.
+		select {
+		case calls <- queued:
+			calls = nil
+		default:
+		}
 		select {
 		case calls <- queued:
 			calls = nil
@@ -132,11 +145,13 @@ func (c *streamLink) exchange(ctx context.Context, call []byte) ([]byte, error) 
 }
 
 // post returns when the call is in the socket. Only a later normal call proves its delivery.
-func (c *streamLink) post(ctx context.Context, call []byte) error {
+func (c *streamLink) post(ctx context.Context, call *callRecord) error {
 	c.hasPosted.Store(true)
+	prog := binary.BigEndian.Uint32(call.Data[progOffset:])
+	vers := binary.BigEndian.Uint32(call.Data[progOffset+4:])
 	c.mu.Lock()
 	c.xid += 2
-	finishCall(call, c.xid|1)
+	finishCall(call.Data, c.xid|1)
 	c.mu.Unlock()
 	calls := c.calls
 	queued := &queuedCall{record: call, written: make(chan struct{})}
@@ -145,7 +160,7 @@ func (c *streamLink) post(ctx context.Context, call []byte) error {
 		case calls <- queued:
 			calls = nil
 		case <-queued.written:
-			c.notePosted(call)
+			c.notePosted(prog, vers)
 			return nil
 		case <-ctx.Done():
 		case <-c.ended.Done():

@@ -66,27 +66,29 @@ func (l *udpLink) close() {
 
 func (l *udpLink) isOpen() bool { return !l.isClosed.Load() }
 
-func (l *udpLink) post(ctx context.Context, call []byte) error {
+func (l *udpLink) post(ctx context.Context, call *callRecord) error {
+	defer call.recycle()
 	if err := l.checkUsable(ctx); err != nil {
 		return err
 	}
-	finishCall(call, l.xid.Add(1))
-	return l.send(call)
+	finishCall(call.Data, l.xid.Add(1))
+	return l.send(call.Data)
 }
 
-func (l *udpLink) exchange(ctx context.Context, call []byte) ([]byte, error) {
+func (l *udpLink) exchange(ctx context.Context, call *callRecord) ([]byte, error) {
+	defer call.recycle()
 	if err := l.checkUsable(ctx); err != nil {
 		return nil, err
 	}
 	xid := l.xid.Add(1)
-	finishCall(call, xid)
+	finishCall(call.Data, xid)
 	outcomes := make(chan udpOutcome, 1)
 	l.mu.Lock()
 	l.waiting[xid] = outcomes
 	l.mu.Unlock()
 	defer l.forget(xid)
 	for delay := l.retransmitAfter; ; delay = min(2*delay, max(l.retransmitAfter, retransmitAfterMax)) {
-		if err := l.send(call); err != nil {
+		if err := l.send(call.Data); err != nil {
 			return nil, err
 		}
 		select {

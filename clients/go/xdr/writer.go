@@ -18,7 +18,7 @@ type Writer struct {
 	loan              loan.Output
 }
 
-// Borrow is for the RPC server, which lends the memory for large values.
+// Borrow is for package oncrpc, which lends the memory for large values.
 func (w *Writer) Borrow(output loan.Output) { w.loan = output }
 
 func (w *Writer) Uint32(value uint32)      { w.Data = binary.BigEndian.AppendUint32(w.Data, value) }
@@ -38,7 +38,7 @@ func (w *Writer) Bool(value bool) {
 }
 
 func (w *Writer) FixedOpaque(value []byte) {
-	if len(value) > loan.LargeBytes && w.loan != nil && cap(w.Data)-len(w.Data) < len(value) {
+	if w.loan != nil && cap(w.Data)-len(w.Data) < len(value) {
 		w.Data = w.loan.GrowOutput(w.Data, len(value))
 	}
 	w.Data = append(append(w.Data, value...), zeros[:-len(value)&3]...)

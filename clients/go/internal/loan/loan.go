@@ -1,8 +1,5 @@
-// Package loan lets a server lend its own memory to the codec, so that a large message leaves no garbage.
+// Package loan lets the RPC runtime lend its own memory to the codec, so that a large message leaves no garbage.
 package loan
-
-// LargeBytes is the size above which a value is worth a loan.
-const LargeBytes = 64 << 10
 
 // Input is the memory from which a Reader decodes.
 type Input interface {
@@ -12,6 +9,6 @@ type Input interface {
 
 // Output supplies the memory into which a Writer encodes.
 type Output interface {
-	// GrowOutput returns data in a buffer that has room for so many more bytes.
+	// GrowOutput returns data in a buffer that has room for so many more bytes, or unchanged if they are too few for a loan.
 	GrowOutput(data []byte, more int) []byte
 }
