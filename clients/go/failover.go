@@ -25,50 +25,77 @@ func (c *Client) leave(failed *server) {
 	}
 }
 
-// attemptContext returns a context that ends when the call should move on from the link's server.
-// Most attempts end within milliseconds, so it creates only one context and one timer.
-func (d *delivery) attemptContext(caller context.Context, l *link) (context.Context, func()) {
-	server := l.server
+// attemptLimits decides when a call moves on from the server of one attempt.
+type attemptLimits struct {
+	link *link
+	// checkAfter is when the client starts to check the server, and timeout is when the attempt ends in any case.
+	checkAfter, timeout time.Duration
+	// A short call leaves a third of its time for the next server, unless this server responds within pingTimeout.
+	isShort          bool
+	pingTimeout      time.Duration
+	finishesDownload bool
+}
+
+func (d *delivery) limitsOn(l *link) attemptLimits {
 	left := time.Until(d.deadline)
-	timeout := min(left, d.forThisRound(cmp.Or(d.client.config.TryTimeout, maxTimeout)))
-	// A short call leaves a third of its time for the next server, unless this server responds to a ping.
-	isShort := d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second
-	var checkAfter time.Duration
+	limits := attemptLimits{
+		link:             l,
+		timeout:          min(left, d.forThisRound(cmp.Or(d.client.config.TryTimeout, maxTimeout))),
+		isShort:          d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second,
+		pingTimeout:      left / 3,
+		finishesDownload: d.finishesDownload,
+	}
 	switch {
 	case len(d.servers) == 1:
-		checkAfter = timeout
-	case isShort:
-		checkAfter = left / 3
+		limits.checkAfter = limits.timeout
+	case limits.isShort:
+		limits.checkAfter = left / 3
 	default:
-		checkAfter = d.forThisRound(max(idleAttemptTimeout+8*server.RoundTrip(), d.client.config.TryTimeout)) - idlePeriod
+		limits.checkAfter = d.forThisRound(max(idleAttemptTimeout+8*l.server.RoundTrip(), d.client.config.TryTimeout)) - idlePeriod
 	}
-	ctx, cancel := context.WithCancel(d.scope)
-	timer := time.AfterFunc(min(checkAfter, timeout), func() {
-		defer cancel()
-		rest, stop := context.WithTimeout(ctx, timeout-checkAfter)
-		defer stop()
-		if !isShort {
-			l.awaitIdle(rest)
-		} else if rest.Err() == nil && server.Responds(rest, l.openConn(), left/3) {
-			<-rest.Done()
-		}
-		if d.finishesDownload && rest.Err() != nil && l.openConn() != nil {
-			l.awaitIdle(ctx)
-		}
-	})
+	return limits
+}
+
+// await runs from checkAfter on, and returns when the call should move on or ctx ends.
+func (a attemptLimits) await(ctx context.Context) {
+	l := a.link
+	rest, stop := context.WithTimeout(ctx, a.timeout-a.checkAfter)
+	defer stop()
+	if !a.isShort {
+		l.awaitIdle(rest)
+	} else if rest.Err() == nil && l.server.Responds(rest, l.openConn(), a.pingTimeout) {
+		<-rest.Done()
+	}
+	if a.finishesDownload && rest.Err() != nil && l.openConn() != nil {
+		l.awaitIdle(ctx)
+	}
+}
+
+// runningAttempt has a context that ends when the call should move on. The context must not be used after end.
+type runningAttempt struct {
+	*attemptTimer
+	timers *attemptTimers
+	// detach is nil if the caller's context cannot end.
+	detach        func() bool
+	watchesStalls bool
+}
+
+func (d *delivery) beginAttempt(caller context.Context, l *link) runningAttempt {
+	a := runningAttempt{attemptTimer: d.timers.start(d.limitsOn(l)), timers: d.timers}
 	if d.failOverAfter > 0 && len(d.servers) > 1 {
-		limit := d.forThisRound(max(d.failOverAfter, 3*server.RoundTrip()))
-		go d.progressOn(l).onStall(ctx, d.wait, limit-d.wait, cancel)
+		a.watchesStalls = true
+		limit := d.forThisRound(max(d.failOverAfter, 3*l.server.RoundTrip()))
+		go d.progressOn(l).onStall(a.ctx, d.wait, limit-d.wait, a.cancel)
 	}
-	detach := func() bool { return false }
 	if caller.Done() != nil {
-		detach = context.AfterFunc(caller, cancel)
+		a.detach = context.AfterFunc(caller, a.cancel)
 	}
-	return ctx, func() {
-		detach()
-		timer.Stop()
-		cancel()
-	}
+	return a
+}
+
+func (a runningAttempt) end() {
+	isCanceled := a.detach != nil && !a.detach()
+	a.timers.stop(a.attemptTimer, isCanceled || a.watchesStalls)
 }
 
 func (d *delivery) progressOn(l *link) *progress {

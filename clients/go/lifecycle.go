@@ -19,6 +19,8 @@ type lifecycle struct {
 	accepting, open, connected context.Context
 	stopAccepting, cancelAll   context.CancelFunc
 	disconnect                 context.CancelCauseFunc
+	// These supply the attempts that end with open and with connected.
+	whileOpen, whileConnected attemptTimers
 
 	// admission prevents an operation from starting while a context above is being canceled.
 	admission  sync.RWMutex
@@ -42,6 +44,8 @@ func newLifecycle() *lifecycle {
 	l.connected, l.disconnect = context.WithCancelCause(context.Background())
 	l.open, l.cancelAll = context.WithCancel(l.connected)
 	l.accepting, l.stopAccepting = context.WithCancel(l.open)
+	l.whileOpen.scope = l.open
+	l.whileConnected.scope = l.connected
 	return l
 }
 
