@@ -13,6 +13,9 @@ import { filesUnder } from "./support/source-files.ts";
 const PAGES: readonly string[] = [
   ...["README.md", "CHANGELOG.md", "bench/README.md", "examples/README.md", "test/support/README.md"],
   ...["bench/store-figures.md", "bench/toolkit-figures.md", "CONTRIBUTING.md", "SECURITY.md"],
+  "test/system/clients/specification.md",
+  "test/oncrpc/wire/README.md",
+  "test/system/clients/server-specification/README.md",
   ...readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),

@@ -1,5 +1,5 @@
 /**
- * The client's timeouts, budgets and thresholds. Many are rules of docs/reference/client-specification.md, which the
+ * The client's timeouts, budgets and thresholds. Many are rules of test/system/clients/specification.md, which the
  * Python and Go clients follow too.
  */
 import { assertPolicy } from "../../base/assert-policy.ts";

@@ -1,5 +1,5 @@
 // Package liveness opens connections that close themselves when their server hangs or the network drops them. It
-// implements section 2 of docs/reference/client-specification.md.
+// implements section 2 of test/system/clients/specification.md.
 package liveness
 
 import (

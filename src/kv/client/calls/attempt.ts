@@ -18,7 +18,7 @@ interface AttemptedCall extends TimeoutExtender {
 
 /**
  * One request to one server. It ends after `idleLimitMs` without progress (rule 3.2 of
- * docs/reference/client-specification.md).
+ * test/system/clients/specification.md).
  *
  * An attempt is also the options object of its RPC call, and uses that call's timer. Progress is examined only when
  * the timer expires, so a call that succeeds in time pays nothing for it.

@@ -14,7 +14,7 @@ interface InquiredServers {
 
 /**
  * Polls the other servers while a server does not respond to a ping, and leaves that server if the cluster continues
- * without it (rule 2.5 of docs/reference/client-specification.md).
+ * without it (rule 2.5 of test/system/clients/specification.md).
  */
 export async function inquire(servers: InquiredServers, silent: Endpoint, silence: Silence): Promise<void> {
   const { world, endpoints } = servers;

@@ -12,7 +12,7 @@ export interface RenewalCall {
 
 /**
  * Renews a lease or lock, and sends a backup call to the next server if the response is late (rule 6.1 of
- * docs/reference/client-specification.md). The first call continues meanwhile. If the cluster's disks are slow, no
+ * test/system/clients/specification.md). The first call continues meanwhile. If the cluster's disks are slow, no
  * other server responds sooner, and a renewal that started again each time would never finish.
  */
 export async function renewWithBackup<Result>(

@@ -17,7 +17,7 @@ export interface Stage {
 }
 
 /**
- * Each title starts with the numbers of the rules in docs/reference/client-specification.md that the scenario checks.
+ * Each title starts with the numbers of the rules in test/system/clients/specification.md that the scenario checks.
  */
 export type Scenarios = Readonly<Record<string, (stage: Stage) => Promise<void>>>;
 

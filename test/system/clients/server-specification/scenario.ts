@@ -6,5 +6,5 @@ export type Serve = (options?: SpecOptions, wrapper?: readonly string[]) => Prom
 
 export type Scenario = (serve: Serve, language: Language) => Promise<void>;
 
-/** The key is the first cell of a row in docs/reference/rpc-servers.md. A colon and a detail may follow. */
+/** The key is the first cell of a row in README.md. A colon and a detail may follow. */
 export type Scenarios = Readonly<Record<string, Scenario>>;

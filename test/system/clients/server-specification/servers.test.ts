@@ -1,6 +1,6 @@
 // test-limit-ms: 400000
 // test-budget-s: 70
-/** Runs the scenario of each row in docs/reference/rpc-servers.md against the servers of all languages. */
+/** Runs the scenario of each row in README.md against the servers of all languages. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -26,7 +26,7 @@ const ONE_AT_A_TIME = /in 512 MiB|Idle connections|File descriptors|A second cop
 /** libtirpc handles one message at a time, so a slow peer delays all others. It also has no garbage. */
 const NOT_IN_C = /a slow call|silent uploader|the limit,|own data|no collection/;
 
-const page = readFileSync(join(ROOT, "docs/reference/rpc-servers.md"), "utf8");
+const page = readFileSync(join(ROOT, "test/system/clients/server-specification/README.md"), "utf8");
 const rows = [...page.matchAll(/^\| \*\*(.+?)\*\* \|.*\| (.+) \|$/gm)].map(([, topic, libtirpc]) => ({
   topic: topic!,
   holdsInC: libtirpc!.startsWith("The same"),

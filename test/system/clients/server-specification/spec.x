@@ -1,4 +1,4 @@
-/* The service that the scenarios of docs/reference/rpc-servers.md call. */
+/* The service that the scenarios of README.md call. */
 
 typedef opaque blob<>;
 typedef string file_name<>;
