@@ -10,9 +10,12 @@ import { ROOT } from "./support/child-programs.ts";
 import { brokenLinks } from "./support/markdown-links.ts";
 import { filesUnder } from "./support/source-files.ts";
 
+const RAFT_CHECKLIST = "test/raft/checklist.md";
+
 const PAGES: readonly string[] = [
   ...["README.md", "CHANGELOG.md", "bench/README.md", "examples/README.md", "test/support/README.md"],
   ...["bench/store-figures.md", "bench/toolkit-figures.md", "CONTRIBUTING.md", "SECURITY.md"],
+  RAFT_CHECKLIST,
   "test/system/clients/specification.md",
   "test/oncrpc/wire/README.md",
   "test/system/clients/server-specification/README.md",
@@ -26,7 +29,7 @@ test("links in the docs lead to files and headings that are there", () => {
 });
 
 test("the source files and tests that the manual names are there", () => {
-  const named = PAGES.filter((page) => page.startsWith("docs/")).flatMap(
+  const named = PAGES.filter((page) => page.startsWith("docs/") || page === RAFT_CHECKLIST).flatMap(
     (page) => readFileSync(join(ROOT, page), "utf8").match(/(?<=`)(?:src|test)\/[\w./-]+(?=`)/g) ?? [],
   );
   assert.ok(named.length > 20);

@@ -22,7 +22,7 @@ import { isBuildCurrent } from "./build/stamp.mjs";
 const NAME = "sundial-kv";
 const INSTALL = "npm ci --global=false --location=project --ignore-scripts --no-audit --no-fund";
 
-/** Returns the path at which npm has installed a link to its own temporary clone, if it has done so (ADR 38). */
+/** Returns the path at which npm has installed a link to its own temporary clone, if it has done so. */
 function temporaryLink() {
   const prefix = process.env.npm_config_global_prefix;
   if (prefix === undefined || process.env._PACOTE_NO_PREPARE_ === undefined) return undefined;

@@ -1,2 +1,2 @@
-/** A new server suspects nobody early for five seconds, so a measurement of elections must start later (ADR 41). */
+/** A new server suspects nobody early for five seconds, so a measurement of elections must start later. */
 export const WARM_UP_MS = 6_000;

@@ -16,7 +16,10 @@ export interface ReservedPort {
  * Reserves a free port on the loopback address, by keeping an accepted connection open after its listener has closed.
  *
  * The kernel does not choose a port that has a connection, either for a listener on port 0 or for an outgoing
- * connection. A server can still listen on it by number, because Node.js sets SO_REUSEADDR. See ADR 36.
+ * connection. A server can still listen on it by number, because Node.js sets SO_REUSEADDR.
+ *
+ * A port that is found and released could be taken by another test worker. A listening socket that the application
+ * holds would make a killed server appear to hang, and macOS lets no server bind beside a `net.BoundSocket`.
  *
  * @throws KvServerError `CANNOT_LISTEN`
  */

@@ -18,7 +18,7 @@ function notifyAll(): void {
  * is never rejected.
  *
  * A promise, its resolvers and the function that awaits it add up to a dozen objects, which each minor garbage
- * collection copies while the call waits (ADR 6). As with promises, the listener runs asynchronously.
+ * collection copies while the call waits. As with promises, the listener runs asynchronously.
  */
 export class PendingResult<Result> implements PromiseLike<Result> {
   private result: Result | undefined;

@@ -11,7 +11,7 @@ import (
 // A waiting message looks for memory that the program has freed at this interval, and is reported after waitWarningTime.
 const memoryCheckTime, waitWarningTime = 100 * time.Millisecond, time.Second
 
-// messageRoom is the account of the memory that large calls and replies hold (ADR 64). Nothing waits below its limit while
+// messageRoom is the account of the memory that large calls and replies hold. Nothing waits below its limit while
 // the process has memory to spare. Beyond that, there are two ways forward:
 //
 //   - A modest message uses a reserve, so that it does not wait for slow peers.

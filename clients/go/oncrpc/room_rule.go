@@ -17,7 +17,7 @@ const (
 	copies = 2
 )
 
-// roomFigures is what decides whether a large message gets memory or waits (ADR 64). Its methods are pure functions.
+// roomFigures is what decides whether a large message gets memory or waits. Its methods are pure functions.
 type roomFigures struct {
 	limitBytes int64
 	// The bytes of incomplete calls, of complete calls that have not been decoded, of running calls, and of replies.

@@ -32,6 +32,8 @@ const STREAM_ID_MAX = 2 ** 30;
  *
  * A session is connecting until the server's settings arrive, and calls wait for that. It is then ready, until it is
  * retired. A retired session takes no new calls, and closes after its last call.
+ *
+ * The gRPC libraries manage their connections themselves, so they cannot tie a request to a verified connection.
  */
 export class GrpcSession {
   /** Undefined until the server has responded. */

@@ -1,6 +1,9 @@
 /*
- * Locks with several holders (ADR 58). An entry with a limit above 1 is an ordinary lock entry with a record beside it.
+ * Locks with several holders. An entry with a limit above 1 is an ordinary lock entry with a record beside it.
  * An entry without a record has a limit of 1. It therefore never shares the lock.
+ *
+ * The lease id cannot prove a limit, because stored entries from before limits have random ids. One record for the
+ * whole queue would need a lease that lasts exactly as long as the queue.
  */
 
 import type { RequestOp } from "../gen/etcd.ts";

@@ -1,5 +1,5 @@
 /**
- * Bounds the results that the gateway has requested from etcd or holds, across all connections (ADR 34).
+ * Bounds the results that the gateway has requested from etcd or holds, across all connections.
  *
  * A call that reads data has a `ResultClaim`. Before each request, the claim reserves the estimated size of the result,
  * and waits if the reservations would exceed the *window*. A response announces its real size in its first bytes. If that

@@ -82,7 +82,9 @@ export class ExportLines {
 
 /**
  * Returns the field `export`, with every character of its strings escaped. A JSON parser reads the field as usual, but a
- * text filter such as `grep -v port` finds none of its words, and so judges the line by its key and value (ADR 39).
+ * text filter such as `grep -v port` finds none of its words, and so judges the line by its key and value.
+ *
+ * The field has no lines of its own, because readers such as `jq -r .key` expect one pair per line.
  */
 function markerField(marker: ExportMarker): string {
   return `"export":${markerText(marker)}`.replace(JSON_STRING, (literal) => {

@@ -1,6 +1,6 @@
 /**
  * The timeouts, budgets and thresholds between clients and an engine. docs/reference/limits.md states many of them, and
- * ADR 31 explains the budgets.
+ * `fairness/fairness.ts` lists the budgets.
  */
 import { assertPolicy } from "../../base/assert-policy.ts";
 import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";

@@ -24,7 +24,7 @@ export interface PortMemoryParts {
   readonly hasTls: boolean;
 }
 
-/** Charges the RPC port's memory to the server's account, and adapts the port's limits after each check (ADR 59). */
+/** Charges the RPC port's memory to the server's account, and adapts the port's limits after each check. */
 export class PortMemory {
   /** The number of connections that the server takes now. */
   connectionsLimit: SourcedLimit;

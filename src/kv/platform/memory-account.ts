@@ -33,7 +33,7 @@ interface Holder {
 }
 
 /**
- * The one account for a server's memory (ADR 59). Each user of memory reports an estimate of what it holds, and asks how
+ * The one account for a server's memory. Each user of memory reports an estimate of what it holds, and asks how
  * much it may hold. The account also measures the process, and charges whatever the estimates have missed.
  */
 export class MemoryAccount {

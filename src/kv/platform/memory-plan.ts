@@ -1,5 +1,5 @@
 /**
- * The table that divides a server's memory (ADR 59). `MemoryAccount` applies it while the server runs.
+ * The table that divides a server's memory. `MemoryAccount` applies it while the server runs.
  */
 
 const MIB = 1 << 20;

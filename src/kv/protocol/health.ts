@@ -13,7 +13,7 @@ import {
 } from "../gen/kv.ts";
 
 /**
- * A server's health state (ADR 40). A slow server stores writes late. A short server lacks a resource, and stores
+ * A server's health state. A slow server stores writes late. A short server lacks a resource, and stores
  * writes until its reserve is used up. A blocked server cannot serve writes.
  */
 export type HealthState = "fit" | "slow" | "short" | "blocked";

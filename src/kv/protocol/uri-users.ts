@@ -1,4 +1,8 @@
-/** The setting that names users by URIs. It is stored among the permissions, and changes with their version (ADR 57). */
+/**
+ * The setting that names users by URIs. It is stored among the permissions, and changes with their version.
+ *
+ * It is not a flag, because all servers must derive the same user from a certificate.
+ */
 import { KV_MAY_READ, type KvChangeAccessArgs, type KvRight } from "../gen/kv.ts";
 import { isUriName } from "../platform/uri-name.ts";
 import { isRevocation } from "./arguments.ts";

@@ -1,6 +1,6 @@
 /**
  * Asks the Linux kernel what another user may do with a file. This requires root. One child process takes the caller's
- * identity for each check, because a change of user stops all threads of a process (ADR 48). Its program is text, so that
+ * identity for each check, because a change of user stops all threads of a process. Its program is text, so that
  * it survives bundling.
  */
 import { constants } from "node:fs";

@@ -16,7 +16,7 @@ const GROUP_BITS = 0o070;
 let reader: AclReader | undefined;
 let hasWarned = false;
 
-/** Applies the POSIX ACLs of local files to callers other than root and the owner (ADR 48). */
+/** Applies the POSIX ACLs of local files to callers other than root and the owner. */
 export class Acls {
   private readonly paths: Paths;
   private readonly ownerAccess: OwnerAccess;

@@ -37,10 +37,12 @@ export function stampOf(stats: PromisesStats): bigint {
 }
 
 /**
- * Decides whether a file is one that the server has seen before (ADR 35).
+ * Decides whether a file is one that the server has seen before.
  *
  * Normally, the inode number and the stamp must both match. However, a stamp can change: a change time does so with
  * every change, and overlayfs assigns a new birth time when it copies a file up from a lower layer.
+ *
+ * The inode number alone is not enough: file systems reuse it, so an old handle could overwrite an unrelated file.
  */
 export class Identities {
   /** False until a birth time differs from the change time, which Node.js substitutes if statx(2) is unavailable. */

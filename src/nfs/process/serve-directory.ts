@@ -1,6 +1,9 @@
 /*
- * This folder serves a local directory in a process of its own (ADR 48). Start reading at `serveDirectory` in this file,
+ * This folder serves a local directory in a process of its own. Start reading at `serveDirectory` in this file,
  * which runs in the program. nfs-directory-process.ts is the other side.
+ *
+ * A program that serves a directory in its own thread deadlocks if it uses the mount synchronously, and its umask
+ * applies to new files.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -20,13 +20,16 @@ export type MessageKind = "calls" | "replies";
 const OPTIONS = { calls: "unfinishedLimitBytes", replies: "allUnsentLimitBytes" } as const;
 
 /**
- * The toolkit's account of the memory that large calls and replies hold (ADR 64). Nothing waits below the options' limits
+ * The toolkit's account of the memory that large calls and replies hold. Nothing waits below the options' limits
  * while the process has memory to spare. Beyond that, there are two ways forward:
  *
  * - A modest message uses a reserve, so that it does not wait for slow peers. It gets only a part of what is left there.
  * - A few calls may finish, because a call in fragments does not announce its size, and parts could fill all the room.
  *
  * `room-rule.ts` decides. The account is its own `RoomFigures`, so that no figures are copied for a call.
+ *
+ * Work waits because closing a connection is worse: its handler may have run, and a C client does not reconnect.
+ * Nothing is reserved in advance, because slow peers would then make others wait for memory that is free.
  */
 export class MessageRoom implements RoomFigures {
   readonly waitingUploads: WaitQueue<HeldUpload, HeldUpload>;

@@ -1,4 +1,4 @@
-/** The rule by which large messages get memory or wait (ADR 64), as pure functions. `MessageRoom` supplies the figures. */
+/** The rule by which large messages get memory or wait, as pure functions. `MessageRoom` supplies the figures. */
 
 import {
   FINISHING_UPLOADS,

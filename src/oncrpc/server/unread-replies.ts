@@ -22,7 +22,7 @@ export interface ReplyWaiter {
 }
 
 /**
- * Counts the memory of unread replies on all connections (ADR 64). At the limit, large replies wait for room.
+ * Counts the memory of unread replies on all connections. At the limit, large replies wait for room.
  *
  * Small replies, and those of handlers that are already running, cannot wait. They use a reserve beyond the limit. Only
  * if that runs out are connections closed at once.

@@ -7,7 +7,7 @@ let readBuffer: Buffer | undefined;
 export type SocketTarget = NetConnectOpts & {
   /**
    * Read into one shared buffer. The socket then starts paused, emits "data" events, and does not support `read`. This
-   * saves Node a buffer and its stream machinery for each read (ADR 9). Default: false.
+   * saves Node a buffer and its stream machinery for each read. Default: false.
    */
   readonly sharesBuffer?: boolean;
 };

@@ -16,7 +16,7 @@ const RETRY_MS = 1_000;
 const PATIENCE_MS = 60_000;
 
 /**
- * Fills the disks of a healthy cluster with puts, and checks that it can still free space (ADR 50):
+ * Fills the disks of a healthy cluster with puts, and checks that it can still free space:
  *
  * 1. The reserve refuses puts before any disk is full.
  * 2. Every key can then be deleted.

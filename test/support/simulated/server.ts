@@ -51,7 +51,7 @@ import { SimulatedProcess } from "./process.ts";
 export interface ServerTimes {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** Whether a silent member is suspected before the election timeout (ADR 41). */
+  /** Whether a silent member is suspected before the election timeout. */
   readonly suspectsEarly: boolean;
   readonly requestTimeoutMs: number;
 }

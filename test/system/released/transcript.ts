@@ -36,7 +36,7 @@ range --prefix shop/sold/
 /**
  * Runs commands one after the other, against a new cluster of three with the ports 9001 to 9003.
  * @param check  throws if a report of the cluster's health or a leadership transfer is not as expected, in which case
- *   the command is repeated. On a busy machine, a server can briefly list a healthy member as unreachable (ADR 41), and a
+ *   the command is repeated. On a busy machine, a server can briefly list a healthy member as unreachable, and a
  *   transfer can time out.
  */
 export async function converse(

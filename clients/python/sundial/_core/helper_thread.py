@@ -1,4 +1,8 @@
-"""A temporary thread for work that would need too many iterations of the application's busy event loop (ADR 53)."""
+"""A temporary thread for work that would need too many iterations of the application's busy event loop.
+
+A permanent thread for all connections would cost two thread switches per call, and Python warns when a program with
+threads forks.
+"""
 
 import asyncio
 import contextlib

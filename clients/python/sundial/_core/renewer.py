@@ -1,4 +1,4 @@
-"""Sends a second attempt of each renewal from a helper thread while the application's event loop is busy (ADR 53).
+"""Sends a second attempt of each renewal from a helper thread while the application's event loop is busy.
 
 The application's loop still starts each renewal, so a stalled application loses its locks.
 """

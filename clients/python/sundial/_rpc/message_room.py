@@ -1,4 +1,4 @@
-"""The account of the memory that a server's large calls and replies hold (ADR 64)."""
+"""The account of the memory that a server's large calls and replies hold."""
 
 import sys
 from typing import Protocol

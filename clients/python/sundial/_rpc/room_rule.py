@@ -1,4 +1,4 @@
-"""The rule by which large messages get memory or wait (ADR 64), as pure functions."""
+"""The rule by which large messages get memory or wait, as pure functions."""
 
 from collections.abc import Mapping
 from enum import Enum, auto

@@ -149,7 +149,7 @@ export class Import implements Change {
       }
       yield pairs.length;
     }
-    // A text filter can match the marks of an export instead of its data, and so keep the marked lines by mistake (ADR 39).
+    // A text filter can match the marks of an export instead of its data, and so keep the marked lines by mistake.
     if (input.coverage.lacksKeys && !this.request.assumesComplete)
       for (const [reason, key] of marked) findings.add(reason, key);
   }

@@ -1,6 +1,6 @@
 /**
  * Parses `.env` files. The libraries for this format silently drop invalid lines, repeated names, and the part of a value
- * that follows a `#`, so they cannot validate a file (ADR 56).
+ * that follows a `#`, so they cannot validate a file.
  */
 import { LineError } from "../line-error.ts";
 import type { ConfigOptions } from "./config-options.ts";

@@ -1,5 +1,5 @@
 /**
- * This folder keeps one client from hurting the others (docs/reference/limits.md, ADR 31). Every call passes these
+ * This folder keeps one client from hurting the others (docs/reference/limits.md). Every call passes these
  * budgets:
  *
  * - `UploadQueue` leaves a large call unread until there is room for it.

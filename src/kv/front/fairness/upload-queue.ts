@@ -23,7 +23,7 @@ export interface UploadLimits {
 }
 
 /**
- * Decides when a large request is read (ADR 59). Until then, TCP holds back its data, so the request costs little memory
+ * Decides when a large request is read. Until then, TCP holds back its data, so the request costs little memory
  * and is never refused after its upload. Requests start in the order of their arrival, with two exceptions that keep
  * slow clients from blocking others. A modest request has some room of its own. And the room of a stalled upload goes to
  * the newest request, because those that came with the stalled one may well stall too.

@@ -37,7 +37,7 @@ export interface ConnectionMemoryParts {
   readonly hasTls: boolean;
 }
 
-/** Charges the HTTP connections to the server's account, and adapts their limits after each check (ADR 59). */
+/** Charges the HTTP connections to the server's account, and adapts their limits after each check. */
 export class ConnectionMemory {
   private readonly parts: ConnectionMemoryParts;
   private readonly share: MemoryShare;

@@ -32,7 +32,7 @@ interface Waiter {
 }
 
 /**
- * The memory for request bodies and responses, which is the share `httpBodies` of the server's account (ADR 59).
+ * The memory for request bodies and responses, which is the share `httpBodies` of the server's account.
  *
  * - A large body waits unread in the `UploadQueue`.
  * - The size of a response is known only after the read. If it does not fit, it is dropped. Its request waits here for

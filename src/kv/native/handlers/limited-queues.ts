@@ -27,7 +27,7 @@ interface WatchedQueue {
 }
 
 /**
- * Wakes the lock waiters whose limit is above 1 (ADR 58). Any holder can make room, so a waiter cannot watch a
+ * Wakes the lock waiters whose limit is above 1. Any holder can make room, so a waiter cannot watch a
  * single key. The server watches each queue once, and after a deletion wakes the calls of the holders.
  * This never grants a lock: the woken call checks its own position.
  */

@@ -23,7 +23,7 @@ export interface GrowthGateParts {
 }
 
 /**
- * On the leader, stops the state from growing while a voter is at its measured limit (ADR 59). That voter must
+ * On the leader, stops the state from growing while a voter is at its measured limit. That voter must
  * apply whatever is committed, and the memory that its clients have used often cannot hold keys.
  */
 export class GrowthGate {

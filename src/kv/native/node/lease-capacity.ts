@@ -23,10 +23,12 @@ export interface LeaseCapacityParts {
 }
 
 /**
- * Decides whether the leader accepts a new lease or lock entry (ADR 52). Every member holds all leases, so servers with
+ * Decides whether the leader accepts a new lease or lock entry. Every member holds all leases, so servers with
  * equal memory would all run out of it on the same write.
  *
  * The state machine enforces the limits on their number too. Refusing here keeps such requests out of the log.
+ *
+ * Only the leader enforces the memory limit, so a data directory always opens.
  */
 export class LeaseCapacity {
   private readonly parts: LeaseCapacityParts;

@@ -1,4 +1,4 @@
-/** The rule that decides from the current figures how full a server's memory is (ADR 59). It remembers nothing. */
+/** The rule that decides from the current figures how full a server's memory is. It remembers nothing. */
 
 import type { MemoryPlan } from "../../platform/memory-plan.ts";
 import { KEY_MEMORY_DELETING_SHARE, KEY_MEMORY_LOGGING_SHARE } from "../policy.ts";

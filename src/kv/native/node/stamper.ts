@@ -10,7 +10,7 @@ export interface StamperParts {
   readonly onEvent: OnEvent;
 }
 
-/** A server's part in recording times and authors (ADR 44): it supplies the time, and turns recording on in a new cluster. */
+/** A server's part in recording times and authors: it supplies the time, and turns recording on in a new cluster. */
 export class Stamper {
   private readonly parts: StamperParts;
   private readonly pruning = new PolledRead();

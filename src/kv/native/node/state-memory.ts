@@ -19,7 +19,7 @@ export interface StateMemoryParts {
 }
 
 /**
- * Charges keys, leases and sessions to the server's account, and supplies the figures for `memoryState` (ADR 59).
+ * Charges keys, leases and sessions to the server's account, and supplies the figures for `memoryState`.
  *
  * Every write reads the public fields, so they are computed only when the account checks the memory.
  */

@@ -30,7 +30,7 @@ export interface MemberOptions {
 
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** Whether a silent member is suspected before the election timeout (ADR 41). */
+  /** Whether a silent member is suspected before the election timeout. */
   readonly suspectsEarly: boolean;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;

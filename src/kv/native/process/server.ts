@@ -58,7 +58,7 @@ import { toServerError } from "./to-server-error.ts";
 export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, PortOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** Whether a silent member is suspected before the election timeout (ADR 41). */
+  /** Whether a silent member is suspected before the election timeout. */
   readonly suspectsEarly: boolean;
   /** How much of the log is kept for servers that lack it. A server that lacks more gets a snapshot. */
   readonly logRetainBytes: number;

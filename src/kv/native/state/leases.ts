@@ -30,7 +30,7 @@ export interface LeasedState {
 
 /**
  * All leases and the keys bound to them. Each key with a TTL has a lease, so leases are kept outside V8's heap, as keys
- * are (ADR 52).
+ * are.
  *
  * A key is identified by the record of its last change. Any later change supersedes that record, and so
  * unbinds the key.

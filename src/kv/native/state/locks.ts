@@ -235,7 +235,7 @@ function nearest(
 
 /**
  * Returns the lease id for a lock holder or waiter: the revision that created its key. Clients use random ids. A
- * revision never needs the first byte, which holds the entry's limit minus 1 (ADR 58).
+ * revision never needs the first byte, which holds the entry's limit minus 1.
  */
 function idOfPlace(ticket: number, limit: number): string {
   const bytes = Buffer.alloc(8);

@@ -13,7 +13,7 @@ const BUCKET_NUMBERS = 4 * SLOT_NUMBERS;
 const LENGTH_BYTES = 4;
 
 /**
- * A bounded cache of verified records, outside V8's heap (ADR 37).
+ * A bounded cache of verified records, outside V8's heap.
  *
  * Each record is stored as a length and an encoded kv_pair, in a ring buffer that overwrites its oldest contents.
  * Positions keep growing when the ring wraps around, so a position shows whether its record has been overwritten.

@@ -1,4 +1,4 @@
-/** Decides which user a verified certificate names (ADR 57). */
+/** Decides which user a verified certificate names. */
 import type { X509Certificate } from "node:crypto";
 import { isUriName, problemOfUri } from "../uri-name.ts";
 import { type Holder, holderOf, subjectValues, urisOf } from "./certificate.ts";

@@ -1,5 +1,5 @@
 /**
- * The times after which a silent server counts as hung, or a connection as dead (ADR 32). They apply to a fast network.
+ * The times after which a silent server counts as hung, or a connection as dead. They apply to a fast network.
  * A link adds round trips to them. The client specification states them for all three clients.
  */
 import { assertPolicy } from "../../../base/assert-policy.ts";

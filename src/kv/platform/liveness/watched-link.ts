@@ -1,6 +1,6 @@
 /**
- * This folder detects hung servers and dead connections, and derives timeouts from the measured round-trip time (ADR
- * 32). Clients and servers both use it. Start reading at `WatchedLink`.
+ * This folder detects hung servers and dead connections, and derives timeouts from the measured round-trip time.
+ * Clients and servers both use it. Start reading at `WatchedLink`.
  *
  * Tested in `test/kv/native/cluster/distant-servers.test.ts`.
  */
@@ -61,11 +61,13 @@ export class ServerHangsError extends Error {
 export class DeadConnectionError extends Error {}
 
 /**
- * A link that drops its connection when the server hangs or the connection is dead (ADR 32).
+ * A link that drops its connection when the server hangs or the connection is dead.
  *
  * A server is alive while bytes arrive from it. If a connection that expects a response is silent, the link sends a
  * NULL call on it (a ping), and then opens a spare connection beside it. If only the spare responds, it takes over. The
  * timeouts of calls play no part in this.
+ *
+ * The spare is kept, because behind a load balancer a third connection could reach the hung server again.
  */
 export class WatchedLink implements PeerLink {
   private readonly path: PeerPath;

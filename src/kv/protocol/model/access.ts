@@ -44,7 +44,12 @@ export function anonymousIdentity({ hasUriUsers }: Access): KvIdentityOk {
 /** The permissions of all users and groups. This is replicated state, which only log entries change. */
 export class Access {
   private rights: readonly KvRight[];
-  /** The revoked certificates among `rights`, as `cert:SERIAL`. */
+  /**
+   * The revoked certificates among `rights`, as `cert:SERIAL`.
+   *
+   * A revocation names the serial number, because the holder of an ECDSA certificate can change its fingerprint without
+   * invalidating it.
+   */
   private revocations: Names;
   private hasRules: boolean;
   private namesByUri: boolean;

@@ -187,7 +187,7 @@ function ownCopy(run: EntryRun, index: number): EntryRun {
   return EntryRun.of([run.entryAt(index)]);
 }
 
-/** A retried lock request that is within its own limit reads the limits of the entries ahead (ADR 58). */
+/** A retried lock request that is within its own limit reads the limits of the entries ahead. */
 function retryStepsMax({ args }: Command): number {
   return "limit" in args ? Math.max(AGAIN_STEPS_MAX, Number(args.limit)) : AGAIN_STEPS_MAX;
 }

@@ -15,7 +15,15 @@ import { STORE_BUGS } from "./store-bugs.ts";
 import { TRANSACTION_BUGS } from "./transaction-bugs.ts";
 import { WATCH_BUGS } from "./watch-bugs.ts";
 
-/** All that the simulator must find out (docs/internals/reliability.md). */
+/**
+ * All that the simulator must find out (docs/internals/reliability.md).
+ *
+ * The first 300 seeds miss these bugs, and no combination of faults is known for them: "what was read of the log before a
+ * snapshot", "has come further by itself", "is killed then has forgotten" and "a write without session is sent to the next
+ * leader". They also miss five bugs that the core's own tests find: "makes a log begin anew", "takes the commit index
+ * back", "checklist 4", "votes of an earlier term" and "checklist 16". Shorter searches with `extremes` have not found "a
+ * call with the sequence" and "the end of a lease, with".
+ */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CORE_BUGS,
   ...DETECTOR_BUGS,

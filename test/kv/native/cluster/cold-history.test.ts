@@ -1,6 +1,6 @@
 // test-computes
 // test-budget-s: 40
-/** Clients write faster than the disk lets a server remove its history (ADR 63). */
+/** Clients write faster than the disk lets a server remove its history. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { isNearLimit } from "../../../../src/kv/protocol/resources.ts";

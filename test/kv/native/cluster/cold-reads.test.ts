@@ -1,5 +1,5 @@
 // test-computes
-/** Every kind of read gives the same result in a cold store as in a warm store, and never blocks on the disk (ADR 60). */
+/** Every kind of read gives the same result in a cold store as in a warm store, and never blocks on the disk. */
 import { isDeepStrictEqual } from "node:util";
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,4 +1,4 @@
-/** How a cluster reacts to the health of its servers (ADR 40). All times are simulated. */
+/** How a cluster reacts to the health of its servers. All times are simulated. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../../src/kv/client/kv-client.ts";

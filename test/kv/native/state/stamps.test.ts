@@ -1,4 +1,4 @@
-/** The times and authors that the state machine records (ADR 44). */
+/** The times and authors that the state machine records. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvWhen } from "../../../../src/kv/gen/kv.ts";

@@ -23,7 +23,7 @@ export interface HistoryDebtParts {
 }
 
 /**
- * Measures how far the removal of history is behind the writers, and derives the speed of both (ADR 63).
+ * Measures how far the removal of history is behind the writers, and derives the speed of both.
  *
  * The debt is what the history has grown by since the removal last had nothing to do, or else its excess over its
  * limit, whichever is more.

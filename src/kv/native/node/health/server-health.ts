@@ -1,6 +1,9 @@
 /**
- * The health of a server, and the leader's reactions to it (ADR 40). Start reading at `ServerHealth` below, then
+ * The health of a server, and the leader's reactions to it. Start reading at `ServerHealth` below, then
  * `handover.ts`, which moves the leadership to a healthier voter.
+ *
+ * The consensus core knows nothing of health, so safety does not depend on it. An unhealthy server still takes part in
+ * elections, because it may have the only complete log.
  */
 import type { Shortage } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";

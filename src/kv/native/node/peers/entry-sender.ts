@@ -26,7 +26,7 @@ export interface EntrySenderParts {
  * a disk read would be rejected, and the whole window would be sent again.
  *
  * A message gets its entries only when the connection has room for it. A follower therefore costs the memory of about one
- * message, however far behind it is (ADR 59).
+ * message, however far behind it is.
  */
 export class EntrySender {
   private readonly parts: EntrySenderParts;

@@ -29,7 +29,7 @@ interface Silence {
 }
 
 /**
- * Suspects a silent member before the election timeout (ADR 41). A follower watches its leader, and starts a pre-vote.
+ * Suspects a silent member before the election timeout. A follower watches its leader, and starts a pre-vote.
  * A leader watches its followers. Both report a suspect as unreachable, which makes its clients move.
  */
 export class FailureDetector {

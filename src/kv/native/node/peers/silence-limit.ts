@@ -9,7 +9,12 @@ export interface HeartbeatTimes {
   readonly electionTimeoutMs: number;
 }
 
-/** Derives from the observed gaps and round trips how long a member may be silent before it is suspected (ADR 41). */
+/**
+ * Derives from the observed gaps and round trips how long a member may be silent before it is suspected.
+ *
+ * A shorter fixed timeout would cause elections on overloaded machines and slow links. The limit follows the longest
+ * recent gap, because an average would hide rare pauses.
+ */
 export class SilenceLimit {
   private readonly heartbeatMs: number;
   private readonly electionTimeoutMs: number;

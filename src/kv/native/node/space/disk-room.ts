@@ -1,6 +1,9 @@
 /**
- * This folder keeps a cluster from filling its disks so far that it cannot delete anything (ADR 50). Start reading at
+ * This folder keeps a cluster from filling its disks so far that it cannot delete anything. Start reading at
  * `DiskRoom` below, which measures one server, then `disk-reserve.ts`, in which the leader refuses writes.
+ *
+ * Freeing space takes space: a deletion is a log entry and a record, and a compaction needs a checkpoint. Writes are
+ * refused before they enter the log, because an entry that followers refused would block the deletes behind it.
  */
 
 import { logFor } from "../../../../base/debug-log.ts";

@@ -19,7 +19,7 @@ export interface StampsStart {
 }
 
 /**
- * Derives the times of changes from the clock readings in the log, so that they never decrease (ADR 44).
+ * Derives the times of changes from the clock readings in the log, so that they never decrease.
  *
  * If the clock steps back, time stands still until it has caught up. The exception is a clock that returns from a
  * recent jump ahead by more than a day. The changes since the jump are then corrected to the time of the return,

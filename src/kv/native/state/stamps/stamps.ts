@@ -1,7 +1,10 @@
 /**
- * This folder records the time and author of each change, which together are its stamp (ADR 44). Start reading at
+ * This folder records the time and author of each change, which together are its stamp. Start reading at
  * `Stamps` below. `stamp-clock.ts` decides the times, `stamp-table.ts` stores the stamps, and `stamp-pruner.ts` removes
  * them after a compaction.
+ *
+ * Stamps are a section of the replicated state, which clients copy into a backup without reading it. Released clients
+ * decode the records of a backup, and would report new fields in them as damage.
  */
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import { StampClock } from "./stamp-clock.ts";

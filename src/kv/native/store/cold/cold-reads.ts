@@ -1,6 +1,10 @@
 /**
- * This folder keeps the event loop from waiting for the disk when the store is larger than the page cache (ADR 60).
+ * This folder keeps the event loop from waiting for the disk when the store is larger than the page cache.
  * Start reading at `ColdReads.read`.
+ *
+ * LMDB is read through a memory mapping, so a page fault stops heartbeats and all clients, and reads a whole read-ahead
+ * window. Reading every record in the thread pool would make a cached get about eight times as costly. LMDB's
+ * `noReadAhead` slows scans down, and its `prefetch` reads a whole window for each record.
  */
 
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../gen/kv.ts";

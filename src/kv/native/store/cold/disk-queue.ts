@@ -7,7 +7,7 @@ export type Reader = object | string | symbol;
 
 /** Applying the log, for which all writes and linearizable reads wait. */
 export const APPLYING: Reader = Symbol("applying");
-/** The removal of history. Its debt already limits its time, and writers wait if it falls behind (ADR 63). */
+/** The removal of history. Its debt already limits its time, and writers wait if it falls behind. */
 export const REMOVING: Reader = Symbol("removing");
 /** Checks, backups and snapshots. */
 export const BACKGROUND: Reader = Symbol("background");

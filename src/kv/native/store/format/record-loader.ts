@@ -10,7 +10,7 @@ export interface SpanToLoad {
 }
 
 /**
- * Brings parts of a `RecordStore` into the page cache without blocking the event loop (ADR 60). Loading never changes
+ * Brings parts of a `RecordStore` into the page cache without blocking the event loop. Loading never changes
  * what the store returns. It rejects only with StoreUnreadableError: the read that follows reports any damage.
  */
 export interface RecordLoader {

@@ -16,7 +16,7 @@ const PROCESS_SIGNS: DiskSigns = {
   },
 };
 
-/** Detects whether reads of a mapped file wait for the disk (ADR 60). */
+/** Detects whether reads of a mapped file wait for the disk. */
 export class ColdMode {
   isOn = false;
   readonly nowMs: () => number;

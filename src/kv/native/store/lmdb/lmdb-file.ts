@@ -38,7 +38,10 @@ interface MetaPage {
 
 /**
  * Validates the structure of an LMDB file. LMDB trusts its file, and crashes the process on a bad reference. So all
- * reachable pages are checked before the file is opened, which takes about as long as reading the file (ADR 62).
+ * reachable pages are checked before the file is opened, which takes about as long as reading the file.
+ *
+ * The check cannot run in the background, because a request could reach a damaged page first. It also runs after a
+ * clean stop, because an incomplete copy can damage the file of a stopped server.
  *
  * @throws StoreDamagedError; a missing or empty file is not an error
  */

@@ -1,6 +1,6 @@
 /**
  * LMDB stores a large value in consecutive pages, and grows its file if no gap is long enough. On a nearly full disk,
- * such a record is therefore split into pieces of one page, which fit into any gap (ADR 50). See `idl/store.x`.
+ * such a record is therefore split into pieces of one page, which fit into any gap. See `idl/store.x`.
  */
 import type { LmdbEnvironment } from "./lmdb-environment.ts";
 

@@ -1,6 +1,10 @@
 /**
- * This folder removes compacted history and tombstones from the disk, in the order of the file (ADR 63). Start reading
+ * This folder removes compacted history and tombstones from the disk, in the order of the file. Start reading
  * at `HistoryCleaner.step`.
+ *
+ * A pass lists its records first, so that it reads and writes each page about once. Its first commit moves `gaps_until`
+ * to the end of the pass, so that a server can continue from any commit. A key must lose its records oldest first,
+ * because a later plan finds a record only through its successor.
  */
 import { violated } from "../../../platform/invariant.ts";
 import type { CheckpointWriter } from "../checkpoint-writer.ts";

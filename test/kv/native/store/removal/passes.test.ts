@@ -1,5 +1,5 @@
 // test-computes
-/** A pass of cleaning or purging can be interrupted, copied or backed up after any of its steps (ADR 63). */
+/** A pass of cleaning or purging can be interrupted, copied or backed up after any of its steps. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ClientSnapshots } from "../../../../../src/kv/native/snapshots/for-clients.ts";
