@@ -9,6 +9,7 @@ import { callHandler, handlersFrom, type KvHandlers, kvService } from "../../src
 import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../src/kv/protocol/procedures.ts";
 import type { CallContext } from "../../src/oncrpc/procedure.ts";
 import { SimulatedCluster } from "./simulated/cluster.ts";
+import { pairsFound } from "./store-calls.ts";
 
 /** Every caller is the user `root`, because only a user can change permissions. */
 const peerCertificate = new X509Certificate(readFileSync(new URL("root-user.crt", import.meta.url)));
@@ -51,7 +52,7 @@ export class BackingServer {
   range(start: Uint8Array, end: Uint8Array): readonly KvPair[] {
     const search = this.machine.store.search({ start, end, limit: KV_RANGE_MAX, revision: this.revision });
     search.advance(Number.POSITIVE_INFINITY);
-    return search.pairs(Number.POSITIVE_INFINITY).items;
+    return pairsFound(search).pairs;
   }
 
   /** Writes directly to the store of the started server. */

@@ -27,7 +27,7 @@ const NO_LEASE: EntryLease = { lease: NO_LEASE_NAME, ttlMs: 0, leftMs: 0 };
 export const PAST_LEASE: EntryLease = { ...NO_LEASE, ttlMs: KV_LEASE_MIN_MS };
 export const UNKNOWN_LEASE: EntryLease = { ...NO_LEASE, ttlMs: KV_TTL_UNKNOWN };
 /** The fraction of an omitted value's size that counts towards the response limit, because it is still read. */
-const UNSENT_SHARE = 1 / 16;
+export const UNSENT_SHARE: number = 1 / 16;
 
 /** Converts KV_ENTRIES arguments to the KV_LIST arguments that select the same keys. */
 export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
@@ -35,19 +35,26 @@ export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
   return { ...rest, span: keyOrSpan(span), what, backwards: (flags & KV_BACKWARDS) !== 0 };
 }
 
-export function pairEntry(
-  flags: number,
-  pair: Pair,
-  { lease, ttlMs, leftMs }: EntryLease = NO_LEASE,
-): KvEntry {
-  const unitMs = flags & KV_TIMES_IN_SECONDS ? 1_000 : 1;
-  const { key, createRevision, modRevision, keyVersion } = pair;
+export function pairEntry(flags: number, pair: Pair, lease?: EntryLease): KvEntry {
   return {
-    pair: flags & KV_WITH_VALUES ? pair : { key, value: NO_VALUE, createRevision, modRevision, keyVersion },
+    pair: flags & KV_WITH_VALUES ? pair : withoutValue(pair),
     valueSize: pair.value.length,
-    lease: flags & KV_WITH_LEASE_NAMES ? lease : NO_LEASE_NAME,
-    ttlMs: cappedTime(Math.ceil(ttlMs / unitMs)),
-    leftMs: cappedTime(Math.ceil(leftMs / unitMs)),
+    ...shownLease(flags, lease),
+  };
+}
+
+export function withoutValue({ key, createRevision, modRevision, keyVersion }: Pair): Pair {
+  return { key, value: NO_VALUE, createRevision, modRevision, keyVersion };
+}
+
+/** Returns the lease fields of an entry, in the form that the flags select. */
+export function shownLease(flags: number, owner: EntryLease | undefined): EntryLease {
+  if (owner === undefined) return NO_LEASE;
+  const unitMs = flags & KV_TIMES_IN_SECONDS ? 1_000 : 1;
+  return {
+    lease: flags & KV_WITH_LEASE_NAMES ? owner.lease : NO_LEASE_NAME,
+    ttlMs: cappedTime(Math.ceil(owner.ttlMs / unitMs)),
+    leftMs: cappedTime(Math.ceil(owner.leftMs / unitMs)),
   };
 }
 

@@ -7,7 +7,7 @@ import type { ListQuery } from "../../../../src/kv/protocol/model/list-query.ts"
 import fc from "../../../support/fast-check.ts";
 import { latin1, listEntries } from "../../../support/list-model.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
-import { deleteKey } from "../../../support/store-calls.ts";
+import { deleteKey, pairsFound } from "../../../support/store-calls.ts";
 import { bytes, StoreModel } from "./store-model.ts";
 
 const SLASH = 0x2f;
@@ -66,7 +66,7 @@ test("keys are found without their records, pairs with them", async () => {
   search.advance(Number.POSITIVE_INFINITY);
   assert.equal(found(search), ["a"]);
   assert.is(reads, 0);
-  assert.is(latin1(search.pairs(1).items[0]!.value), "1");
+  assert.is(latin1(pairsFound(search, 1).pairs[0]!.value), "1");
   assert.is(reads, 1);
 });
 

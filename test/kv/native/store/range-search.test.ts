@@ -4,7 +4,7 @@ import type { ListSearch } from "../../../../src/kv/native/store/list-search.ts"
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import fc from "../../../support/fast-check.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
-import { deleteKey } from "../../../support/store-calls.ts";
+import { deleteKey, pairsFound } from "../../../support/store-calls.ts";
 import { bytes, range, readable, StoreModel } from "./store-model.ts";
 
 function newStore(): MvccStore {
@@ -12,7 +12,7 @@ function newStore(): MvccStore {
 }
 
 function revisionsOf(search: ListSearch): number[] {
-  return search.pairs(Number.POSITIVE_INFINITY).items.map(({ modRevision }) => modRevision);
+  return pairsFound(search).pairs.map(({ modRevision }) => modRevision);
 }
 
 test("a queue whose jobs are done costs nothing: what was deleted is not looked at", async () => {
@@ -72,9 +72,9 @@ test("a range that is read in steps is as of one revision, whatever is written b
       }
       while (!search.isDone) search.advance(step);
       const inRange = expected.filter(({ key }) => key >= start && (end === "" || key < end));
-      const { items: pairs, next } = search.pairs(Number.POSITIVE_INFINITY);
+      const { pairs, more } = pairsFound(search);
       assert.equal(pairs.map(readable), inRange.slice(0, limit));
-      assert.is(next !== undefined, inRange.length > limit);
+      assert.is(more, inRange.length > limit);
     },
   );
   await fc.assert(property, { numRuns: 400 });

@@ -90,6 +90,10 @@ export class KeyEntries {
     return (this.lengths(ref) >>> KEY_LENGTH_BITS) << 2;
   }
 
+  keyBytes(ref: number): number {
+    return this.lengths(ref) & KEY_LENGTH_MASK;
+  }
+
   /** Returns the ref of the list of the key's earlier revisions. See `ChangeChains`. */
   chain(ref: number): number {
     return this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + CHAIN_WORD]!;
