@@ -1,14 +1,17 @@
 import {
+  KV_ENTRIES,
   KV_TXN,
   KV_WHOAMI,
   KvConsistency,
   type KvLockHoldersOk,
   type KvLockOk,
   KvStatus,
+  type KvPair as WirePair,
 } from "../gen/kv.ts";
 import type { KvCallOptions, KvReadOptions } from "./arguments/call-options.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
-import { type RevisionedRead, readPair } from "./keys/get-many.ts";
+import { type EntryViews, type KvEntriesOptions, listEntries } from "./keys/entries.ts";
+import { type RevisionedRead, readPairAs } from "./keys/get-many.ts";
 import { KvClient } from "./kv-client.ts";
 import { type Held, isFresh, now } from "./locks/keep-alive.ts";
 import { newLeaseId } from "./locks/leases.ts";
@@ -28,13 +31,24 @@ import {
 /** An entry in a lock's queue. Its `validMs` counts from `since`. */
 export type QueueEntry = Pick<KvLockOk, "place" | "ticket" | "held"> & Held;
 
+function asView<View>(view: View): View {
+  return view;
+}
+
 /**
  * A client for a front end that keeps no state between requests. Its own callers renew their locks and repeat their
  * writes, so it exposes the single steps that `KvClient` combines.
  */
 export class FrontEndClient extends KvClient {
-  read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead> {
-    return readPair(this.core, key, options);
+  /** Reads a pair without copying it. Its key and value keep their response in memory, so use them briefly. */
+  readView(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead<WirePair>> {
+    return readPairAs(this.core, key, options, asView);
+  }
+
+  /** Reads the first page of `entries`, with views like those of `readView`. */
+  async entryViews(options: KvEntriesOptions): Promise<EntryViews> {
+    const pages = listEntries(() => this.delivery(KV_ENTRIES, options), options, asView);
+    return (await pages.next()).value!;
   }
 
   /** Returns the store's revision. Unlike a read, this needs no permission. */

@@ -1,5 +1,6 @@
-import { jsonData } from "../../../base/json-data.ts";
-import type { KvEntry } from "./entries.ts";
+import { hexOf, jsonData, textIfUtf8 } from "../../../base/json-data.ts";
+import type { KvPair as WirePair } from "../../gen/kv.ts";
+import type { EntryView } from "./entries.ts";
 import type { KvPair } from "./results.ts";
 import type { KvLogEntry } from "./revision-log.ts";
 import type { KvChangeStamp } from "./stamps.ts";
@@ -13,35 +14,45 @@ export interface JsonViewOptions {
   readonly hex?: boolean;
 }
 
-export function pairJson(
-  pair: KvPair,
-  { values = true, hex }: JsonViewOptions = {},
-): Record<string, unknown> {
-  const { key, value, createRevision, modRevision, keyVersion } = pair;
-  return {
-    ...jsonData("key", key, hex),
-    ...(values && jsonData("value", value, hex)),
-    createRevision,
-    modRevision,
-    keyVersion,
-  };
+type Json = Record<string, unknown>;
+
+export function pairJson(pair: WirePair, options: JsonViewOptions = {}): Json {
+  return addPair({}, pair, options);
 }
 
-export function entryJson(entry: KvEntry, options: JsonViewOptions = {}): Record<string, unknown> {
-  const { key, size, lease, isExpiryUnknown, isLevel } = entry;
-  return isLevel
-    ? jsonData("level", key, options.hex)
-    : { ...pairJson(entry, options), size, lease, isExpiryUnknown };
+export function entryJson(entry: EntryView, options: JsonViewOptions = {}): Json {
+  if (entry.isLevel) return jsonData("level", entry.key, options.hex);
+  const json = addPair({}, entry, options);
+  json["size"] = entry.size;
+  if (entry.lease !== undefined) json["lease"] = entry.lease;
+  if (entry.isExpiryUnknown) json["isExpiryUnknown"] = true;
+  return json;
 }
 
 export function changeJson(
-  change: KvPair & { readonly kind: string },
+  change: WirePair & { readonly kind: string },
   options: JsonViewOptions = {},
-): Record<string, unknown> {
+): Json {
   const { kind, key, modRevision } = change;
   return kind === "delete"
     ? { kind, ...jsonData("key", key, options.hex), modRevision }
-    : { kind, ...pairJson(change, options) };
+    : addPair({ kind }, change, options);
+}
+
+/** Adds a pair's fields to `json`. It runs for each key of a list, where `jsonData` and spreads would be too slow. */
+function addPair(json: Json, pair: WirePair, { values = true, hex = false }: JsonViewOptions): Json {
+  const key = hex ? undefined : textIfUtf8(pair.key);
+  if (key === undefined) json["keyHex"] = hexOf(pair.key);
+  else json["key"] = key;
+  if (values) {
+    const value = hex ? undefined : textIfUtf8(pair.value);
+    if (value === undefined) json["valueHex"] = hexOf(pair.value);
+    else json["value"] = value;
+  }
+  json["createRevision"] = pair.createRevision;
+  json["modRevision"] = pair.modRevision;
+  json["keyVersion"] = pair.keyVersion;
+  return json;
 }
 
 /** An unknown time or author is null. */

@@ -40,7 +40,7 @@ export class ReplySender {
     if (reply.events !== undefined) return this.stream(request, reply.events);
     const memory = this.memoryOf(request);
     const body = bodyOf(reply);
-    const bytes = request.method === "HEAD" ? 0 : Buffer.byteLength(body);
+    const bytes = request.method === "HEAD" ? 0 : Buffer.byteLength(body, reply.encoding);
     if (bytes > HTTP_FREE_BYTES && !memory.tryHold(bytes))
       return this.send(request, this.dropped(request, reply));
     const sending = writeReply(request, SAFETY, reply, body, () => memory.noteProgress());

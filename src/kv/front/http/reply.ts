@@ -1,4 +1,6 @@
 import { STATUS_CODES } from "node:http";
+import { ownBytes } from "../../client/keys/results.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { written } from "./part-writer.ts";
 import type { Problem } from "./problem.ts";
 import type { HttpRequest } from "./request.ts";
@@ -25,18 +27,31 @@ export interface Reply {
   /** The memory of the data that `buildJson` refers to. Default: 0. */
   readonly dataBytes?: number;
   readonly body?: Uint8Array | string;
+  /** The encoding of a `body` that is a string. Default: UTF-8. */
+  readonly encoding?: "latin1";
   readonly events?: NextEvents;
 }
 
 const PROBLEM_JSON = "application/problem+json";
 /** The memory overhead of one decoded key-value pair. */
 const PAIR_BYTES = 512;
+/** A value up to this size is sent as a string, which Node.js joins to the headers. A buffer takes a slower path. */
+const JOINED_BYTES = 2 << 10;
+/** How much other memory a value may keep alive while it is sent, as a share of its own size. */
+const UNCHARGED_SHARE = 1 / 8;
 
 /** Returns the memory of decoded pairs. */
 export function pairsBytes(
   pairs: readonly { readonly key: Uint8Array; readonly value?: Uint8Array | undefined }[],
 ): number {
   return pairs.reduce((bytes, { key, value }) => bytes + PAIR_BYTES + key.length + (value?.length ?? 0), 0);
+}
+
+/** Returns a reply whose body is a value. Only the value is charged, so a view of much larger memory is copied. */
+export function valueReply(headers: Headers, value: Uint8Array): Reply {
+  if (value.length <= JOINED_BYTES) return { headers, body: toLatin1(value), encoding: "latin1" };
+  const fillsBuffer = value.buffer.byteLength <= value.length * (1 + UNCHARGED_SHARE);
+  return { headers, body: fillsBuffer ? value : ownBytes(value) };
 }
 
 export function plain(status: number, text: string): Reply {
@@ -63,7 +78,10 @@ export function closingResponse(problem: Problem): string {
 
 /** Encodes the result of `buildJson`. A buffer keeps an unread response outside the V8 heap. */
 export function encodedReply({ buildJson, ...reply }: Reply): Reply {
-  const body = Buffer.from(`${JSON.stringify(buildJson!())}\n`);
+  const text = JSON.stringify(buildJson!());
+  // Write the newline separately, because appending it to the text would copy all of the text once more.
+  const body = Buffer.allocUnsafe(Buffer.byteLength(text) + 1);
+  body.write("\n", body.write(text));
   return { ...reply, contentType: "application/json", body };
 }
 
@@ -85,8 +103,8 @@ export function writeReply(
 ): Promise<void> | undefined {
   const { connection, response } = request;
   const { writer } = connection;
-  const bytes = Buffer.byteLength(body);
-  const { status = 200, headers, json, contentType } = reply;
+  const { status = 200, headers, json, contentType, encoding = "utf8" } = reply;
+  const bytes = Buffer.byteLength(body, encoding);
   const fields = commonHeaders.slice();
   for (const name in headers) fields.push(name, headers[name]!);
   if (status !== 204 && status !== 304) {
@@ -95,21 +113,24 @@ export function writeReply(
   }
   response.writeHead(status, fields);
   if (bytes <= writer.firstPartBytes(connection) || request.method === "HEAD")
-    return endReply(request, status, body);
+    return endReply(request, status, body, encoding);
   return writer
-    .write(request, typeof body === "string" ? Buffer.from(body) : body, onProgress)
-    .then(() => endReply(request, status, ""));
+    .write(request, typeof body === "string" ? Buffer.from(body, encoding) : body, onProgress)
+    .then(() => endReply(request, status, "", encoding));
 }
 
 function endReply(
   request: HttpRequest,
   status: number,
   body: Uint8Array | string,
+  encoding: BufferEncoding,
 ): Promise<void> | undefined {
   const { response } = request;
   if (status >= 400 && wouldCloseDuringUpload(request)) endAfterUpload(request, body);
-  else response.end(body);
-  return response.writableFinished ? undefined : written(request, (done) => response.once("finish", done));
+  else response.end(body, encoding);
+  // `writableFinished` would not do: it stays false until a later tick, even if everything has been sent.
+  const isSent = response.writableEnded && response.writableLength === 0;
+  return isSent ? undefined : written(request, (done) => response.once("finish", done));
 }
 
 function wouldCloseDuringUpload({ message, response, expectsContinue }: HttpRequest): boolean {

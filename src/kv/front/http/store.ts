@@ -1,10 +1,11 @@
 import type { KvCallOptions, KvReadOptions } from "../../client/arguments/call-options.ts";
 import type { SessionPool } from "../../client/calls/session-pool.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
+import type { EntryViews, KvEntriesOptions } from "../../client/keys/entries.ts";
 import type { RevisionedRead } from "../../client/keys/get-many.ts";
 import type { KvClient } from "../../client/kv-client.ts";
 import type { LockRequest, LockWait, Taken } from "../../client/locks/lock-queue.ts";
-import type { KvLockHoldersOk } from "../../gen/kv.ts";
+import type { KvLockHoldersOk, KvPair } from "../../gen/kv.ts";
 
 /** Everything that the HTTP API needs from the client library. `FrontEndClient` implements it. */
 export type Store = KeyStore & HistoryStore & WatchStore & LeaseStore & LockStore & SessionStore;
@@ -12,7 +13,9 @@ export type Store = KeyStore & HistoryStore & WatchStore & LeaseStore & LockStor
 interface KeyStore
   extends Pick<KvClient, "put" | "count" | "list" | "entry" | "entries" | "history" | "txn" | "transact"> {
   readonly access: Pick<KvClient["access"], "whoami">;
-  read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead>;
+  /** The keys and values that these two methods return are views, which keep their whole response in memory. */
+  readView(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead<KvPair>>;
+  entryViews(options: KvEntriesOptions): Promise<EntryViews>;
 }
 
 interface HistoryStore extends Pick<KvClient, "log" | "stamps" | "revisionAt" | "getMany" | "delivery"> {

@@ -93,7 +93,7 @@ export async function readVersion<Result>(
   const given = revisionOrTimeOf(request, "revision");
   const serializable = request.query.flag("serializable");
   try {
-    return await read(await readingOf(request));
+    return await read(given === undefined ? { revision: 0, serializable } : await readingOf(request));
   } catch (error) {
     if (given === undefined || !(error instanceof KvError && error.code === "COMPACTED")) throw error;
     const oldest = await oldestVersion(request.kv, request.name, serializable);

@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { plain, writeReply } from "../../../../src/kv/front/http/reply.ts";
+import { plain, valueReply, writeReply } from "../../../../src/kv/front/http/reply.ts";
 import { HttpServer, type HttpService } from "../../../../src/kv/front/http/server.ts";
 import { CertificateDirectory } from "../../../../src/kv/platform/certs/directory.ts";
 import {
@@ -25,6 +25,7 @@ async function serve(
   answer: Answerer,
   certificates: CertificateDirectory | undefined,
   use: (port: number, errors: unknown[]) => Promise<void>,
+  send: HttpService["send"] = (request, reply) => writeReply(request, [], reply),
 ): Promise<void> {
   const address = { host: "127.0.0.1", port: (await freePorts(1))[0]! };
   const errors: unknown[] = [];
@@ -33,7 +34,7 @@ async function serve(
     {
       answer,
       refusal: (_request, { code, status }) => plain(status, code),
-      send: (request, reply) => writeReply(request, [], reply),
+      send,
       lapseOf: () => undefined,
       endingFirstOf: () => undefined,
     },
@@ -62,6 +63,34 @@ test("an idle connection stays open for longer than a proxy keeps it", () =>
   serve(ok, undefined, async (port) => {
     assert.is((await fetch(`http://127.0.0.1:${port}/`)).headers.get("keep-alive"), "timeout=120");
   }));
+
+test("a value of any size keeps its bytes, and does not keep the rest of its buffer", () => {
+  const memory = Uint8Array.from({ length: 300_000 }, (_, at) => at);
+  const answer: Answerer = async ({ path }) => valueReply({}, memory.subarray(1, 1 + Number(path.slice(1))));
+  return serve(answer, undefined, async (port) => {
+    for (const bytes of [0, 8, 256, 2_048, 2_049, 299_999]) {
+      const value = memory.subarray(1, 1 + bytes);
+      assert.equal(await (await fetch(`http://127.0.0.1:${port}/${bytes}`)).bytes(), value);
+      const { body } = valueReply({}, value);
+      assert.is(body instanceof Uint8Array && body.buffer === memory.buffer, bytes === 299_999);
+    }
+  });
+});
+
+test("a small reply is complete at once, so nothing waits for it", async () => {
+  let sending: Promise<void> | undefined | "not sent" = "not sent";
+  const send: HttpService["send"] = (request, reply) => {
+    sending = writeReply(request, [], reply);
+    return sending;
+  };
+  await serve(
+    ok,
+    undefined,
+    async (port) => void (await (await fetch(`http://127.0.0.1:${port}/`)).text()),
+    send,
+  );
+  assert.is(sending, undefined);
+});
 
 test("RFC 9112 §3.2.2: a request may name a whole URL", () =>
   serve(
