@@ -170,16 +170,19 @@ export class RequestBody implements Transfer {
     this.receivedBytes += chunk.length;
     if (this.receivedBytes > this.limitBytes) return void this.finish(tooLarge(this.limitBytes));
     if (this.earlyProblem !== undefined) return void this.upload?.end();
-    // Copy the chunks into one buffer, because each retained chunk costs about a hundred bytes of overhead.
-    if (this.receivedBytes > this.buffer.length) {
-      const grownBytes = Math.min(2 * at, this.length ?? this.limitBytes);
-      this.buffer = Buffer.concat([this.buffer], Math.max(this.receivedBytes, grownBytes));
-      this.charge(this.buffer.length);
-    }
-    chunk.copy(this.buffer, at);
+    this.store(chunk, at);
     if (this.receivedBytes === this.length) return;
     if (this.upload === undefined && this.receivedBytes > HTTP_FREE_BYTES) this.beginUpload();
     this.mayContinue();
+  }
+
+  /** Collects the chunks in one buffer, because each retained chunk costs about a hundred bytes of overhead. */
+  private store(chunk: Buffer, at: number): void {
+    if (this.receivedBytes <= this.buffer.length) return void chunk.copy(this.buffer, at);
+    const grownBytes = Math.max(this.receivedBytes, Math.min(2 * at, this.length ?? this.limitBytes));
+    // The first chunk needs no copy, because Node.js gives it memory of its own. Most bodies have no second chunk.
+    this.buffer = at === 0 ? chunk : Buffer.concat([this.buffer.subarray(0, at), chunk], grownBytes);
+    this.charge(this.buffer.length);
   }
 
   private finish(problem: Problem | undefined): void {
