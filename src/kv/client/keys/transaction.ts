@@ -38,7 +38,7 @@ import { leaseBytes } from "../locks/lease-id.ts";
 import type { KvInput } from "./codecs.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { sendRequiringKeptKeys } from "./kept-leases.ts";
-import { type KvPair, ownPair } from "./results.ts";
+import { type KvPair, ownBytes, type TakeBytes, takePair } from "./results.ts";
 import { type Scope, WHOLE_STORE } from "./scope.ts";
 
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
@@ -125,18 +125,20 @@ export class KvTransaction<
 > {
   private readonly scope: Scope<Value>;
   private readonly send: SendTransaction;
+  private readonly take: TakeBytes;
   private readonly branches: Branch[] = [{ checks: [], ops: [], steps: [] }];
   /** `if` was called, but its condition has not been completed. */
   private hasIncompleteCondition = false;
 
-  constructor(send: SendTransaction, scope: Scope<Value> = WHOLE_STORE as never) {
+  constructor(send: SendTransaction, scope: Scope<Value> = WHOLE_STORE as never, take: TakeBytes = ownBytes) {
+    this.take = take;
     this.send = send;
     this.scope = scope;
   }
 
   /** @internal Returns an empty transaction with the same options, for a namespace. */
   within<Inner>(scope: Scope<Inner>): KvTransaction<never, [], [], Inner> {
-    return new KvTransaction(this.send, scope);
+    return new KvTransaction(this.send, scope, this.take);
   }
 
   /** Adds a condition on a key. The branch's operations run only if all of its conditions hold. */
@@ -269,7 +271,7 @@ export class KvTransaction<
     checkExtraArgument(mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(this.scope.key(key)))], ([result]) => {
       const pair = result!.pairs[0];
-      return pair === undefined ? undefined : this.scope.pair(ownPair(pair));
+      return pair === undefined ? undefined : this.scope.pair(takePair(pair, this.take));
     });
   }
 
@@ -280,7 +282,7 @@ export class KvTransaction<
     const { start, end } = boundsOf(this.scope.range(RANGE_IN_TRANSACTION_OPTIONS, range));
     const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
     return this.step([op], ([result]) => ({
-      pairs: result!.pairs.map((pair) => this.scope.pair(ownPair(pair))),
+      pairs: result!.pairs.map((pair) => this.scope.pair(takePair(pair, this.take))),
       more: result!.more,
     }));
   }

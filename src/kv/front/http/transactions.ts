@@ -1,11 +1,12 @@
 import { jsonData } from "../../../base/json-data.ts";
 import { pairJson } from "../../client/keys/json-views.ts";
-import type { KvPair } from "../../client/keys/results.ts";
+import { type KvPair, viewBytes } from "../../client/keys/results.ts";
 import {
   KvTransaction,
   type KvTransactionOutcome,
   type KvTransactionRange,
   onlyReads,
+  type SendTransaction,
 } from "../../client/keys/transaction.ts";
 import type { KvBranch, KvCheck } from "../../gen/kv.ts";
 import { JSON_BYTES } from "../policy.ts";
@@ -49,13 +50,14 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
 async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise<Reply> {
   let isReadOnly = false;
   let dataBytes = 0;
-  const txn: Transaction = new KvTransaction(async (branches) => {
+  const send: SendTransaction = async (branches) => {
     isReadOnly = onlyReads(branches);
     const resolved = times.size === 0 ? branches : await withRevisions(kv, branches, times);
     const ok = await kv.transact(resolved, {}, idempotency?.session);
     dataBytes = pairsBytes(ok.results.flatMap(({ pairs }) => pairs));
     return ok;
-  });
+  };
+  const txn: Transaction = new KvTransaction(send, undefined, viewBytes);
   const { views, times } = await compute(() => addBody(txn, body));
   const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
   return {

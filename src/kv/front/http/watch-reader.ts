@@ -1,4 +1,5 @@
 import type { CallQueue } from "../../client/calls/call-queue.ts";
+import { viewBytes } from "../../client/keys/results.ts";
 import type { KvBatch, KvWatchOptions, Watch, WatchPage } from "../../client/watches/watch.ts";
 import type { WatchLine } from "../../client/watches/watch-lines.ts";
 import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../../gen/kv.ts";
@@ -109,7 +110,7 @@ export class WatchReader<Encoded extends object> {
   private consume(page: WatchPage): Promise<Encoded | "empty"> {
     return this.compute(() => {
       this.signal.throwIfAborted();
-      const batches = [...this.watch.advance(page)];
+      const batches = [...this.watch.advance(page, viewBytes)];
       return batches.length === 0 ? "empty" : this.encode(batches);
     });
   }
