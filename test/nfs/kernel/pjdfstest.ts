@@ -1,4 +1,4 @@
-/** Groups the failures of pjdfstest by cause. docs/reference/nfs.md describes each cause as a limitation. */
+/** Groups the failures of pjdfstest by cause. docs/reference/nfs.md lists the causes. */
 import type { Setup } from "../exports.ts";
 
 interface Limitation {
