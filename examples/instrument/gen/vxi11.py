@@ -9,6 +9,9 @@ from typing import Final
 import sundial.oncrpc as oncrpc
 import sundial.xdr as xdr
 
+_unpack_iIIiI = xdr.unpacker("iIIiI")
+_unpack_iIIIii = xdr.unpacker("iIIIii")
+
 
 class DeviceError(IntEnum):
     NO_ERROR = 0
@@ -83,6 +86,25 @@ class WriteArgs:
 
 
 def read_write_args(r: xdr.Reader) -> WriteArgs:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(WriteArgs)
+        v.lid, v.io_timeout, v.lock_timeout, v.flags, _length = _unpack_iIIiI(_data, _at)
+        if _length > 0xFFFFFFFF:
+            raise xdr.ShortcutMiss
+        _start = _at + 20
+        _at = _start + _length
+        v.data = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        if _at > r.size:
+            raise xdr.ShortcutMiss
+        r.at = _at
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return WriteArgs(
         r.int32(),
         r.uint32(),
@@ -126,6 +148,14 @@ class ReadArgs:
 
 
 def read_read_args(r: xdr.Reader) -> ReadArgs:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(ReadArgs)
+        v.lid, v.request_size, v.io_timeout, v.lock_timeout, v.flags, v.term_char = _unpack_iIIIii(_data, _at)
+        r.at = _at + 24
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return ReadArgs(r.int32(), r.uint32(), r.uint32(), r.uint32(), r.int32(), r.int32())
 
 

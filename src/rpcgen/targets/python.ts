@@ -20,6 +20,7 @@ import {
 } from "../resolve/model.ts";
 import { isBoxed, type LinkedList, linkedList } from "../resolve/recursion.ts";
 import { emitPythonProgram, type PythonValues } from "./python-program.ts";
+import { PythonShortcuts } from "./python-shortcut.ts";
 import { call, comment, docstring, importStatement, indent, suite } from "./python-syntax.ts";
 import {
   armsOf,
@@ -67,7 +68,8 @@ const SCALARS = {
 /** The Python module of a `.x` file, for the runtime in `clients/python`. */
 export function emitPython(model: Model, file: string, options: ResolvedOptions): string {
   const module = new TargetModule(model, SPELLING, options);
-  const emitter = new PythonEmitter(module);
+  const shortcuts = new PythonShortcuts(module);
+  const emitter = new PythonEmitter(module, shortcuts);
   const { definitions, externals } = module;
   const body = definitions.flatMap((definition, at) => [
     ...(definition.kind === "const" && definitions[at - 1]?.kind === "const" ? [] : ["", ""]),
@@ -94,6 +96,7 @@ export function emitPython(model: Model, file: string, options: ResolvedOptions)
       return `from ${type.module} import ${name} as ${module.name(type)}, ${codecs.join(", ")}`;
     }),
     ...module.imports.map(importStatement),
+    ...(shortcuts.definitions.length > 0 ? ["", ...shortcuts.definitions] : []),
     ...body,
   ];
   return `${lines.join("\n").trimEnd()}\n`;
@@ -101,9 +104,11 @@ export function emitPython(model: Model, file: string, options: ResolvedOptions)
 
 class PythonEmitter implements PythonValues {
   private readonly module: TargetModule;
+  private readonly shortcuts: PythonShortcuts;
 
-  constructor(module: TargetModule) {
+  constructor(module: TargetModule, shortcuts: PythonShortcuts) {
     this.module = module;
+    this.shortcuts = shortcuts;
   }
 
   definition(definition: DefinitionModel): string[] {
@@ -172,8 +177,10 @@ class PythonEmitter implements PythonValues {
       ]),
     );
     if (list !== undefined && list.after.length > 0) return [...declared, ...this.twoPassList(type, list)];
-    if (link === undefined)
-      return [...declared, ...this.codec(type, call(`return ${name}`, reads), writes("v"))];
+    if (link === undefined) {
+      const read = [...this.shortcuts.of(type), ...call(`return ${name}`, reads)];
+      return [...declared, ...this.codec(type, read, writes("v"))];
+    }
     const next = `link.${module.name(link)}`;
     const read = [
       ...call(`head = link = ${name}`, [...reads, "None"]),
@@ -322,6 +329,8 @@ class PythonEmitter implements PythonValues {
       type.kind === "fixed array"
         ? bound
         : `r.count(${bound}, ${module.sizes.bytesMin(type.element)}, "${label}")`;
+    const format = this.shortcuts.formatOf(type.element);
+    if (format !== undefined) return `r.numbers("${format}", ${count})`;
     return `[${element} for _ in range(${count})]`;
   }
 
@@ -342,6 +351,8 @@ class PythonEmitter implements PythonValues {
     if ("element" in type) {
       const method = type.kind === "fixed array" ? "fixed_array" : "array";
       const items = `w.${method}(${value}, ${module.bound(type.bound)}, "${label}")`;
+      const format = this.shortcuts.formatOf(type.element);
+      if (format !== undefined) return [`w.numbers("${format}", ${items}, "${label}")`];
       // Each field gets its own loop variable, because type checkers allow a variable only one type per function. The
       // leading underscore avoids collisions with constants.
       const item = `_item_${snakeCase(label.replace(/^.*\./, ""))}`;

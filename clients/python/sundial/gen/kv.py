@@ -39,6 +39,20 @@ from typing import Final
 import sundial.oncrpc as oncrpc
 import sundial.xdr as xdr
 
+_unpack_QIQQ = xdr.unpacker("QIQQ")
+_unpack_I = xdr.unpacker("I")
+_unpack_QQQ = xdr.unpacker("QQQ")
+_unpack_QQ = xdr.unpacker("QQ")
+_unpack_Q = xdr.unpacker("Q")
+_unpack_II = xdr.unpacker("II")
+_unpack_QI = xdr.unpacker("QI")
+_unpack_d = xdr.unpacker("d")
+_unpack_QQQI = xdr.unpacker("QQQI")
+_unpack_IQ = xdr.unpacker("IQ")
+_unpack_QQQIQQQQ = xdr.unpacker("QQQIQQQQ")
+_unpack_QIQ = xdr.unpacker("QIQ")
+_unpack_QQQII = xdr.unpacker("QQQII")
+
 
 # bytes in a key; a key has at least 1
 KV_KEY_MAX: Final = 4096
@@ -197,6 +211,14 @@ class KvHeader:
 
 
 def read_kv_header(r: xdr.Reader) -> KvHeader:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvHeader)
+        v.cluster, v.server, v.term, v.revision = _unpack_QIQQ(_data, _at)
+        r.at = _at + 28
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvHeader(r.uint64(), r.uint32(), r.uint64(), r.uint64())
 
 
@@ -218,6 +240,34 @@ class KvPair:
 
 
 def read_kv_pair(r: xdr.Reader) -> KvPair:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvPair)
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_KEY_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.key = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_VALUE_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.value = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        v.create_revision, v.mod_revision, v.key_version = _unpack_QQQ(_data, _at)
+        r.at = _at + 24
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvPair(
         r.opaque(KV_KEY_MAX, "kv_pair.key"),
         r.opaque(KV_VALUE_MAX, "kv_pair.value"),
@@ -316,6 +366,14 @@ class KvPutOk:
 
 
 def read_kv_put_ok(r: xdr.Reader) -> KvPutOk:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvPutOk)
+        v.revision, v.prev_revision, v.key_version = _unpack_QQQ(_data, _at)
+        r.at = _at + 24
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvPutOk(r.uint64(), r.uint64(), r.uint64())
 
 
@@ -404,6 +462,14 @@ class KvDeleteOk:
 
 
 def read_kv_delete_ok(r: xdr.Reader) -> KvDeleteOk:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvDeleteOk)
+        v.revision, v.prev_revision = _unpack_QQ(_data, _at)
+        r.at = _at + 16
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvDeleteOk(r.uint64(), r.uint64())
 
 
@@ -635,6 +701,35 @@ class KvSpan:
 
 
 def read_kv_span(r: xdr.Reader) -> KvSpan:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvSpan)
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_KEY_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.start = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_KEY_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.end = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        if _at > r.size:
+            raise xdr.ShortcutMiss
+        r.at = _at
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvSpan(r.opaque(KV_KEY_MAX, "kv_span.start"), r.opaque(KV_KEY_MAX, "kv_span.end"))
 
 
@@ -1402,7 +1497,7 @@ def read_kv_txn_result(r: xdr.Reader) -> KvTxnResult:
     if tag == 0:  # KV_OK
         return KvTxnResult(tag, ok=read_kv_txn_ok(r))
     if tag == 2:  # KV_CONFLICT
-        return KvTxnResult(tag, failed=[r.uint32() for _ in range(r.count(KV_BRANCHES_MAX, 4, "kv_txn_result.failed"))])
+        return KvTxnResult(tag, failed=r.numbers("I", r.count(KV_BRANCHES_MAX, 4, "kv_txn_result.failed")))
     return KvTxnResult(tag, message=r.string(KV_TEXT_MAX, "kv_txn_result.message"))
 
 
@@ -1413,8 +1508,7 @@ def write_kv_txn_result(w: xdr.Writer, v: KvTxnResult) -> None:
         write_kv_txn_ok(w, xdr.chosen(v.ok, "kv_txn_result.ok"))
         return
     if tag == 2:  # KV_CONFLICT
-        for _item_failed in w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"):
-            w.uint32(_item_failed, "kv_txn_result.failed")
+        w.numbers("I", w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"), "kv_txn_result.failed")
         return
     w.string(xdr.chosen(v.message, "kv_txn_result.message"), KV_TEXT_MAX, "kv_txn_result.message")
 
@@ -1644,6 +1738,24 @@ class KvKeyAt:
 
 
 def read_kv_key_at(r: xdr.Reader) -> KvKeyAt:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvKeyAt)
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_KEY_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.key = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (v.revision,) = _unpack_Q(_data, _at)
+        r.at = _at + 8
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvKeyAt(r.opaque(KV_KEY_MAX, "kv_key_at.key"), r.uint64())
 
 
@@ -2028,14 +2140,11 @@ class KvLeaseRenewOk:
 
 
 def read_kv_lease_renew_ok(r: xdr.Reader) -> KvLeaseRenewOk:
-    return KvLeaseRenewOk(
-        [r.uint32() for _ in range(r.count(KV_LEASES_MAX, 4, "kv_lease_renew_ok.ttl_ms"))],
-    )
+    return KvLeaseRenewOk(r.numbers("I", r.count(KV_LEASES_MAX, 4, "kv_lease_renew_ok.ttl_ms")))
 
 
 def write_kv_lease_renew_ok(w: xdr.Writer, v: KvLeaseRenewOk) -> None:
-    for _item_ttl_ms in w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"):
-        w.uint32(_item_ttl_ms, "kv_lease_renew_ok.ttl_ms")
+    w.numbers("I", w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"), "kv_lease_renew_ok.ttl_ms")
 
 
 @dataclass(slots=True)
@@ -2106,6 +2215,14 @@ class KvLeaseRevokeOk:
 
 
 def read_kv_lease_revoke_ok(r: xdr.Reader) -> KvLeaseRevokeOk:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvLeaseRevokeOk)
+        v.ended, v.deleted = _unpack_II(_data, _at)
+        r.at = _at + 8
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvLeaseRevokeOk(r.uint32(), r.uint32())
 
 
@@ -2417,6 +2534,24 @@ class KvLockWaitArgs:
 
 
 def read_kv_lock_wait_args(r: xdr.Reader) -> KvLockWaitArgs:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvLockWaitArgs)
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_KEY_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.place = _data[_start:_at]
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (v.wait_ms,) = _unpack_I(_data, _at)
+        r.at = _at + 4
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvLockWaitArgs(r.opaque(KV_KEY_MAX, "kv_lock_wait_args.place"), r.uint32())
 
 
@@ -2573,14 +2708,13 @@ class KvLockHoldersOk:
 def read_kv_lock_holders_ok(r: xdr.Reader) -> KvLockHoldersOk:
     return KvLockHoldersOk(
         r.uint32(),
-        [r.uint64() for _ in range(r.count(KV_LOCK_LIMIT_MAX, 8, "kv_lock_holders_ok.tickets"))],
+        r.numbers("Q", r.count(KV_LOCK_LIMIT_MAX, 8, "kv_lock_holders_ok.tickets")),
     )
 
 
 def write_kv_lock_holders_ok(w: xdr.Writer, v: KvLockHoldersOk) -> None:
     w.uint32(v.limit, "kv_lock_holders_ok.limit")
-    for _item_tickets in w.array(v.tickets, KV_LOCK_LIMIT_MAX, "kv_lock_holders_ok.tickets"):
-        w.uint64(_item_tickets, "kv_lock_holders_ok.tickets")
+    w.numbers("Q", w.array(v.tickets, KV_LOCK_LIMIT_MAX, "kv_lock_holders_ok.tickets"), "kv_lock_holders_ok.tickets")
 
 
 @dataclass(slots=True)
@@ -2797,6 +2931,14 @@ class KvReplicasArgs:
 
 
 def read_kv_replicas_args(r: xdr.Reader) -> KvReplicasArgs:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvReplicasArgs)
+        v.revision, v.wait_ms = _unpack_QI(_data, _at)
+        r.at = _at + 12
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvReplicasArgs(r.uint64(), r.uint32())
 
 
@@ -2814,6 +2956,14 @@ class KvReplicasOk:
 
 
 def read_kv_replicas_ok(r: xdr.Reader) -> KvReplicasOk:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvReplicasOk)
+        v.replicas, v.members = _unpack_II(_data, _at)
+        r.at = _at + 8
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvReplicasOk(r.uint32(), r.uint32())
 
 
@@ -2875,6 +3025,34 @@ class KvMetric:
 
 
 def read_kv_metric(r: xdr.Reader) -> KvMetric:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvMetric)
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_TEXT_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.name = _data[_start:_at].decode("utf-8", "surrogateescape")
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_TEXT_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.labels = _data[_start:_at].decode("utf-8", "surrogateescape")
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (v.value,) = _unpack_d(_data, _at)
+        r.at = _at + 8
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvMetric(
         r.string(KV_TEXT_MAX, "kv_metric.name"),
         r.string(KV_TEXT_MAX, "kv_metric.labels"),
@@ -2985,6 +3163,25 @@ class KvStorage:
 
 
 def read_kv_storage(r: xdr.Reader) -> KvStorage:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvStorage)
+        v.cluster, v.last_term, v.last_index, _length = _unpack_QQQI(_data, _at)
+        if _length > KV_TEXT_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 28
+        _at = _start + _length
+        v.obstacle = _data[_start:_at].decode("utf-8", "surrogateescape")
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        if _at > r.size:
+            raise xdr.ShortcutMiss
+        r.at = _at
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvStorage(r.uint64(), r.uint64(), r.uint64(), r.string(KV_TEXT_MAX, "kv_storage.obstacle"))
 
 
@@ -3018,6 +3215,14 @@ class KvRoundTrip:
 
 
 def read_kv_round_trip(r: xdr.Reader) -> KvRoundTrip:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvRoundTrip)
+        v.server, v.microseconds = _unpack_II(_data, _at)
+        r.at = _at + 8
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvRoundTrip(r.uint32(), r.uint32())
 
 
@@ -3073,6 +3278,24 @@ class KvResourceHolder:
 
 
 def read_kv_resource_holder(r: xdr.Reader) -> KvResourceHolder:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvResourceHolder)
+        (_length,) = _unpack_I(_data, _at)
+        if _length > KV_TEXT_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 4
+        _at = _start + _length
+        v.name = _data[_start:_at].decode("utf-8", "surrogateescape")
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        (v.used,) = _unpack_Q(_data, _at)
+        r.at = _at + 8
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvResourceHolder(r.string(KV_TEXT_MAX, "kv_resource_holder.name"), r.uint64())
 
 
@@ -3433,6 +3656,25 @@ class KvUpdateMember:
 
 
 def read_kv_update_member(r: xdr.Reader) -> KvUpdateMember:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvUpdateMember)
+        v.server, _length = _unpack_II(_data, _at)
+        if _length > KV_TEXT_MAX:
+            raise xdr.ShortcutMiss
+        _start = _at + 8
+        _at = _start + _length
+        v.address = _data[_start:_at].decode("utf-8", "surrogateescape")
+        while _at % 4:
+            if _data[_at]:
+                raise xdr.ShortcutMiss
+            _at += 1
+        if _at > r.size:
+            raise xdr.ShortcutMiss
+        r.at = _at
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvUpdateMember(r.uint32(), r.string(KV_TEXT_MAX, "kv_update_member.address"))
 
 
@@ -3710,6 +3952,14 @@ class KvSetting:
 
 
 def read_kv_setting(r: xdr.Reader) -> KvSetting:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvSetting)
+        v.name, v.limit = _unpack_IQ(_data, _at)
+        r.at = _at + 12
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvSetting(r.uint32(), r.uint64())
 
 
@@ -3909,6 +4159,14 @@ class KvSnapshotOpenOk:
 
 
 def read_kv_snapshot_open_ok(r: xdr.Reader) -> KvSnapshotOpenOk:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvSnapshotOpenOk)
+        v.id, v.revision, v.store_hash, v.sessions, v.sessions_sum, v.applied_index, v.applied_term, v.log_time_ms = _unpack_QQQIQQQQ(_data, _at)
+        r.at = _at + 60
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvSnapshotOpenOk(
         r.uint64(),
         r.uint64(),
@@ -3980,6 +4238,14 @@ class KvSnapshotReadArgs:
 
 
 def read_kv_snapshot_read_args(r: xdr.Reader) -> KvSnapshotReadArgs:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvSnapshotReadArgs)
+        v.id, v.from_session, v.from_revision = _unpack_QIQ(_data, _at)
+        r.at = _at + 20
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvSnapshotReadArgs(r.uint64(), r.uint32(), r.uint64())
 
 
@@ -4087,6 +4353,14 @@ class KvSnapshotHistoryOk:
 
 
 def read_kv_snapshot_history_ok(r: xdr.Reader) -> KvSnapshotHistoryOk:
+    try:
+        _data, _at = r.data, r.at
+        v = xdr.allocate(KvSnapshotHistoryOk)
+        v.compacted, v.gaps_until, v.purged_until, v.hash_low, v.hash_high = _unpack_QQQII(_data, _at)
+        r.at = _at + 32
+        return v
+    except xdr.SHORTCUT_MISSES:
+        pass
     return KvSnapshotHistoryOk(r.uint64(), r.uint64(), r.uint64(), r.uint32(), r.uint32())
 
 
