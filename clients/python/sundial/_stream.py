@@ -23,7 +23,8 @@ class Stream[T](Iterator[T]):
         self.close()
 
     def __next__(self) -> T:
-        raise_if_cancelled(self._cancel)
+        if self._cancel is not None:
+            raise_if_cancelled(self._cancel)
         # Taking items on this thread avoids a thread switch for each, and an interrupted wait cannot lose one.
         if not self._stream._items:
             run(self._stream._fill(), self._cancel)

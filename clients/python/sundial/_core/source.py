@@ -28,4 +28,7 @@ class Flattened[T, Part](Source[Part]):
     async def fetch(self, operation: Operation) -> list[Part]:
         items = await self._source.fetch(operation)
         self.is_done = self._source.is_done
-        return [part for item in items for part in self._parts_of(item)]
+        parts: list[Part] = []
+        for item in items:
+            parts += self._parts_of(item)
+        return parts
