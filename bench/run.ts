@@ -9,7 +9,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { clients } from "./clients.ts";
 import { codec } from "./codec.ts";
 import { failover } from "./failover.ts";
 import { judge, type Result } from "./harness/comparison.ts";
@@ -18,36 +17,29 @@ import type { Part, PartContext, WorkOptions } from "./harness/part.ts";
 import { formatTable } from "./harness/table.ts";
 import { ROOT } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
-import { http } from "./http.ts";
+import { interfaces } from "./interfaces/part.ts";
 import { jobs } from "./jobs.ts";
-import { json } from "./json.ts";
 import { leases } from "./leases.ts";
 import { log } from "./log.ts";
 import { nfs } from "./nfs.ts";
 import { overload } from "./overload.ts";
-import { pythonAsyncio } from "./python-asyncio.ts";
 import { rivals } from "./rivals.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
 import { runSeparatePart, SEPARATE_PARTS } from "./separate-parts.ts";
 import { servers } from "./servers.ts";
-import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
 const PARTS: readonly Part[] = [
   codec,
-  json,
   rpc,
   servers,
   work,
   rivals,
   jobs,
   overload,
-  http,
+  interfaces,
   log,
-  clients,
-  pythonAsyncio,
-  startup,
   failover,
   scale,
   leases,

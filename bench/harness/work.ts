@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { Probed } from "./disk-probe.ts";
 import { probeDisk } from "./disk-probe.ts";
+import type { ClientJob } from "./interfaces-plan.ts";
 import { cpuMicroseconds, ownMemoryBytes } from "./machine.ts";
 import { percentile } from "./percentile.ts";
 import type { Workspace } from "./workspace.ts";
@@ -89,7 +90,7 @@ export interface WorkClient {
 export async function startWork(
   workspace: Workspace,
   [command, ...args]: readonly string[],
-  work: Work,
+  work: Work | ClientJob,
   serverPids: readonly number[],
 ): Promise<WorkClient> {
   const child = workspace.adopt(spawn(command!, [...args, JSON.stringify(work)]));

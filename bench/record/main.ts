@@ -1,6 +1,6 @@
 /**
- * `npm run record [-- SECTION…]`: measures what is still missing for this commit and machine. When all sections are
- * complete, it writes the pages of figures, the headline table and the README's chart.
+ * `npm run record [-- SECTION…]`: measures what is still missing for this commit and machine. It writes each page of
+ * figures whose sections are all complete. The headline table and the README's chart follow the store figures.
  */
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { headlinePages } from "../headlines/pages.ts";
 import { measure } from "./measure.ts";
 import { formatPage } from "./page.ts";
 import { type Conditions, SavedRuns } from "./saved-runs.ts";
-import { PAGES, type Section } from "./sections.ts";
+import { PAGES, type Page, type Section } from "./sections.ts";
 
 const RESULTS = join(ROOT, "bench", "results");
 const SECTIONS = PAGES.flatMap(({ sections }) => sections);
@@ -48,15 +48,17 @@ async function complete(section: Section, saved: SavedRuns, { commit }: Conditio
   }
 }
 
-function writePages(saved: SavedRuns, conditions: Conditions): void {
-  for (const page of PAGES)
-    writeFileSync(
-      join(ROOT, page.path),
-      formatPage(page, conditions, (section) => saved.of(section)),
-    );
-  for (const [path, contents] of Object.entries(headlinePages(ROOT)))
-    writeFileSync(join(ROOT, path), contents);
-  console.log(`Wrote the figures of commit ${conditions.commit}.`);
+function writePage(page: Page, saved: SavedRuns, conditions: Conditions): void {
+  const incomplete = page.sections.filter((section) => !saved.isComplete(section));
+  if (incomplete.length > 0) {
+    console.log(`${page.path} was not written. Run npm run record again to measure ${namesOf(incomplete)}.`);
+    return;
+  }
+  writeFileSync(
+    join(ROOT, page.path),
+    formatPage(page, conditions, (section) => saved.of(section)),
+  );
+  console.log(`Wrote the figures of commit ${conditions.commit} to ${page.path}.`);
 }
 
 function reportFailure(message: string): void {
@@ -73,9 +75,10 @@ async function main(names: readonly string[]): Promise<void> {
     await complete(section, saved, conditions).catch((error: Error) =>
       reportFailure(`${section.name} is not recorded: ${error.message}`),
     );
-  const incomplete = SECTIONS.filter((section) => !saved.isComplete(section));
-  if (incomplete.length === 0) writePages(saved, conditions);
-  else console.log(`No page was written. Run npm run record again to measure ${namesOf(incomplete)}.`);
+  for (const page of PAGES)
+    if (page.sections.some((section) => selected.includes(section))) writePage(page, saved, conditions);
+  for (const [path, contents] of Object.entries(headlinePages(ROOT)))
+    writeFileSync(join(ROOT, path), contents);
 }
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));

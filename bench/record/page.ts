@@ -38,7 +38,7 @@ export function formatPage(
 }
 
 function formatSection(section: Section, runs: readonly Run[], machine: readonly string[]): string[] {
-  const { name, args, rows } = section;
+  const { name, args, rows, note } = section;
   const head = [`## ${name}`, `    npm run bench -- ${args}`];
   if (rows === undefined) {
     const paragraphs = runs
@@ -49,7 +49,8 @@ function formatSection(section: Section, runs: readonly Run[], machine: readonly
   const selected = withAllRounds(runs).filter(({ benchmark }) => rows.test(benchmark));
   if (selected.length === 0) throw new Error(`no row of ${name} matches ${rows}`);
   const rounds = commonRounds(selected);
-  return [...head, formatTable(section, selected), ...(rounds === undefined ? [] : [`Rounds: ${rounds}.`])];
+  const foot = [rounds === undefined ? undefined : `Rounds: ${rounds}.`, note];
+  return [...head, formatTable(section, selected), ...foot.filter((text) => text !== undefined)];
 }
 
 /** Returns the number of rounds if all rows have the same. It is then stated once, and not in a column. */

@@ -10,6 +10,8 @@ export interface Section {
   readonly rows?: RegExp;
   /** Whether Sundial's own figures are omitted, because another section has them. */
   readonly omitsOwnFigures?: boolean;
+  /** A paragraph below the table. */
+  readonly note?: string;
 }
 
 export interface Page {
@@ -68,7 +70,18 @@ const TOOLKIT: readonly Section[] = [
   { name: "call-costs", args: "call-costs" },
 ];
 
+const INTERFACES: Section = {
+  name: "interfaces",
+  args: "interfaces",
+  rows: MAIN_ROWS,
+  note:
+    "The Go client, `aetcd`, the JSON gateway and `etcdctl` call etcd. A short command cannot catch `etcdctl`, because Node.js alone takes\n" +
+    "longer to start than `etcdctl` takes to finish. The *bare script* shows that cost: it only opens a connection.",
+};
+
+/** Each page is recorded on one commit, independently of the other pages. */
 export const PAGES: readonly Page[] = [
   { path: "bench/store-figures.md", title: "Store figures", sections: STORE },
   { path: "bench/toolkit-figures.md", title: "Toolkit figures", sections: TOOLKIT },
+  { path: "bench/interface-figures.md", title: "Interface figures", sections: [INTERFACES] },
 ];

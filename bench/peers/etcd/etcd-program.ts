@@ -32,6 +32,13 @@ export async function etcdProgram(
   );
 }
 
+/** Returns the path of `etcdctl` in the pinned version, which is built once and then cached. */
+export function etcdctlProgram(workspace: Workspace): Promise<string> {
+  return cachedProgram(`etcd/etcdctl-${PINNED_ETCD}`, (output) =>
+    buildGo(workspace, output, { module: join(ROOT, "bench", "peers", "etcdctl") }),
+  );
+}
+
 /** Creates a module that builds another version, with the dependencies that this version declares. */
 function moduleFor(workspace: Workspace, version: string): string {
   const directory = workspace.subdirectory(`etcd-server-${version}`);

@@ -75,6 +75,10 @@ test("a page states the commit, the machine, each command and each setting once"
     assert.is(page.split(text).length - 1, 1, text);
 });
 
+test("a section's note follows its table", () => {
+  assert.match(pageOf({ ...WORK, note: "A note." }, runWith(PUT)), "Rounds: 3.\n\nA note.\n\n## Versions");
+});
+
 test("a section that selects no rows has the command's own tables and text", () => {
   const page = pageOf(
     { name: "own", args: "own" },
