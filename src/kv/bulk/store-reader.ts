@@ -2,6 +2,7 @@ import type { KvRangeOptions } from "../client/arguments/call-options.ts";
 import type { Delivery } from "../client/calls/delivery.ts";
 import { hasCode, isForbidden } from "../client/calls/try-failure.ts";
 import { type KvEntry, listEntries } from "../client/keys/entries.ts";
+import { pooledBytes } from "../client/keys/results.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { KV_ENTRIES, KV_WHOAMI, KvConsistency, type KvHeader } from "../gen/kv.ts";
@@ -30,13 +31,6 @@ export function hasValue(entry: KvEntry | undefined, value: Buffer): boolean {
   return entry?.size === value.length && entry.value.equals(value);
 }
 
-/** Copies bytes into Node's pool. Bulk changes drop each page soon, and separate memory for each key would slow an export by a quarter. */
-function pooledCopy(bytes: Uint8Array): Buffer<ArrayBuffer> {
-  const copy = Buffer.allocUnsafe(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 /** Reads keys with their expiry, for bulk changes. */
 export class StoreReader {
   readonly kv: KvClient;
@@ -61,7 +55,7 @@ export class StoreReader {
     const withLocks = range.withoutLocks !== true;
     const options = { ...range, values, withLocks };
     const deliver = (): Delivery => this.kv.delivery(KV_ENTRIES, options);
-    for await (const { entries, next, revision } of listEntries(deliver, options, pooledCopy))
+    for await (const { entries, next, revision } of listEntries(deliver, options, pooledBytes))
       yield { entries, more: next !== undefined, revision };
   }
 

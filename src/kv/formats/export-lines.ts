@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { asciiEscapes, TextBuffer } from "../../base/text-buffer.ts";
 import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
 import { looksLikePlace } from "../protocol/lease.ts";
 import type { ExpiryFields } from "../protocol/model/expiry.ts";
@@ -32,10 +33,13 @@ const ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffd\p{Bidi_Control}]/gu;
 
 const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 
+const ASCII_ESCAPES = asciiEscapes((text) => quoted(text).slice(1, -1));
+
 /** Formats an export as JSON lines. It holds one entry back, because the last line gets a field that marks the end. */
 export class ExportLines {
   private readonly range: ExportRange | undefined;
   private readonly isHex: boolean;
+  private readonly output = new TextBuffer();
   private held: ExportedEntry | undefined;
   private keys = 0;
 
@@ -45,28 +49,36 @@ export class ExportLines {
     this.isHex = isHex;
   }
 
-  add(entries: readonly ExportedEntry[]): string {
-    let text = "";
+  add(entries: readonly ExportedEntry[]): Buffer {
     for (const entry of entries) {
-      if (this.held !== undefined) text += this.lineOf(this.held, false);
+      if (this.held !== undefined) this.addLine(this.held, false);
       this.held = entry;
     }
-    return text;
+    return this.output.take();
   }
 
   /** Returns the last line. Call it only after every key has been read. */
-  end(): string {
-    return this.held === undefined ? "" : this.lineOf(this.held, true);
+  end(): Buffer {
+    if (this.held !== undefined) this.addLine(this.held, true);
+    return this.output.take();
   }
 
-  private lineOf(entry: ExportedEntry, last: boolean): string {
-    const { range, isHex } = this;
+  private addLine(entry: ExportedEntry, last: boolean): void {
+    const { range, output } = this;
     this.keys += 1;
     const first = this.keys === 1;
     const keys = last ? this.keys : undefined;
     const marker =
       range !== undefined && (first || last) ? `,${markerField({ ...range, first, last, keys })}` : "";
-    return `{${fieldOf("key", entry.key, isHex)},${fieldOf("value", entry.value, isHex)}${this.expiryFields(entry)}${marker}}\n`;
+    if (this.addAscii('{"key":"', entry.key)) output.addText('"');
+    else output.addText(`{${fieldOf("key", entry.key, this.isHex)}`);
+    if (this.addAscii(',"value":"', entry.value)) output.addText('"');
+    else output.addText(`,${fieldOf("value", entry.value, this.isHex)}`);
+    output.addText(`${this.expiryFields(entry)}${marker}}\n`);
+  }
+
+  private addAscii(opening: string, data: Buffer): boolean {
+    return !this.isHex && this.output.addAscii(opening, data, ASCII_ESCAPES);
   }
 
   private expiryFields(entry: ExportedEntry): string {
@@ -105,7 +117,11 @@ export function markerText({ prefix, exclude, first, last, keys, skipped = [] }:
 
 function fieldOf(name: string, bytes: Buffer, isHex: boolean): string {
   if (isHex || !isUtf8(bytes)) return `"${name}Hex":"${bytes.toString("hex")}"`;
-  return `"${name}":${JSON.stringify(bytes.toString()).replace(ESCAPED, escaped)}`;
+  return `"${name}":${quoted(bytes.toString())}`;
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text).replace(ESCAPED, escaped);
 }
 
 function escaped(character: string): string {

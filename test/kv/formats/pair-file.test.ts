@@ -49,7 +49,7 @@ test("what export writes is read back byte for byte, however it is cut into chun
         lease: undefined,
       };
       const found = await read(
-        lines.add(all.map(([key, value]) => ({ key, value, ...metadata }))) + lines.end(),
+        Buffer.concat([lines.add(all.map(([key, value]) => ({ key, value, ...metadata }))), lines.end()]),
         chunkBytes,
       );
       assert.equal(
@@ -57,6 +57,31 @@ test("what export writes is read back byte for byte, however it is cut into chun
         all,
       );
     }),
+  );
+});
+
+test("the elements of a list give the same pairs, lines and errors, whether or not a chunk ends within them", async () => {
+  const element = fc.constantFrom(
+    '{"key":"a","value":"}{"}',
+    '{ "key": "],[", "value": "ä" }',
+    '{"key":"b","value":"\\"}"}',
+    '{"key":"c",\r\n"value":""}',
+    '{"key":"d","value":"","export":{"prefix":""}}',
+    '{"key":"e","value":"1","value":"2"}',
+    '{"key":"f" "value":""}',
+    '{"key":"g\n","value":""}',
+  );
+  const outcome = (text: string, chunkBytes?: number) =>
+    read(text, chunkBytes).catch((error: LineError) => [error.line, error.message]);
+  await fc.assert(
+    fc.property(
+      fc.array(element, { maxLength: 3 }),
+      fc.constantFrom(",", ",\n", "\r,"),
+      async (elements, comma) => {
+        const text = `{"pairs":[${elements.join(comma)}]}`;
+        assert.equal(await outcome(text), await outcome(text, 4));
+      },
+    ),
   );
 });
 

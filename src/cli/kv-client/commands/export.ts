@@ -83,9 +83,9 @@ export async function exportPairs(
       await output.writeTree(dir);
     } else if (file === undefined) {
       stdout.requireReader();
-      await output.writeLines((text) => stdout.write(text), stdout.isTerminal);
+      await output.writeLines((lines) => stdout.write(lines), stdout.isTerminal);
     } else {
-      await writeOutputFile(file, (write) => output.writeLines((text) => write(Buffer.from(text)), false));
+      await writeOutputFile(file, (write) => output.writeLines(write, false));
     }
   } catch (error) {
     await explain(context, error);
@@ -151,7 +151,7 @@ class ExportOutput {
     this.isPlain = isPlain;
   }
 
-  async writeLines(write: (text: string) => Promise<void>, isToTerminal: boolean): Promise<void> {
+  async writeLines(write: (lines: Buffer) => Promise<void>, isToTerminal: boolean): Promise<void> {
     const { context } = this;
     const lines = new ExportLines(this.isPlain ? undefined : this.source.range, context.options.hex);
     await this.read(!isToTerminal, (entries) => {

@@ -1,3 +1,4 @@
+import { TextBuffer } from "../../../base/text-buffer.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type Page, pageJson } from "./page-json.ts";
 import { paint, type Style } from "./paint.ts";
@@ -11,6 +12,8 @@ export interface ListFormat<Item> {
   readonly titles: Table["titles"];
   /** Returns an item's columns. In a pipe, they are printed on one line, separated by tabs. */
   readonly cells: (item: Item) => readonly string[];
+  /** Adds the line that `cells` gives in a pipe, for a format that can do so faster. */
+  readonly addLine?: (item: Item, output: TextBuffer) => void;
   readonly json: (item: Item) => Record<string, unknown>;
   /** Builds the table for `--output table`. By default, it is built from `titles` and `cells`. */
   readonly table?: (items: readonly Item[]) => Table;
@@ -51,8 +54,12 @@ export function printList<Item>(
         await stdout.write((hasHead ? `${paint(stdout, "bold", head!)}\n` : "") + shown.join(""));
       }
     } else {
-      for await (const { items } of counted())
-        await stdout.write(items.map((item) => `${cells(item).join("\t")}\n`).join(""));
+      const lines = new TextBuffer();
+      const { addLine = (item: Item) => lines.addText(`${cells(item).join("\t")}\n`) } = format;
+      for await (const { items } of counted()) {
+        for (const item of items) addLine(item, lines);
+        await stdout.write(lines.take());
+      }
     }
     return count;
   });

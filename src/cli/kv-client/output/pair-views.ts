@@ -1,3 +1,4 @@
+import { asciiEscapes, type TextBuffer } from "../../../base/text-buffer.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { pairJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
@@ -17,10 +18,19 @@ export function leftText({ lease, isExpiryUnknown }: Pick<KvEntry, "lease" | "is
 
 /** Returns the list format that prints one key and its value per line. */
 export function pairFormat(isHex: boolean): ListFormat<KvPair> {
+  const escapes = asciiEscapes((text) => formatData(Buffer.from(text), false));
+  const addCell = (opening: string, data: Buffer, output: TextBuffer): void => {
+    if (isHex || !output.addAscii(opening, data, escapes)) output.addText(opening + formatData(data, isHex));
+  };
   return {
     name: "pairs",
     titles: ["KEY", "VALUE"],
     cells: ({ key, value }) => [formatData(key, isHex), formatData(value, isHex)],
+    addLine({ key, value }, output) {
+      addCell("", key, output);
+      addCell("\t", value, output);
+      output.addText("\n");
+    },
     json: (pair) => pairJson(pair, { hex: isHex }),
     table: (pairs) => pairTable(pairs, isHex),
   };
