@@ -21,6 +21,9 @@ export interface SplitOptions {
   readonly objects?: { readonly fields: readonly string[] };
 }
 
+/** Matches the next element of a list, if it is an object on one line, without escapes, arrays or inner objects. */
+const FLAT_ELEMENT = /,?\{[^"{}[\]\r\n]*(?:"[^"\\\r\n]*"[^"{}[\]\r\n]*){0,64}\}/y;
+
 /** Splits a stream of text into JSON values. It only finds where each value ends, and `JSON.parse` validates the value. */
 export class JsonSplitter {
   private readonly options: SplitOptions;
@@ -94,6 +97,14 @@ export class JsonSplitter {
   private *scan(text: string): Generator<SplitValue, void> {
     let start = 0;
     for (let at = 0; at < text.length; at++) {
+      const element = this.flatElementAt(text, at);
+      if (element !== undefined) {
+        at = FLAT_ELEMENT.lastIndex - 1;
+        this.previous = "}";
+        this.firstLine = this.currentLine;
+        yield this.parse(element);
+        continue;
+      }
       const char = text[at]!;
       if (char === "\r" || (char === "\n" && this.previous !== "\r")) {
         if (this.isInString) throw new LineError(this.currentLine, 'a " is missing');
@@ -108,6 +119,14 @@ export class JsonSplitter {
       if (this.endsValue(char)) yield this.parse(this.pending + text.slice(start, at + 1));
     }
     if (this.firstLine !== 0) this.pending += text.slice(start);
+  }
+
+  /** The fast path for a long list, such as etcd's. Returns undefined if the next element has to be scanned. */
+  private flatElementAt(text: string, at: number): string | undefined {
+    if (this.firstLine !== 0 || this.list === undefined) return undefined;
+    FLAT_ELEMENT.lastIndex = at;
+    if (!FLAT_ELEMENT.test(text)) return undefined;
+    return text.slice(text[at] === "," ? at + 1 : at, FLAT_ELEMENT.lastIndex);
   }
 
   /** Handles a character between values. */

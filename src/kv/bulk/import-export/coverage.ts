@@ -26,7 +26,8 @@ export class Coverage {
    * Whether the file records the key range that it covers. It is false also if all keys were renamed out of that range.
    */
   get isRecorded(): boolean {
-    return this.ranges.values().some(({ hasKeys }) => hasKeys);
+    for (const { hasKeys } of this.ranges.values()) if (hasKeys) return true;
+    return false;
   }
 
   get hasRangeWithoutKeys(): boolean {
