@@ -1,5 +1,3 @@
-import { createRequire } from "node:module";
-
 /** A logger of the `debug` package, or one that does nothing. */
 export interface Log {
   (format: string, ...values: readonly unknown[]): void;
@@ -42,7 +40,7 @@ interface Debug {
 /** Loads the `debug` package. Returns undefined in an application's bundle that cannot reach the package. */
 function loadDebug(): Debug | undefined {
   try {
-    return createRequire(import.meta.url)("debug");
+    return process.getBuiltinModule("node:module").createRequire(import.meta.url)("debug");
   } catch {
     return undefined;
   }

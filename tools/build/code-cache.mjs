@@ -1,12 +1,11 @@
-/** `node code-cache.mjs SCRIPT NAME OUTPUT`: compiles a script under the name for stack traces, and saves V8's code. */
-import { readFileSync, writeFileSync } from "node:fs";
-import { setFlagsFromString } from "node:v8";
-import { Script } from "node:vm";
+/** `node code-cache.mjs BUNDLE NAME`: saves V8's code of a bundle, which stack traces then show under the name. */
+import { readFileSync, rmSync } from "node:fs";
+import { dirname } from "node:path";
+import { CodeCache } from "../../dist/cli/code-cache.js";
+import { splitParts } from "../../dist/cli/script-parts.js";
 
-const [script = "", filename = "", output = ""] = process.argv.slice(2);
+const [bundle = "", name = ""] = process.argv.slice(2);
 
-// V8 would leave each function to its first call. The flag is put back, because the result records the flags.
-setFlagsFromString("--no-lazy");
-const compiled = new Script(readFileSync(script, "utf8"), { filename });
-setFlagsFromString("--lazy");
-writeFileSync(output, compiled.createCachedData());
+const cache = new CodeCache(bundle);
+rmSync(dirname(cache.path), { recursive: true, force: true });
+cache.write(splitParts(readFileSync(bundle)), name);

@@ -66,7 +66,7 @@ export function dependencyList(application: string): string {
   });
   return `# The archive and the Debian package of ${MANIFEST.name} ${MANIFEST.version} bundle these dependencies. Their licence texts, and those
 # of the libraries that are linked into Node.js and lmdb, are in share/doc/${MANIFEST.name}/copyright.
-# The programs in the npm packages bundle only commander. The client libraries bundle nothing.
+# The programs in the npm packages bundle only commander, @exodus/bytes and yaml. The client libraries bundle nothing.
 Node.js\t${process.versions.node}\tMIT
 ${packages.join("\n")}
 `;

@@ -58,7 +58,7 @@ function installApplication(directory: string): void {
   for (const path of filesUnder(join(ROOT, "dist")).filter((file) =>
     file.endsWith(`${process.version}-${process.arch}.v8`),
   ))
-    copyFileSync(path, join(directory, relative(ROOT, path)));
+    writeFile(join(directory, relative(ROOT, path)), readFileSync(path));
 }
 
 /**

@@ -9,7 +9,7 @@ import { KvDeniedError } from "../../kv/client/errors.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
 import { withClusterFlags } from "./advice.ts";
-import { rejectJoinedVersionFlag } from "./arguments/dashes.ts";
+import { commandWord, rejectJoinedVersionFlag } from "./arguments/dashes.ts";
 import {
   addGlobalOptions,
   clusterFlagsOf,
@@ -66,24 +66,48 @@ import { addWatch } from "./definitions/watch.ts";
 import { addWhoami } from "./definitions/whoami.ts";
 import { paint } from "./output/paint.ts";
 
+type AddCommand = (program: TypedCommand, run: Runner) => void;
+
 /** The commands under their headings, in the order of the help. */
-const COMMAND_GROUPS = {
-  "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addDu, addIncr, addTtl, addEdit, addTxn],
-  "History and changes:": [addLog, addHistory, addDiff, addWatch],
-  "Bulk changes:": [addCp, addExport, addImport, addRollback],
-  "Locks, elections and leases:": [addLock, addElect, addLease],
-  "Cluster administration:": [
-    addStatus,
-    addClients,
-    addMember,
-    addMoveLeader,
-    addSnapshot,
-    addCompact,
-    addSettings,
-  ],
-  "Security:": [addAccess, addWhoami, addCert, addRelay],
-  "Tools:": [addRun, addShell, addContext, addCompletion, addMount, addBench],
+const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, AddCommand>>>> = {
+  "Keys:": {
+    put: addPut,
+    get: addGet,
+    del: addDel,
+    range: addRange,
+    ls: addLs,
+    count: addCount,
+    du: addDu,
+    incr: addIncr,
+    ttl: addTtl,
+    edit: addEdit,
+    txn: addTxn,
+  },
+  "History and changes:": { log: addLog, history: addHistory, diff: addDiff, watch: addWatch },
+  "Bulk changes:": { cp: addCp, export: addExport, import: addImport, rollback: addRollback },
+  "Locks, elections and leases:": { lock: addLock, elect: addElect, lease: addLease },
+  "Cluster administration:": {
+    status: addStatus,
+    clients: addClients,
+    member: addMember,
+    "move-leader": addMoveLeader,
+    snapshot: addSnapshot,
+    compact: addCompact,
+    settings: addSettings,
+  },
+  "Security:": { access: addAccess, whoami: addWhoami, cert: addCert, relay: addRelay },
+  "Tools:": {
+    run: addRun,
+    shell: addShell,
+    context: addContext,
+    completion: addCompletion,
+    mount: addMount,
+    bench: addBench,
+  },
 };
+
+/** The commands that read the definitions of all others. */
+const NEED_ALL_DEFINITIONS = ["shell", "completion"];
 
 /** The options whose last value counts, because aliases and wrapper scripts set defaults for them. */
 const OVERRIDABLE = ["timeout", "output", "write-out"];
@@ -97,10 +121,12 @@ interface HelpText {
 /**
  * Builds the command-line parser of `kv_client`. Its `parseAsync` rejects with an error for `failureReport`, or with a
  * `CommanderError` after `--help` and `--version`.
+ * @param words  the command line, if it is known. Only its command is then defined, because defining all takes longer than a `get`.
  */
 export function buildProgram(
   environment: ClientEnvironment,
   help: HelpText = { stdout: "", stderr: "" },
+  words: readonly string[] = [],
 ): Command {
   const { session } = environment;
   const run: Runner =
@@ -143,10 +169,7 @@ export function buildProgram(
     })
     .addHelpText("after", HELP);
   addGlobalOptions(program);
-  for (const [heading, definitions] of Object.entries(COMMAND_GROUPS)) {
-    program.commandsGroup(heading);
-    for (const add of definitions) add(program as unknown as TypedCommand, run);
-  }
+  addCommands(program, run, commandWord(program, words));
   // The help lists commands without their arguments, which would leave no room to wrap the descriptions.
   program.configureHelp({ subcommandTerm: (command) => [command.name(), ...command.aliases()].join(", ") });
   program.command("version", { hidden: true }).action(() => {
@@ -160,6 +183,20 @@ export function buildProgram(
   return program;
 }
 
+/** Defines the command with this name. For an alias or any other word, it defines all commands. */
+function addCommands(program: Command, run: Runner, name: string = ""): void {
+  const typed = program as unknown as TypedCommand;
+  const own = Object.values(COMMAND_GROUPS).find((group) => Object.hasOwn(group, name))?.[name];
+  if (own !== undefined && !NEED_ALL_DEFINITIONS.includes(name)) {
+    own(typed, run);
+    return;
+  }
+  for (const [heading, definitions] of Object.entries(COMMAND_GROUPS)) {
+    program.commandsGroup(heading);
+    for (const add of Object.values(definitions)) add(typed, run);
+  }
+}
+
 /** Runs one command line, prints any error, and returns the exit code. */
 export async function runClient(
   argv: readonly string[],
@@ -167,7 +204,7 @@ export async function runClient(
 ): Promise<number> {
   const { stdout, stderr } = commandIo(environment.io);
   const help: HelpText = { stdout: "", stderr: "" };
-  const program = buildProgram(environment, help);
+  const program = buildProgram(environment, help, argv.slice(2));
   let begun: Command | undefined;
   program.hook("preAction", (_program, command) => {
     begun = command;

@@ -7,6 +7,8 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { processIo } from "../../../src/cli/kv-client/command-io.ts";
+import { buildProgram } from "../../../src/cli/kv-client/program.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 
@@ -78,7 +80,6 @@ for (const command of ["get", "put"]) {
       "node:buffer",
       "node:diagnostics_channel",
       "node:fs",
-      "node:module",
       "node:net",
       "node:stream",
       "node:tty",
@@ -106,6 +107,19 @@ test("each command is defined in definitions/NAME.ts, and does its work in comma
     assert.ok(loaded.length > 0, file);
     for (const path of loaded) assert.ok(path.startsWith(`../commands/${file.slice(0, -3)}`), path);
   }
+});
+
+test("a command line defines only its own command, unless it needs the others or names none", () => {
+  const defined = (...words: string[]): string[] =>
+    buildProgram({ io: processIo() }, undefined, words).commands.map((command) => command.name());
+  const all = defined();
+  assert.equal(defined("--context", "put", "-ojson", "--hex", "--timeout=1s", "get", "del"), [
+    "get",
+    "version",
+  ]);
+  for (const word of ["shell", "completion", "__complete", "help", "--help", "cat", "gte", "constructor"])
+    assert.equal(defined(word, "get"), all, word);
+  for (const name of all) assert.ok(defined(name).includes(name), name);
 });
 
 test.run();

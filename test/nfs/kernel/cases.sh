@@ -102,7 +102,7 @@ case_every_status_reaches_the_program() {
 case_uncaught_exception_unmounts() {
   mkdir /tmp/point
   fails "mount failure: undefined" node -e '
-    const { blockingFs, fromPromises, mountNfs } = require("/files/dist/cli/kv-client/nfs.cjs");
+    const { blockingFs, fromPromises, mountNfs } = require("/files/nfs.cjs");
     fromPromises(blockingFs, "/etc").then((files) => mountNfs(files, "/tmp/point")).then(({ failure }) => {
       throw new Error(`mount failure: ${failure}`);
     });'

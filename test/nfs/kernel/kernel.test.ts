@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
+import { buildSync } from "esbuild";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -75,12 +76,19 @@ function storeActions(cluster: RealCluster): Actions {
   };
 }
 
-/** What the guest needs to run `kv_client`, and is told. */
+/** What the guest needs to run `kv_client` and the NFS library, and is told. */
 function guestFiles(settings: Readonly<Record<string, unknown>>): string {
   const files = scratchDirectory();
-  const client = ["program.js", "script.js", "nfs.cjs"].map((name) => `dist/cli/kv-client/${name}`);
+  const client = ["program.js", "script.js", "code-cache"].map((name) => `dist/cli/kv-client/${name}`);
   for (const path of ["package.json", relative(ROOT, KV_CLIENT), ...client])
-    cpSync(join(ROOT, path), join(files, path));
+    cpSync(join(ROOT, path), join(files, path), { recursive: true });
+  buildSync({
+    entryPoints: [join(ROOT, "dist/nfs/index.js")],
+    outfile: join(files, "nfs.cjs"),
+    bundle: true,
+    platform: "node",
+    define: { "import.meta.url": "__filename" },
+  });
   cpSync(join(KERNEL, "programs.sh"), join(files, "programs.sh"));
   writeFileSync(
     join(files, "settings"),

@@ -6,7 +6,7 @@ import { isPartOfPrograms, programStarters } from "./programs.ts";
 
 /** What all tests depend on. */
 const CONCERNS_ALL =
-  /^(package(-lock)?\.json|tsconfig.*\.json|tools\/bundle\.ts|src\/cli\/load-script\.ts|test\/run\.ts|test\/support\/runner\/.*)$/;
+  /^(package(-lock)?\.json|tsconfig.*\.json|tools\/bundle\.ts|src\/cli\/(load-script|code-cache|script-parts)\.ts|test\/run\.ts|test\/support\/runner\/.*)$/;
 const OWN_PROCESS: readonly string[] = ["test/support/namespaces.ts", "test/support/bundle.ts"];
 const DECLARES_NEED = /(?<!function )\btestThatNeeds\(/;
 /** They read whatever there is. */

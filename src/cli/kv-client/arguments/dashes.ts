@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import type { Command, Option } from "commander";
 
 /** The whole command line, given the program or one of its direct subcommands. */
 export function typedWords(command: Command): readonly string[] {
@@ -12,14 +12,33 @@ export function typedGlobalWords(command: Command): string[] {
   const words: string[] = [];
   while (unread.length > 0 && unread[0] !== "--") {
     const word = unread.shift()!;
-    // A value can be joined to its flag, as in `--output=json` and `-ojson`.
-    const flag = word.startsWith("--") ? word.split("=")[0] : word.slice(0, 2);
-    const option = options.find(({ short, long }) => flag === short || flag === long);
+    const option = optionIn(word, options);
     if (option === undefined) continue;
     words.push(word);
-    if (option.required && word === flag) words.push(unread.shift()!);
+    if (takesNextWord(option, word)) words.push(unread.shift()!);
   }
   return words;
+}
+
+/** Returns the first word that is not an option of the program, or the value of one. It normally names the command. */
+export function commandWord({ options }: Command, words: readonly string[]): string | undefined {
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at]!;
+    const option = optionIn(word, options);
+    if (option === undefined) return word;
+    if (takesNextWord(option, word)) at += 1;
+  }
+  return undefined;
+}
+
+function optionIn(word: string, options: readonly Option[]): Option | undefined {
+  // A value can be joined to its flag, as in `--output=json` and `-ojson`.
+  const flag = word.startsWith("--") ? word.split("=")[0] : word.slice(0, 2);
+  return options.find(({ short, long }) => flag === short || flag === long);
+}
+
+function takesNextWord({ required, short, long }: Option, word: string): boolean {
+  return required && (word === short || word === long);
 }
 
 /**
