@@ -51,7 +51,8 @@ export const work: Part = {
     const { workspace, base, without = [] } = context;
     if (without.some((name) => name !== "etcd" && name !== "gateway"))
       throw new Error(`--without accepts etcd and gateway; got ${without.join()}`);
-    const missing = findTool("strace") === undefined ? ["syncs of 50 ms: apt install strace"] : [];
+    const canDelaySyncs = findTool("strace") !== undefined && findTool("gcc") !== undefined;
+    const missing = canDelaySyncs ? [] : ["syncs of 50 ms: apt install strace gcc"];
     const workloads = selectWorkloads(context.only).filter(
       (one) => one.syncDelayMs === undefined || missing.length === 0,
     );

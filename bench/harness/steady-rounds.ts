@@ -1,4 +1,5 @@
 /** Measures the latency at a steady rate, in a way that a stall of the disk does not decide the result. */
+import { buildLibrary, preloading } from "../../test/faults/torture/machine/preloaded.ts";
 import { withoutStalls } from "./disk-probe.ts";
 import type { PartContext } from "./part.ts";
 import { percentile } from "./percentile.ts";
@@ -7,6 +8,7 @@ import { startWork, type WorkClient, type WorkFigures } from "./work.ts";
 import { COLD_TIMES, roundsOf, runOn, type Side, shortened } from "./work-rounds.ts";
 import type { Servers } from "./work-servers.ts";
 import { type Workload, workOf } from "./workloads.ts";
+import type { Workspace } from "./workspace.ts";
 
 const TURN_TIMES = { warmUpMs: 20_000, measureMs: 5_000 };
 /** A round has 20,000 calls, so that its p99.9 rests on more than a few. */
@@ -17,9 +19,10 @@ export async function runInTurns(context: PartContext, sides: readonly Side[], o
   const { workspace, quick, progress } = context;
   const work = quick ? shortened(workOf(one, TURN_TIMES)) : workOf(one, TURN_TIMES);
   const running = new Map<Side, { servers: Servers; client: WorkClient }>();
+  const wrapper = delayingSyncs(workspace, one);
   for (const side of sides) {
     progress(`work, ${one.id}, warm-up: ${side.name}`);
-    const servers = await workspace.wrapping(delayingSyncs(one), side.start);
+    const servers = await workspace.wrapping(wrapper, side.start);
     running.set(side, {
       servers,
       client: await startWork(workspace, servers.client(work), work, servers.pids),
@@ -57,9 +60,13 @@ export async function runFromStart(
     }
 }
 
-/** Returns the command that delays a server's syncs. A preloaded library would not work for etcd, which uses no libc. */
-function delayingSyncs({ syncDelayMs }: Workload): string[] {
+/**
+ * Returns the command that delays a server's syncs. A preloaded library would not work for etcd, which uses no libc. Only
+ * Sundial writes with O_DSYNC, and those writes need a library, because strace cannot tell them from others.
+ */
+function delayingSyncs(workspace: Workspace, { syncDelayMs }: Workload): string[] {
   if (syncDelayMs === undefined) return [];
+  const library = buildLibrary(new URL("slow-writes.c", import.meta.url), workspace.directory);
   const calls = "fsync,fdatasync";
   const inject = `--inject=${calls}:delay_exit=${syncDelayMs}ms`;
   return [
@@ -70,6 +77,7 @@ function delayingSyncs({ syncDelayMs }: Workload): string[] {
     "--output=/dev/null",
     `--trace=${calls}`,
     inject,
+    ...preloading({ library, variables: { SUNDIAL_SYNC_DELAY_MS: String(syncDelayMs) } }),
   ];
 }
 

@@ -14,7 +14,7 @@ export interface Workload {
   readonly isCold?: boolean;
   /** A longer warm-up for a workload with few calls per second. V8 optimises a function after thousands of calls. */
   readonly warmUpMs?: number;
-  /** The time that is added to each sync of the servers. It needs strace. */
+  /** The time that is added to each sync of the servers. It needs strace and gcc. */
   readonly syncDelayMs?: number;
 }
 

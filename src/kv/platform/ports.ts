@@ -41,6 +41,11 @@ export interface Disk {
   readonly path: string;
   list(): Promise<string[]>;
   open(name: string): Promise<DiskFile>;
+  /**
+   * Like `open`, but each `write` of the file is durable when it resolves. It makes no other write durable. After a write
+   * has failed, its range may not be trusted until it has been written again: a `sync` does not repair it.
+   */
+  openDurable(name: string): Promise<DiskFile>;
   /** Creates an empty file. Fails if the file exists. */
   create(name: string): Promise<DiskFile>;
   /** Replaces `to`, if there is one. Durable only after `syncDirectory`. */
@@ -63,7 +68,10 @@ export interface DiskFile {
    * @param buffer  at least `lengthBytes` of memory that the result may use, instead of a new buffer
    */
   read(position: number, lengthBytes: number, buffer?: Uint8Array): Promise<Uint8Array>;
-  /** Writes all of `bytes`. Durable only after `sync`. `bytes` must not change until it resolves. */
+  /**
+   * Writes all of `bytes`, which must not change until it resolves. Durable only after `sync`, unless the file is from
+   * `openDurable`.
+   */
   write(position: number, bytes: Uint8Array): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;
   /** fdatasync(2). After it failed once, nothing written to this file may be trusted. */

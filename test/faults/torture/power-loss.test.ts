@@ -67,11 +67,11 @@ testThatNeeds(lack, `servers lose their power, and nothing else (SUNDIAL_SEED=${
 
 const MISTAKES = [
   {
-    name: "a log without its fdatasync loses acknowledged writes",
+    name: "a log without O_DSYNC loses acknowledged writes",
     mutation: {
-      file: "src/kv/native/log/segment-writer.ts",
-      find: "await segment.file.sync();",
-      replace: "",
+      file: "src/kv/native/process/real-disk.ts",
+      find: "fs.constants.O_RDWR | fs.constants.O_DSYNC",
+      replace: "fs.constants.O_RDWR",
     },
     kind: BLACKOUT,
     failure: /^ *#\d+ .* → revision \d+/m,

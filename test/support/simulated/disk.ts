@@ -243,10 +243,11 @@ class MountedDisk implements Disk {
   }
 
   open(name: string): Promise<DiskFile> {
-    return this.operate("open", name, () => {
-      const file = this.disk.fileOf("open", name);
-      return () => new OpenFile(this.disk, this.life, name, file);
-    });
+    return this.openAs(OpenFile, name);
+  }
+
+  openDurable(name: string): Promise<DiskFile> {
+    return this.openAs(DurableFile, name);
   }
 
   create(name: string): Promise<DiskFile> {
@@ -280,6 +281,13 @@ class MountedDisk implements Disk {
     });
   }
 
+  private openAs(Kind: typeof OpenFile, name: string): Promise<DiskFile> {
+    return this.operate("open", name, () => {
+      const file = this.disk.fileOf("open", name);
+      return () => new Kind(this.disk, this.life, name, file);
+    });
+  }
+
   private operate<T>(operation: string, name: string, begin: () => () => T): Promise<T> {
     return this.disk.operate(this.life, operation, name, begin);
   }
@@ -287,9 +295,9 @@ class MountedDisk implements Disk {
 
 class OpenFile implements DiskFile {
   private readonly name: string;
-  private readonly disk: SimulatedDisk;
+  protected readonly disk: SimulatedDisk;
   private readonly life: number;
-  private readonly file: SimulatedFile;
+  protected readonly file: SimulatedFile;
   private isOpen = true;
 
   constructor(disk: SimulatedDisk, life: number, name: string, file: SimulatedFile) {
@@ -345,8 +353,25 @@ class OpenFile implements DiskFile {
     });
   }
 
-  private operate<T>(operation: string, begin: () => () => T): Promise<T> {
+  protected operate<T>(operation: string, begin: () => () => T): Promise<T> {
     if (!this.isOpen) throw new Error(`${operation} on ${this.name}, which was closed`);
     return this.disk.operate(this.life, operation, this.name, begin);
+  }
+}
+
+/**
+ * A file with O_DSYNC. As in the kernel, a write has two steps, "write" and "sync", and each can fail or lose its power. The
+ * second step covers only the bytes of this write.
+ */
+class DurableFile extends OpenFile {
+  override async write(position: number, bytes: Uint8Array): Promise<void> {
+    await super.write(position, bytes);
+    const end = position + bytes.length;
+    try {
+      await this.operate("sync", () => () => this.file.syncRange(position, end, () => true));
+    } catch (error) {
+      this.file.syncRange(position, end, () => this.disk.arrives());
+      throw error;
+    }
   }
 }

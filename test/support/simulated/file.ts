@@ -58,6 +58,13 @@ export class SimulatedFile {
     if (this.durable.length < sizeBytes) this.durable = resized(this.durable, sizeBytes);
   }
 
+  /** Flushes the unsynced pieces that begin in a range. A piece that does not arrive counts as clean from now on. */
+  syncRange(start: number, end: number, arrives: () => boolean): void {
+    const isInRange = ({ position }: Piece): boolean => position >= start && position < end;
+    for (const piece of this.pieces) if (isInRange(piece) && arrives()) this.persist(piece);
+    this.pieces = this.pieces.filter((piece) => !isInRange(piece));
+  }
+
   /** A sync failed: what arrived arrived, and the kernel takes the rest for clean from now on. */
   failSync(arrives: () => boolean): void {
     for (const piece of this.pieces.splice(0)) if (arrives()) this.persist(piece);

@@ -1,6 +1,6 @@
 // test-limit-ms: 240000
 /**
- * The first fdatasync that fails ends the process, since nobody knows what the disk holds then; what was
+ * The first durable write or fdatasync that fails ends the process, since nobody knows what the disk holds then; what was
  * acknowledged is on the other servers. strace(1) makes the system call fail.
  */
 
@@ -23,10 +23,11 @@ const EXIT_DISK_FAILED = 7;
 const canTrace = spawnSync("strace", ["-f", "-o", "/dev/null", "true"]).status === 0;
 const lack = canTrace ? undefined : "strace is not installed, or may not trace (apt-get install strace)";
 
-/** The server, with the syncs of the files that strace finds under `paths` failing from the `from`th on. */
-function withFailingSyncs(
+/** The server, with the system calls `call` on the files that strace finds under `paths` failing from the `from`th on. */
+function withFailing(
   cluster: RealCluster,
   server: RealServer,
+  call: "pwrite64" | "fdatasync",
   from: number,
   ...paths: readonly string[]
 ): RealServer {
@@ -35,14 +36,14 @@ function withFailingSyncs(
     // The server is the process that is started, and strace a bystander, so that signals reach the server.
     ...["-D", "-f", "-qq", "-o", "/dev/null"],
     ...paths.flatMap((path) => ["-P", path]),
-    ...["-e", "trace=fdatasync,fsync", "-e", `inject=fdatasync:error=EIO:when=${from}+`],
+    ...["-e", `trace=${call}`, "-e", `inject=${call}:error=EIO:when=${from}+`],
     "--",
   ];
   return cluster.variant(server, { wrapper });
 }
 
 for (const role of variants(["leader", "follower"])) {
-  testThatNeeds(lack, `fdatasync of the log fails on the ${role}: it ends at once, and loses nothing`, () =>
+  testThatNeeds(lack, `a write of the log fails on the ${role}: it ends at once, and loses nothing`, () =>
     withCluster({}, async (cluster) => {
       const kv = cluster.client();
       const acknowledged = new Map<string, string>();
@@ -53,7 +54,13 @@ for (const role of variants(["leader", "follower"])) {
       await put("before");
       const victim = cluster.server(3);
       await victim.kill("SIGTERM");
-      const failing = withFailingSyncs(cluster, victim, 10, `${logDirectory(victim)}/0000000000000001.log`);
+      const failing = withFailing(
+        cluster,
+        victim,
+        "pwrite64",
+        10,
+        `${logDirectory(victim)}/0000000000000001.log`,
+      );
       failing.start();
       await failing.line(/following server/);
       if (role === "leader") await moveLeader(kv.cluster, failing.id);
@@ -82,7 +89,7 @@ testThatNeeds(
       const kv = cluster.client();
       const victim = await cluster.follower();
       await victim.kill("SIGTERM");
-      const failing = withFailingSyncs(cluster, victim, 3, `${victim.dataDir}/store.mdb`);
+      const failing = withFailing(cluster, victim, "fdatasync", 3, `${victim.dataDir}/store.mdb`);
       failing.start();
       await failing.line(/following server/);
       // A checkpoint is due after 16 MiB.

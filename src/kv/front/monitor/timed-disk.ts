@@ -1,72 +1,36 @@
 import type { Disk, DiskFile } from "../../platform/ports.ts";
 
-/** Called when a sync starts; the function that it returns is called when the sync ends. */
+/** Called when a durable write starts; the function that it returns is called when the write ends. */
 export type OnSync = () => () => void;
 
-/**
- * Wraps a directory to time its syncs. Files that get their final names only when complete are not timed
- * until then, because no call waits for them.
- */
+/** Wraps a directory to time its durable writes. Other files are prepared in the background, and no call waits for them. */
 export function timedDisk(disk: Disk, onSync: OnSync): Disk {
-  const unfinished = new Map<string, TimedFile>();
   return {
     path: disk.path,
     list: () => disk.list(),
-    open: async (name) => new TimedFile(await disk.open(name), onSync),
-    async create(name) {
-      const file = new TimedFile(await disk.create(name));
-      unfinished.set(name, file);
-      return file;
-    },
-    async rename(from, to) {
-      await disk.rename(from, to);
-      const file = unfinished.get(from);
-      unfinished.delete(from);
-      if (file !== undefined) file.onSync = onSync;
-    },
-    async remove(name) {
-      await disk.remove(name);
-      unfinished.delete(name);
-    },
+    open: (name) => disk.open(name),
+    openDurable: async (name) => timedFile(await disk.openDurable(name), onSync),
+    create: (name) => disk.create(name),
+    rename: (from, to) => disk.rename(from, to),
+    remove: (name) => disk.remove(name),
     syncDirectory: () => disk.syncDirectory(),
   };
 }
 
-class TimedFile implements DiskFile {
-  onSync: OnSync | undefined;
-  private readonly file: DiskFile;
-
-  constructor(file: DiskFile, onSync?: OnSync) {
-    this.file = file;
-    this.onSync = onSync;
-  }
-
-  size(): Promise<number> {
-    return this.file.size();
-  }
-
-  read(position: number, lengthBytes: number, buffer?: Uint8Array): Promise<Uint8Array> {
-    return this.file.read(position, lengthBytes, buffer);
-  }
-
-  write(position: number, bytes: Uint8Array): Promise<void> {
-    return this.file.write(position, bytes);
-  }
-
-  truncate(sizeBytes: number): Promise<void> {
-    return this.file.truncate(sizeBytes);
-  }
-
-  async sync(): Promise<void> {
-    const end = this.onSync?.();
-    try {
-      await this.file.sync();
-    } finally {
-      end?.();
-    }
-  }
-
-  close(): Promise<void> {
-    return this.file.close();
-  }
+function timedFile(file: DiskFile, onSync: OnSync): DiskFile {
+  return {
+    size: () => file.size(),
+    read: (position, lengthBytes, buffer) => file.read(position, lengthBytes, buffer),
+    async write(position, bytes) {
+      const end = onSync();
+      try {
+        await file.write(position, bytes);
+      } finally {
+        end();
+      }
+    },
+    truncate: (sizeBytes) => file.truncate(sizeBytes),
+    sync: () => file.sync(),
+    close: () => file.close(),
+  };
 }

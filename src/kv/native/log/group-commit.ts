@@ -16,7 +16,7 @@ export interface GroupCommitEvents {
 const WRITERS_KEPT = 2;
 
 /**
- * Batches appends into frames. One write and its sync are in flight at a time, and appends that arrive meanwhile join
+ * Batches appends into frames. One durable write is in flight at a time, and appends that arrive meanwhile join
  * the next frame. A frame that is waiting for the next segment also keeps accepting entries.
  */
 export class GroupCommit {

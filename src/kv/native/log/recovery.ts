@@ -15,6 +15,7 @@
  * Tested in `test/kv/native/log/log-recovery.test.ts`.
  */
 
+import { closing } from "../../../base/closing.ts";
 import type { ConfigurationEntry } from "../../../raft/index.ts";
 import {
   EntryKind,
@@ -98,10 +99,13 @@ export async function createFirstSegment(
 /** Creates an empty segment under a temporary name, and renames it once it is durable. */
 async function createSegment(disk: Disk, header: SegmentHeader): Promise<Segment> {
   if ((await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
-  const file = await disk.create(SPARE_NAME);
-  await file.write(0, encodeHeader(header));
-  await writeZeros(file, HEADER_BYTES, header.fileBytes);
-  await file.sync();
+  {
+    await using unfinished = closing(await disk.create(SPARE_NAME));
+    await unfinished.write(0, encodeHeader(header));
+    await writeZeros(unfinished, HEADER_BYTES, header.fileBytes);
+    await unfinished.sync();
+  }
+  const file = await disk.openDurable(SPARE_NAME);
   await disk.rename(SPARE_NAME, segmentName(header.segment));
   return newSegment(file, header, HEADER_BYTES);
 }
@@ -166,7 +170,7 @@ class Recovery {
     const expected = this.header === undefined ? number : this.header.segment + 1;
     if (number !== expected)
       throw this.damaged(segmentName(expected), 0, "this segment of the log is missing");
-    const file = await this.disk.open(name);
+    const file = await this.disk.openDurable(name);
     this.files.push(file);
     const sizeBytes = await file.size();
     if (sizeBytes > this.buffer.length) this.buffer = new Uint8Array(sizeBytes);
@@ -331,23 +335,26 @@ class Recovery {
 
   /**
    * Makes the last frame durable. What was read may have been in the kernel's memory only: the process can have ended
-   * between a write and its sync, or because a sync failed, after which the kernel calls pages clean that never reached
+   * during a write, or because the write's flush failed, after which the kernel calls pages clean that never reached
    * the disk. Only the last frame can be in that state, since each is written after the one before it was durable. So
-   * the last frame is written again, and synced, before anything is built on it.
+   * the last frame is written again before anything is built on it.
    */
   private async confirmLastFrame(segment: Segment): Promise<void> {
     const { lastFrameAt, usedBytes } = this.end;
     await segment.file.write(lastFrameAt, this.bytes.subarray(lastFrameAt, usedBytes));
+    // Also flush the zeros of an earlier recovery that was interrupted in `clearEnd`.
     await segment.file.sync();
   }
 
   /** Overwrites everything after the last frame with zeros, and writes blocks that are missing. */
   private async clearEnd(segment: Segment): Promise<void> {
     const { usedBytes } = this.end;
-    await writeZeros(segment.file, usedBytes, endBeforeZeros(this.bytes, usedBytes));
+    // Use a descriptor without durable writes, so that all zeros share one sync.
+    await using file = closing(await this.disk.open(segmentName(segment.header.segment)));
+    await writeZeros(file, usedBytes, endBeforeZeros(this.bytes, usedBytes));
     segment.isReused = false;
-    await writeZeros(segment.file, Math.max(this.bytes.length, usedBytes), segment.capacityBytes);
-    await segment.file.sync();
+    await writeZeros(file, Math.max(this.bytes.length, usedBytes), segment.capacityBytes);
+    await file.sync();
   }
 
   /** Handles a segment that restarts the log, by dropping the entries of all older segments. */

@@ -7,6 +7,7 @@ export interface Segment {
   readonly number: number;
   /** The current file name. `file` may still carry the temporary name under which it was preallocated. */
   readonly name: string;
+  /** It is from `Disk.openDurable`, so its writes need no sync. */
   readonly file: DiskFile;
   readonly header: SegmentHeader;
   readonly capacityBytes: number;
@@ -50,7 +51,6 @@ export async function markFollowed(
   carryOut: (write: () => Promise<void>) => Promise<void> = (write) => write(),
 ): Promise<void> {
   await carryOut(() => file.write(0, encodeHeader({ ...header, isFollowed: true })));
-  await file.sync();
 }
 
 /** Closes the file, after the reads that are under way. */

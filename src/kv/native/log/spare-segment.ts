@@ -9,7 +9,7 @@ export const SPARE_NAME = "next.tmp";
 
 /**
  * The zeros with which segments are preallocated. The buffer is small, because Linux caches a file in units as large as
- * the writes that made it, and each later sync walks a whole unit.
+ * the writes that made it, and each later flush walks a whole unit.
  */
 const ZEROS = new Uint8Array(1 << 17);
 const PIECE_BYTES = 1 << 20;
@@ -27,6 +27,7 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 export type FreeBytes = () => Promise<number | undefined>;
 
 export interface SpareFile {
+  /** It is from `Disk.openDurable`. */
   readonly file: DiskFile;
   /** Whether the file holds an earlier segment instead of zeros. */
   readonly isReused: boolean;
@@ -49,7 +50,7 @@ export interface SpareSegmentEvents {
 
 /**
  * The file that becomes the next segment, made ready before it is needed: all its blocks are written, so that
- * using it later neither runs out of space nor changes any metadata that an fdatasync would have to write. It is the
+ * using it later neither runs out of space nor changes any metadata that a durable write would have to flush. It is the
  * file of a discarded segment if there is one, and otherwise a new file of zeros. An old file is filled with zeros too
  * if recovery could take its values for frames.
  *
@@ -110,8 +111,8 @@ export class SpareSegment {
   }
 
   /**
-   * Writes, and if the disk is full, retries when there may be space. No sync happens in between, so this is
-   * equivalent to a single write.
+   * Writes, and if the disk is full, retries when there may be space. The failure may have come from the flush, after
+   * which the kernel can drop the data. A retry is safe all the same, because it writes all of its bytes again.
    * @throws the disk's error, also when the spare was closed meanwhile
    */
   async writeWhenPossible(write: () => Promise<void>): Promise<void> {
@@ -181,25 +182,30 @@ export class SpareSegment {
 
   private async make(): Promise<SpareFile> {
     await this.removeLeftover();
-    const { reuse, capacityBytes } = this;
-    const oldFile = await reuse?.discarded.reuseAs(SPARE_NAME, capacityBytes);
+    const oldFile = await this.reuse?.discarded.reuseAs(SPARE_NAME, this.capacityBytes);
     const file = oldFile ?? (await this.create());
     try {
-      if (oldFile !== undefined) {
-        this.allocatedBytes = capacityBytes;
-        const { header } = reuse!.segments.current;
-        if (!(await couldMisleadRecovery(file, capacityBytes, header))) return { file, isReused: true };
-      }
-      await this.fillWithZeros(file);
-      return { file, isReused: false };
+      // Open the file for durable writes only afterwards, or each small write of zeros would wait for the disk.
+      const isReused = await this.fill(file, oldFile !== undefined).finally(() => file.close());
+      return { file: await this.disk.openDurable(SPARE_NAME), isReused };
     } catch (error) {
       if (this.allocatedBytes > 0) this.backOff();
       this.allocatedBytes = 0;
-      await file.close();
       this.hasLeftover = shortageOf(error) !== undefined;
       await this.removeLeftover();
       throw error;
     }
+  }
+
+  /** Makes a file fit for use as a segment. Returns whether it keeps its old content. */
+  private async fill(file: DiskFile, isOld: boolean): Promise<boolean> {
+    if (isOld) {
+      this.allocatedBytes = this.capacityBytes;
+      const { header } = this.reuse!.segments.current;
+      if (!(await couldMisleadRecovery(file, this.capacityBytes, header))) return true;
+    }
+    await this.fillWithZeros(file);
+    return false;
   }
 
   private async create(): Promise<DiskFile> {
@@ -212,7 +218,7 @@ export class SpareSegment {
       const end = Math.min(at + PIECE_BYTES, this.capacityBytes);
       await writeZeros(file, at, end);
       this.allocatedBytes = Math.max(this.allocatedBytes, end);
-      // Sync each piece, so that a sync of the log never waits behind more than one piece.
+      // Sync each piece, so that a write of the log never waits behind more than one piece.
       await file.sync();
     }
   }

@@ -50,6 +50,7 @@ export class DiskWatchdog {
       path: disk.path,
       list: () => disk.list(),
       open: async (name) => this.watchFile(await disk.open(name)),
+      openDurable: async (name) => this.watchFile(await disk.openDurable(name)),
       create: async (name) => this.watchFile(await this.watch(disk.create(name))),
       rename: (from, to) => this.watch(disk.rename(from, to)),
       remove: (name) => this.watch(disk.remove(name)),

@@ -9,14 +9,14 @@ import type { Disk, DiskFile, DiskSpace } from "../../platform/ports.ts";
  */
 const HELD_MS = 1;
 
-/** The smallest page of a kernel's page cache. */
-const PAGE_BYTES = 4096;
-
 /**
- * How long a page counts as cached after a write. The kernel evicts the pages that were used last only after all others.
- * Between writes that are further apart, the time for the thread pool does not matter.
+ * Whether a write with O_DSYNC is as durable as fdatasync. On macOS, it leaves the data in the drive's cache, which only
+ * the F_FULLFSYNC of Node's fdatasync flushes.
  */
-const CACHED_MS = 4;
+const HAS_DURABLE_WRITES = process.platform === "linux";
+
+/** What makes a file's writes durable: a later call of `sync`, the flag O_DSYNC, or an fdatasync within each `write`. */
+type Durability = "onRequest" | "byFlag" | "bySync";
 
 /** Throws if this process has lost the directory lock. It may rely on a check made in the last `withinMs`. */
 export type RequireHeld = (withinMs?: number) => void;
@@ -58,12 +58,18 @@ export class RealDisk implements Disk {
   }
 
   open(name: string): Promise<DiskFile> {
-    return this.openFile(name, "r+");
+    return this.openFile(name, "r+", "onRequest");
+  }
+
+  openDurable(name: string): Promise<DiskFile> {
+    return HAS_DURABLE_WRITES
+      ? this.openFile(name, fs.constants.O_RDWR | fs.constants.O_DSYNC, "byFlag")
+      : this.openFile(name, "r+", "bySync");
   }
 
   async create(name: string): Promise<DiskFile> {
     this.requireHeld();
-    return this.openFile(name, "wx+");
+    return this.openFile(name, "wx+", "onRequest");
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -102,21 +108,20 @@ export class RealDisk implements Disk {
     return this.directory.close();
   }
 
-  private async openFile(name: string, flags: string): Promise<DiskFile> {
+  private async openFile(name: string, flags: fs.OpenMode, durability: Durability): Promise<DiskFile> {
     const fd = await settle<number>((done) => fs.open(join(this.path, name), flags, 0o600, done));
-    return new RealFile(fd, this.requireHeld);
+    return new RealFile(fd, durability, this.requireHeld);
   }
 }
 
 class RealFile implements DiskFile {
   private readonly fd: number;
+  private readonly durability: Durability;
   private readonly requireHeld: RequireHeld;
-  /** The page in which the last write ended, and when. */
-  private lastPage = -1;
-  private lastWriteMs = 0;
 
-  constructor(fd: number, requireHeld: RequireHeld) {
+  constructor(fd: number, durability: Durability, requireHeld: RequireHeld) {
     this.fd = fd;
+    this.durability = durability;
     this.requireHeld = requireHeld;
   }
 
@@ -144,22 +149,10 @@ class RealFile implements DiskFile {
       this.requireHeld(HELD_MS);
       const from = written;
       const left = bytes.length - written;
-      written += this.isCached(position + from, left)
-        ? fs.writeSync(this.fd, bytes, from, left, position + from)
-        : await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
-      this.lastPage = pageOf(position + written - 1);
-      this.lastWriteMs = performance.now();
+      written += await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
     }
-  }
-
-  /**
-   * Returns whether a write only changes the page that has just been written. Any other write may have to read the rest of
-   * a page from the disk, so it goes to the thread pool. Doing that for all writes would slow single puts by a tenth.
-   */
-  private isCached(position: number, lengthBytes: number): boolean {
-    const isInLastPage =
-      pageOf(position) === this.lastPage && pageOf(position + lengthBytes - 1) === this.lastPage;
-    return isInLastPage && performance.now() - this.lastWriteMs < CACHED_MS;
+    if (this.durability === "byFlag") this.requireHeld();
+    else if (this.durability === "bySync") await this.sync();
   }
 
   truncate(sizeBytes: number): Promise<void> {
@@ -174,10 +167,6 @@ class RealFile implements DiskFile {
   close(): Promise<void> {
     return settle<void>((done) => fs.close(this.fd, done));
   }
-}
-
-function pageOf(position: number): number {
-  return Math.floor(position / PAGE_BYTES);
 }
 
 /** The outcome of a callback API as a promise. */

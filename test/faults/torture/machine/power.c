@@ -19,6 +19,7 @@
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +57,12 @@ static const char *data, *state, *kept;
 /* Held from before a change is noted until it is made. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint64_t latest;
+/* The change that is being made: its file, the position of its note, and whether it is a write with O_DSYNC. */
+static struct {
+    ino_t inode;
+    uint64_t note_at;
+    bool is_durable;
+} current;
 
 __attribute__((constructor)) static void begin(void)
 {
@@ -146,6 +153,9 @@ static void note_change(int file, const struct stat *about, uint64_t kind, uint6
     struct header header = read_header(changes);
     ssize_t bytes = (ssize_t)(sizeof *change + old_length);
     require(pwrite(changes, change, (size_t)bytes, (off_t)header.end) == bytes, "power.c: write");
+    current.inode = about->st_ino;
+    current.note_at = header.end;
+    current.is_durable = false;
     header.latest = change->sequence;
     header.end += (uint64_t)bytes;
     write_header(changes, header);
@@ -165,7 +175,8 @@ static bool begin_write(int file, off_t at, size_t length)
     int flags = fcntl(file, F_GETFL);
     if (at < 0)
         at = flags & O_APPEND ? about.st_size : lseek(file, 0, SEEK_CUR);
-    note_change(file, &about, flags & O_DSYNC ? WRITTEN_AND_SYNCED : WRITTEN, (uint64_t)at, length);
+    note_change(file, &about, WRITTEN, (uint64_t)at, length);
+    current.is_durable = (flags & O_DSYNC) != 0;
     return true;
 }
 
@@ -189,11 +200,30 @@ static size_t length_of(const struct iovec *parts, int count)
     return length;
 }
 
+/* A write with O_DSYNC is durable only when it has returned. If the power fails before that, it may be torn. */
+static void end_change(bool has_succeeded)
+{
+    if (has_succeeded && current.is_durable) {
+        int changes = open_changes(current.inode, 0);
+        struct header header = read_header(changes);
+        if (current.note_at == sizeof header) {
+            /* It was the only unsynced change. */
+            write_header(changes, (struct header){header.latest, header.latest, sizeof header});
+        } else {
+            uint64_t kind = WRITTEN_AND_SYNCED;
+            off_t kind_at = (off_t)(current.note_at + offsetof(struct change, kind));
+            require(pwrite(changes, &kind, sizeof kind, kind_at) == sizeof kind, "power.c: write");
+        }
+        close(changes);
+    }
+    pthread_mutex_unlock(&lock);
+}
+
 #define FOLLOWED(begin, change)              \
     bool is_followed = begin;                \
     __typeof__(change) result = change;      \
     if (is_followed)                         \
-        pthread_mutex_unlock(&lock);         \
+        end_change(result >= 0);             \
     return result
 
 ssize_t write(int file, const void *bytes, size_t length)

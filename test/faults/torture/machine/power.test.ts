@@ -88,6 +88,8 @@ testThatNeeds(
     put("file", "12", 0); put("file", "ab", 1, O_DSYNC); put("file", "34", 3);
     use("file", O_WRONLY | O_DSYNC, (file) => fs.writeSync(file, "c", 4));`;
     assert.equal(await left(NOTHING, script), { file: ".ab.c" });
+    const alone = `put("file", "....."); sync("file", "."); put("file", "ab", 1, O_DSYNC); put("file", "34", 2);`;
+    assert.equal(await left(NOTHING, alone), { file: ".ab.." });
   },
 );
 

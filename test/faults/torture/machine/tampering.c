@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -30,6 +31,7 @@ static int (*real_gettimeofday)(struct timeval *restrict, void *restrict);
 static time_t (*real_time)(time_t *);
 static int (*real_fdatasync)(int);
 static int (*real_fsync)(int);
+static ssize_t (*real_pwrite64)(int, const void *, size_t, off64_t);
 
 __attribute__((constructor)) static void begin(void)
 {
@@ -38,6 +40,7 @@ __attribute__((constructor)) static void begin(void)
     real_time = dlsym(RTLD_NEXT, "time");
     real_fdatasync = dlsym(RTLD_NEXT, "fdatasync");
     real_fsync = dlsym(RTLD_NEXT, "fsync");
+    real_pwrite64 = dlsym(RTLD_NEXT, "pwrite64");
     const char *path = getenv("SUNDIAL_TAMPERING");
     int file = path == NULL ? -1 : open(path, O_RDWR | O_CLOEXEC);
     if (file < 0)
@@ -78,12 +81,9 @@ time_t time(time_t *where)
     return now;
 }
 
-static int disturbed(int (*sync)(int), int file)
+/* Waits as long as a sync is to take. Returns whether the sync is to fail, and sets errno then. */
+static bool delays_and_fails(void)
 {
-    /* The server's output is a pipe or a socket, which no disk can slow down or fail. */
-    struct stat status;
-    if (fstat(file, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)))
-        return sync(file);
     int64_t delay_ms = orders->sync_delay_ms;
     if (delay_ms > 0) {
         __atomic_add_fetch(&orders->syncs_disturbed, 1, __ATOMIC_RELAXED);
@@ -94,9 +94,18 @@ static int disturbed(int (*sync)(int), int file)
     if (orders->sync_errno != 0) {
         __atomic_add_fetch(&orders->syncs_disturbed, 1, __ATOMIC_RELAXED);
         errno = (int)orders->sync_errno;
-        return -1;
+        return true;
     }
-    return sync(file);
+    return false;
+}
+
+static int disturbed(int (*sync)(int), int file)
+{
+    /* The server's output is a pipe or a socket, which no disk can slow down or fail. */
+    struct stat status;
+    if (fstat(file, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)))
+        return sync(file);
+    return delays_and_fails() ? -1 : sync(file);
 }
 
 int fdatasync(int file)
@@ -108,3 +117,34 @@ int fsync(int file)
 {
     return disturbed(real_fsync, file);
 }
+
+/* Puts the bytes into the page cache, as a write with O_DSYNC does before it waits for the disk. */
+static void write_unsynced(int file, const void *bytes, size_t length, off64_t at)
+{
+    char link[64];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    int unsynced = open(link, O_WRONLY | O_CLOEXEC);
+    if (unsynced < 0)
+        return;
+    real_pwrite64(unsynced, bytes, length, at);
+    close(unsynced);
+}
+
+/* A write to a file with O_DSYNC includes a sync. */
+ssize_t pwrite64(int file, const void *bytes, size_t length, off64_t at)
+{
+    if (real_pwrite64 == NULL)
+        begin();
+    int flags = orders->sync_delay_ms > 0 || orders->sync_errno != 0 ? fcntl(file, F_GETFL) : 0;
+    if (flags > 0 && (flags & O_DSYNC) != 0) {
+        write_unsynced(file, bytes, length, at);
+        if (delays_and_fails())
+            return -1;
+    }
+    return real_pwrite64(file, bytes, length, at);
+}
+
+/* A libuv that was built apart from Node calls this by its plain name. */
+#ifdef __LP64__
+__typeof__(pwrite) pwrite __attribute__((alias("pwrite64")));
+#endif

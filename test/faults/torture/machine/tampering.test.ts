@@ -1,4 +1,5 @@
 /** What torture does to clocks and disks comes to bear on Node, while it runs. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -76,6 +77,26 @@ testThatNeeds(lack, "a slow fdatasync is counted, and succeeds", () =>
     await eventually("a sync was slow", () => (tampering.syncsDisturbed > 0 ? true : undefined));
     await says(witness, / synced$/);
   }),
+);
+
+testThatNeeds(
+  lack,
+  "a write with O_DSYNC fails after its bytes are cached, and a plain write succeeds",
+  async () => {
+    const directory = scratchDirectory();
+    const tampering = new Tampering(Tampering.buildLibrary(directory), join(directory, "orders"));
+    const script = `
+    const fs = require("node:fs");
+    fs.writeSync(fs.openSync(process.argv[1], "w"), Buffer.from("plain"), 0, 5, 0);
+    const file = fs.openSync(process.argv[1], fs.constants.O_RDWR | fs.constants.O_DSYNC);
+    fs.write(file, Buffer.from(" durable"), 0, 8, 5, (error) => console.log(error?.code));`;
+    const path = join(directory, "file");
+    tampering.syncFails = true;
+    const writer = start([...preloading(tampering), process.execPath, "-e", script, path]);
+    await writer.ended;
+    assert.equal([writer.stdout(), readFileSync(path, "utf8")], ["EIO\n", "plain durable"]);
+    assert.is(tampering.syncsDisturbed, 1);
+  },
 );
 
 test.run();

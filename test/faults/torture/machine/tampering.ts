@@ -36,12 +36,12 @@ export class Tampering implements Preloaded {
     this.write("clockOffsetS", seconds);
   }
 
-  /** So long each sync of a file takes at least. */
+  /** So long each sync of a file, and each write with O_DSYNC, takes at least. */
   set syncDelayMs(delayMs: number) {
     this.write("syncDelayMs", delayMs);
   }
 
-  /** Whether each sync of a file fails with EIO. */
+  /** Whether each sync of a file, and each write with O_DSYNC, fails with EIO. */
   set syncFails(fails: boolean) {
     this.write("syncErrno", fails ? constants.errno.EIO : 0);
   }

@@ -13,20 +13,20 @@ test("a measured link shows the bytes that its link has received so far", () => 
   assert.is(measured.receivedBytes, 40);
 });
 
-test("a timed file is truncated, and only its sync is timed", async () => {
+test("a timed file is truncated, and only its write is timed", async () => {
   const steps: string[] = [];
   const file = {
     truncate: async (sizeBytes: number) => steps.push(`truncate to ${sizeBytes}`),
-    sync: async () => steps.push("sync"),
+    write: async () => steps.push("write"),
   };
-  const disk = timedDisk({ open: async () => file } as never, () => {
+  const disk = timedDisk({ openDurable: async () => file } as never, () => {
     steps.push("start timer");
     return () => steps.push("stop timer");
   });
-  const timed = await disk.open("log");
+  const timed = await disk.openDurable("log");
   await timed.truncate(12);
-  await timed.sync();
-  assert.equal(steps, ["truncate to 12", "start timer", "sync", "stop timer"]);
+  await timed.write(0, new Uint8Array(1));
+  assert.equal(steps, ["truncate to 12", "start timer", "write", "stop timer"]);
 });
 
 test.run();

@@ -212,12 +212,21 @@ test("closing does not wait for a write that has no room", async () => {
   assert.is((await openLog(disk)).lastIndex, 0);
 });
 
-test("a sync that fails for lack of space is final: what was written before it may be gone", async () => {
-  const disk = simulatedDisk();
-  const driver = await openDriver(disk);
-  await turns();
-  disk.failNext("ENOSPC", "sync", FIRST_SEGMENT);
-  await assertRejectsWith("ENOSPC", driver.append([entry(1, 1, "lost")]));
+test("a write whose flush fails for lack of space is repeated whole, because its bytes may be gone", async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const disk = simulatedDisk(seed);
+    const driver = await openDriver(disk);
+    await turns();
+    disk.failNext("ENOSPC", "sync", FIRST_SEGMENT);
+    const waiting = driver.append([entry(1, 1, "x".repeat(SEGMENT_BYTES / 2))]);
+    await turns();
+    assert.equal([driver.log.shortage, driver.log.durableIndex], ["space", 0]);
+    driver.log.retry();
+    await waiting;
+    const expected = await contentOf(driver.log);
+    disk.losePower();
+    assert.equal(await contentOf(await openLog(disk)), expected);
+  }
 });
 
 test("too many open files are like a full disk: the next segment is prepared when there are fewer", async () => {

@@ -456,9 +456,9 @@ test("recovery reads all segments into one buffer, and keeps no entries in memor
   const written = await contentOf(driver.log);
   await driver.log.close();
   const mounted = disk.mount();
-  const open = mounted.open.bind(mounted);
+  const open = mounted.openDurable.bind(mounted);
   const buffers: ArrayBufferLike[] = [];
-  mounted.open = async (name) => {
+  mounted.openDurable = async (name) => {
     const file = await open(name);
     const read = file.read.bind(file);
     file.read = async (...args) => {

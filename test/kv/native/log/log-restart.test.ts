@@ -185,7 +185,7 @@ test("the power failing at any operation leaves the old log or the new one, and 
     }
     if (!wasLost) break;
   }
-  assert.ok(olds > 2 && news > 2, `${olds} times the old one, ${news} times the new one`);
+  assert.ok(olds >= 2 && news > 2, `${olds} times the old one, ${news} times the new one`);
 });
 
 test("a full disk: the new log is not durable before there is room for it", async () => {

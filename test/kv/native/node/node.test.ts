@@ -141,7 +141,7 @@ test("a checkpoint that fails for good ends the server, and its clients are answ
   assert.match(String(server.failure), /the disk is broken/);
 });
 
-test("a log that cannot be written ends the server (the first failed fdatasync)", async () => {
+test("a log that cannot be written ends the server (the first failed write)", async () => {
   const cluster = await SimulatedCluster.start({ servers: 1 });
   const server = await cluster.elect();
   const client = cluster.client();

@@ -126,39 +126,55 @@ test("who has lost the directory changes nothing in it any more, and calls nothi
     await disk.close();
   }));
 
-test("the event loop writes only into the page that has just been written", () =>
+test("a durable file has O_DSYNC on Linux, is synced after each write elsewhere, and continues short writes", () =>
   withDirectory(async (path) => {
     const disk = await RealDisk.open(path);
-    const file = await disk.create("log");
-    const [{ writeSync }, { now }] = [fs, performance];
-    const onEventLoop: unknown[] = [];
-    let nowMs = 0;
-    performance.now = () => nowMs;
-    fs.writeSync = (...args: unknown[]) => {
-      onEventLoop.push(args[4]);
-      return Reflect.apply(writeSync, fs, args);
-    };
+    await (await disk.create("log")).close();
+    const { open, write, fdatasync } = fs;
+    const calls: string[] = [];
+    Object.assign(fs, {
+      open(...args: [string, number]) {
+        calls.push(args[1] & fs.constants.O_DSYNC ? "open with O_DSYNC" : "open");
+        Reflect.apply(open, fs, args);
+      },
+      write(fd: number, bytes: Uint8Array, from: number, length: number, position: number, done: () => void) {
+        calls.push(`write at ${position}`);
+        write(fd, bytes, from, Math.min(length, 4), position, done);
+      },
+      fdatasync(fd: number, done: () => void) {
+        calls.push("sync");
+        fdatasync(fd, done);
+      },
+    });
     syncBuiltinESMExports();
     try {
-      const write = (position: number, length: number) => file.write(position, Buffer.alloc(length, "x"));
-      await write(0, 100);
-      await write(100, 100);
-      // This page may have been evicted during the pause.
-      nowMs += 100;
-      await write(200, 100);
-      await write(300, 3796);
-      // These reach a page for the first time.
-      await write(4096, 100);
-      await write(4196, 4000);
-      await write(8196, 100);
+      const file = await disk.openDurable("log");
+      await file.write(0, Buffer.from("a frame"));
+      await file.close();
     } finally {
-      Object.assign(fs, { writeSync });
-      performance.now = now;
+      Object.assign(fs, { open, write, fdatasync });
       syncBuiltinESMExports();
-      await Promise.all([file.close(), disk.close()]);
+      await disk.close();
     }
-    assert.equal(onEventLoop, [100, 300, 8196]);
-    assert.is(await readFile(join(path, "log"), "utf8"), "x".repeat(8296));
+    const writes = ["write at 0", "write at 4"];
+    const isLinux = process.platform === "linux";
+    assert.equal(calls, isLinux ? ["open with O_DSYNC", ...writes] : ["open", ...writes, "sync"]);
+    assert.is(await readFile(join(path, "log"), "utf8"), "a frame");
+  }));
+
+test("a durable write fails if the directory was lost while it was in progress", () =>
+  withDirectory(async (path) => {
+    let isHeld = true;
+    const lost = new Error("lost");
+    const disk = await RealDisk.open(path, () => {
+      if (!isHeld) throw lost;
+    });
+    await (await disk.create("log")).close();
+    const file = await disk.openDurable("log");
+    const writing = file.write(0, Buffer.from("a frame"));
+    isHeld = false;
+    assert.is(await failureOf(writing), lost);
+    await Promise.all([file.close(), disk.close()]);
   }));
 
 test.run();
