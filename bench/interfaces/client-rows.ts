@@ -12,6 +12,7 @@ const WATCHERS = 10;
 const READ_TURN_MS = 1_000;
 const WRITE_TURN_MS = 1_250;
 const QUICK_TURN_MS = 50;
+const SERVER_WARM_UP_MS = 5_000;
 /** The warm-up of a row whose code is new to the servers. Other rows have one round, for the client. */
 const COLD_WARM_UP_ROUNDS = 3;
 
@@ -36,7 +37,7 @@ const JOBS: readonly Job[] = [
   { name: "put-large", title: "put of 64 KiB", kind: "put", data: LARGE, callers: 8 },
   { name: "txn", title: "check and three puts", kind: "txn", data: SMALL, callers: 64 },
   { name: "watch", title: `put to ${WATCHERS} watchers`, kind: "watch", data: SMALL, callers: 8 },
-  { name: "lock", title: "lock and unlock", kind: "lock", data: FEW, callers: 8 },
+  { name: "lock", title: "lock and unlock", kind: "lock", data: SMALL, callers: 8 },
   { name: "settings", title: "change of live settings", kind: "settings", data: FEW, callers: 1 },
 ];
 
@@ -95,30 +96,49 @@ const CLIENTS: readonly Client[] = [
   },
 ];
 
-/** Each job has new clusters. The rows are returned in the order of the interfaces. */
-export async function clientRows(setup: Setup): Promise<Comparison[]> {
-  const rows = new Map(CLIENTS.map((client) => [client, [] as Comparison[]]));
-  for (const job of JOBS) {
-    for (const group of groupsFor(setup, job)) {
-      await withStores(setup, job.data, async (stores) => {
-        for (const client of group) {
-          const isCold = client === group[0] || client.name === "http";
-          rows.get(client)!.push(await measureRow(setup, stores, job, client, isCold));
-        }
-      });
-    }
-  }
-  return [...rows.values()].flat();
+interface Row {
+  readonly job: Job;
+  readonly client: Client;
 }
 
-/** Returns the clients that do a job, grouped by the clusters that they share. */
-function groupsFor({ isSelected }: Setup, job: Job): Client[][] {
-  const clients = CLIENTS.filter(
+/** The rows are returned in the order of the interfaces. */
+export async function clientRows(setup: Setup): Promise<Comparison[]> {
+  const rows = JOBS.flatMap((job) => clientsFor(setup, job).map((client): Row => ({ job, client })));
+  const results = new Map<Row, Comparison>();
+  // Rows with the same data share their clusters. But the large puts of all clients together would fill Sundial's
+  // history and etcd's quota.
+  const groups = Map.groupBy(rows, ({ job, client }) => (job.name === "put-large" ? client : job.data));
+  for (const group of groups.values()) {
+    const { data } = group[0]!.job;
+    await withStores(setup, data, async (stores) => {
+      if (data !== LARGE) await warmUpServers(setup, stores, data);
+      for (const row of group) {
+        const { job, client } = row;
+        const isCold = row === group.find((other) => other.job === job) || client.name === "http";
+        results.set(row, await measureRow(setup, stores, job, client, isCold));
+      }
+    });
+  }
+  return CLIENTS.flatMap((client) =>
+    rows.filter((row) => row.client === client).map((row) => results.get(row)!),
+  );
+}
+
+function clientsFor({ isSelected }: Setup, job: Job): Client[] {
+  return CLIENTS.filter(
     ({ name }) => isSelected(name, job.name) && !(name === "http" && job.kind === "settings"),
   );
-  // The large puts of all clients together would fill Sundial's history and etcd's quota.
-  if (job.name === "put-large") return clients.map((client) => [client]);
-  return clients.length === 0 ? [] : [clients];
+}
+
+/** A job with few operations per second would not warm the servers by itself, so both clusters first serve watched puts. */
+async function warmUpServers(setup: Setup, stores: Stores, data: Data): Promise<void> {
+  const measureMs = setup.quick ? QUICK_TURN_MS : SERVER_WARM_UP_MS;
+  const plan: ClientJob = { ...data, kind: "watch", callers: 8, watchers: 2, measureMs };
+  for (const store of [stores.sundial, stores.etcd]) {
+    const side = await startSide(setup, store, inGo(store, setup), plan);
+    await side.measure();
+    await side.finish();
+  }
 }
 
 async function measureRow(
@@ -138,8 +158,8 @@ async function measureRow(
   };
   const benchmark = `${client.title}: ${job.title}, ${plan.callers} at a time`;
   setup.progress(benchmark);
-  const sundial = await startSide(setup, stores.sundial, client, plan);
-  const peer = await startSide(setup, stores.etcd, client, plan);
+  const sundial = await startSide(setup, stores.sundial, client.command(stores.sundial, setup), plan);
+  const peer = await startSide(setup, stores.etcd, client.command(stores.etcd, setup), plan);
   const figures = await takeTurns(setup, isCold ? COLD_WARM_UP_ROUNDS : 1, {
     sundial: sundial.measure,
     peer: peer.measure,
@@ -153,11 +173,11 @@ async function measureRow(
 async function startSide(
   setup: Setup,
   store: Store,
-  client: Client,
+  command: Command,
   plan: ClientJob,
 ): Promise<{ measure: () => Promise<number>; finish: () => Promise<void> }> {
   let expected = await countWrites(setup, store, plan);
-  const worker = await startWork(setup.workspace, client.command(store, setup), plan, []);
+  const worker = await startWork(setup.workspace, command, plan, []);
   return {
     async measure() {
       const { operations, rate } = await worker.measure();
