@@ -1,8 +1,8 @@
+import { pooledBytes } from "../client/arguments/argument-copies.ts";
 import type { KvRangeOptions } from "../client/arguments/call-options.ts";
 import type { Delivery } from "../client/calls/delivery.ts";
 import { hasCode, isForbidden } from "../client/calls/try-failure.ts";
 import { type KvEntry, listEntries } from "../client/keys/entries.ts";
-import { pooledBytes } from "../client/keys/results.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { KV_ENTRIES, KV_WHOAMI, KvConsistency, type KvHeader } from "../gen/kv.ts";

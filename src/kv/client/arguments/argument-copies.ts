@@ -9,16 +9,16 @@ const copies = new WeakMap<Uint8Array, WeakRef<Buffer>>();
 
 /** Returns a copy, which may be shared and must not be changed. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
-  if (bytes.length < SHARED_COPY_MIN_BYTES) return pooledCopy(bytes);
+  if (bytes.length < SHARED_COPY_MIN_BYTES) return pooledBytes(bytes);
   const earlier = copies.get(bytes)?.deref();
   if (earlier?.equals(bytes)) return earlier;
-  const copy = pooledCopy(bytes);
+  const copy = pooledBytes(bytes);
   copies.set(bytes, new WeakRef(copy));
   return copy;
 }
 
-/** Copies bytes into Node's pool, which is the fastest memory for the short life of an argument. */
-function pooledCopy(bytes: Uint8Array): Buffer {
+/** Copies bytes into Node's pool, which is the fastest memory for a short life, such as that of an argument. */
+export function pooledBytes(bytes: Uint8Array): Buffer<ArrayBuffer> {
   const copy = Buffer.allocUnsafe(bytes.length);
   copy.set(bytes);
   return copy;
