@@ -92,7 +92,9 @@ export class WatchPace {
     this.creditMs = this.creditAt(beganMs);
     this.creditedAtMs = beganMs;
     clock.endOfTurn(() => {
-      const tookMs = Math.min(clock.nowMs() - beganMs, CHARGED_MS_MAX);
+      // Only a waiting poll has a known size, so a weight of 1 means that a write has woken a single watcher. That is
+      // free, because it costs no more than the write's own response, and cannot happen more often.
+      const tookMs = this.answers === 1 ? 0 : Math.min(clock.nowMs() - beganMs, CHARGED_MS_MAX);
       this.answers = 0;
       this.creditMs -= tookMs;
       const restMs = -this.creditMs / WATCH_TIME_SHARE - tookMs;

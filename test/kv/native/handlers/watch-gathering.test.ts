@@ -36,6 +36,23 @@ test("within their share, watchers get a stream of changes without delay", async
   }
 });
 
+test("a write that wakes one watcher uses none of the share, unlike one that wakes two", async () => {
+  for (const [watchers, expectedMs] of [
+    [1, 0],
+    [2, WATCH_GATHER_MAX_MS],
+  ]) {
+    const bench = new Bench();
+    const waiting = Array.from({ length: watchers }, () => bench.watch({ from: 1 }));
+    await bench.clock.advance(1);
+    bench.fill("a");
+    await Promise.all(waiting);
+    bench.clock.standStill(4 * WATCH_STREAM_BURST_MS);
+    await bench.clock.advance(0);
+    bench.fill("b");
+    assert.equal(await timed(bench, bench.watch({ from: 2 })), [[2], expectedMs]);
+  }
+});
+
 test("beyond their share, the polls of a stream end together, with the changes that came meanwhile", async () => {
   const bench = new Bench();
   await exceedShare(bench);
