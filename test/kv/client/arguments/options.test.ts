@@ -75,6 +75,7 @@ const KEYS_METHODS: Record<string, unknown[]> = {
   getMany: [["k"]],
   range: [],
   pages: [],
+  pooledPages: [],
   scan: [],
   list: [],
   entry: ["k"],
