@@ -75,7 +75,6 @@ const KEYS_METHODS: Record<string, unknown[]> = {
   getMany: [["k"]],
   range: [],
   pages: [],
-  pooledPages: [],
   scan: [],
   list: [],
   entry: ["k"],
@@ -125,6 +124,7 @@ test("every public method rejects an unknown option, and nothing is sent", async
     kv,
     {
       ...KEYS_METHODS,
+      pooledPages: [],
       revisionAt: [0],
       replicas: [1],
       compact: [1],
