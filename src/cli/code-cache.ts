@@ -57,6 +57,9 @@ export class CodeCache {
     const temporary = `${this.path}.${process.getBuiltinModule("node:crypto").randomUUID()}`;
     const file = fs.openSync(temporary, "wx", 0o644);
     try {
+      // The cache serves all users, so the umask of the run that happens to write it must not apply.
+      fs.chmodSync(directory, 0o755);
+      fs.fchmodSync(file, 0o644);
       const offsets = Buffer.alloc((parts.length + 1) * OFFSET_BYTES);
       fs.writeFileSync(file, offsets);
       let end = offsets.length;

@@ -109,6 +109,18 @@ test("a cache is not loaded from a file or directory that other users can write"
   }
 });
 
+test("all users can read a cache that was written under a strict umask", () => {
+  const installation = new Installation();
+  const umask = process.umask(0o077);
+  try {
+    installation.withCache();
+  } finally {
+    process.umask(umask);
+  }
+  const modes = [dirname(installation.cache), installation.cache].map((path) => statSync(path).mode & 0o777);
+  assert.equal(modes, [0o755, 0o644]);
+});
+
 testThatNeeds(
   LACK_OF_ROOT,
   "a cache is not loaded from another user, nor written into another user's installation",
