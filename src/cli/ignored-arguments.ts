@@ -62,7 +62,8 @@ function rejectHelpAsValue(command: Command, words: readonly string[]): void {
     );
   command.on("beforeHelp", ({ error }: { error: boolean }) => {
     if (error || command.commands.length > 0) return;
-    if (command.parent !== null && command.registeredArguments.length > 0 && command.args.length > 1)
+    const takesAnyWord = command.registeredArguments.some(({ argChoices }) => argChoices === undefined);
+    if (command.parent !== null && takesAnyWord && command.args.length > 1)
       reject("-h and --help ask for the help");
     // In related programs, -h names a host or a header file.
     if (command.parent === null && words.length > 1 && !words.includes("--help"))

@@ -27,4 +27,16 @@ for (const [line, problem] of [
     assert.equal([code, stdout], [program === "rpcinfo-ts" ? 1 : 2, ""]);
   });
 
+test("--help after a word that selects an operation shows the help", async () => {
+  const { code, stdout } = await run([
+    process.execPath,
+    join(ROOT, "bin/kv_client"),
+    "bench",
+    "put",
+    "--help",
+  ]);
+  assert.match(stdout, /^Usage: kv_client bench/);
+  assert.is(code, 0);
+});
+
 test.run();
