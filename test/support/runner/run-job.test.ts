@@ -9,6 +9,9 @@ import type { TestFile } from "./test-file.ts";
 
 const PASSES = `test("a", () => {}); test.run();`;
 const HANGS = "leaves a timer";
+const IS_SLOW = "outlasts its limit, but keeps passing tests";
+const SLOW_TEST = `test("a", () => new Promise((resolve) => setTimeout(resolve, 100)));`;
+const LIMITS_MS = { [HANGS]: 300, [IS_SLOW]: 2_000 };
 
 const testThat = (code: string): string => `test("a", async () => { ${code} }); test.run();`;
 const OVERFLOWS = "clearTimeout(setTimeout(() => {}, 2 ** 31));";
@@ -60,7 +63,8 @@ const FILES: readonly (readonly [
   ["expects a warning", testThat(`process.once("warning", () => {}); ${OVERFLOWS}`), 1, 0],
   ["makes the product warn", testThat(`process.emitWarning("a call was dropped");`), 1, 0],
   ["drops a file handle", DROPS_HANDLE, 1, 1, /^exit 1$/],
-  [HANGS, "setInterval(() => {}, 1000);", 0, 1, /not done after 300 ms/],
+  [HANGS, "setInterval(() => {}, 1000);", 0, 1, /no progress for 300 ms/],
+  [IS_SLOW, `${SLOW_TEST.repeat(25)} test.run();`, 25, 0],
   ["forgets to run its test", `test("a", () => {});`, 0, 1, /^no summary \(exit 0\)/],
   [
     "is the last but one, and waits for ever",
@@ -80,7 +84,7 @@ test("files that share a process are judged each by itself, whatever the one bef
     runInOneProcess([${FILES.map(([, code]) => `async () => { ${code} }`).join()}]);`,
     ROOT,
   );
-  const files = FILES.map(([path]) => ({ path, limitMs: path === HANGS ? 300 : 60_000 }) as TestFile);
+  const files = FILES.map(([path]) => ({ path, limitMs: LIMITS_MS[path] ?? 60_000 }) as TestFile);
   const outcomes: Outcome[] = [];
   await runJob({ files, command: (from) => [bundle, String(from)] }, (outcome) => outcomes.push(outcome));
   assert.equal(

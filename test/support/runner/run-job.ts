@@ -17,6 +17,9 @@ const TEMPORARY_DIRECTORY = process.platform === "darwin" ? { TMPDIR: "/private/
 
 const PRELOAD = join(ROOT, "test/support/runner/preload.mjs");
 
+/** What uvu prints for each test that has passed. */
+const PASSED_MARK = "•";
+
 const running = new Set<number>();
 
 function killGroup(pid: number): void {
@@ -80,6 +83,8 @@ async function runProcess(
   };
   child.stdout!.setEncoding("utf8").on("data", (text: string) => {
     said += text;
+    // The limit detects a hang. A file that keeps passing tests on a slow machine has none.
+    if (text.includes(PASSED_MARK)) timer.refresh();
     for (let next = BETWEEN_FILES.exec(said); next !== null && !timedOut; next = BETWEEN_FILES.exec(said)) {
       end(said.slice(0, next.index), exitInWords(Number(next[1])), Number(next[2]));
       said = said.slice(next.index + next[0].length);
@@ -89,7 +94,7 @@ async function runProcess(
   child.stdio[3]!.on("data", (chunk: Buffer) => (times += chunk));
   const code = await new Promise<number | null>((resolve) => child.on("close", resolve));
   running.delete(pid);
-  end(said, timedOut ? `not done after ${files[at]!.limitMs} ms` : exitInWords(code), cpuSecondsOf(times));
+  end(said, timedOut ? `no progress for ${files[at]!.limitMs} ms` : exitInWords(code), cpuSecondsOf(times));
 }
 
 function exitInWords(code: number | null): string {

@@ -9,7 +9,7 @@ const DEFAULT_BUDGET_S = 15;
 export class TestFile {
   /** From the root of the repository. */
   readonly path: string;
-  /** `// test-limit-ms: 300000`: the file is ended when it is not done by then. */
+  /** `// test-limit-ms: 300000`: the file is ended if none of its tests passes for this time. */
   readonly limitMs: number;
   /** `// test-budget-s: 40`: what the file and all that it starts may take of the processor before the runner tells. */
   readonly budgetSeconds: number;
