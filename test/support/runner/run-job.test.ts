@@ -11,7 +11,7 @@ const PASSES = `test("a", () => {}); test.run();`;
 const HANGS = "leaves a timer";
 const IS_SLOW = "outlasts its limit, but keeps passing tests";
 const SLOW_TEST = `test("a", () => new Promise((resolve) => setTimeout(resolve, 100)));`;
-const LIMITS_MS = { [HANGS]: 300, [IS_SLOW]: 2_000 };
+const LIMITS_MS: Record<string, number> = { [HANGS]: 300, [IS_SLOW]: 2_000 };
 
 const testThat = (code: string): string => `test("a", async () => { ${code} }); test.run();`;
 const OVERFLOWS = "clearTimeout(setTimeout(() => {}, 2 ** 31));";

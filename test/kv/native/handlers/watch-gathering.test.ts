@@ -40,7 +40,7 @@ test("a write that wakes one watcher uses none of the share, unlike one that wak
   for (const [watchers, expectedMs] of [
     [1, 0],
     [2, WATCH_GATHER_MAX_MS],
-  ]) {
+  ] as const) {
     const bench = new Bench();
     const waiting = Array.from({ length: watchers }, () => bench.watch({ from: 1 }));
     await bench.clock.advance(1);
