@@ -14,7 +14,8 @@ const RAFT_CHECKLIST = "test/raft/checklist.md";
 
 const PAGES: readonly string[] = [
   ...["README.md", "CHANGELOG.md", "bench/README.md", "examples/README.md", "test/support/README.md"],
-  ...["bench/store-figures.md", "bench/toolkit-figures.md", "CONTRIBUTING.md", "SECURITY.md"],
+  ...["bench/interface-figures.md", "bench/store-figures.md", "bench/toolkit-figures.md"],
+  ...["CONTRIBUTING.md", "SECURITY.md"],
   RAFT_CHECKLIST,
   "test/system/clients/specification.md",
   "test/oncrpc/wire/README.md",

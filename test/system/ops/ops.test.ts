@@ -78,7 +78,7 @@ test("alerts and dashboard use metrics that docs/reference/metrics.md has, and a
   for (const [, name] of read("docs/reference/etcd-gateway.md").matchAll(/^\| `(sundial_\w+)/gm))
     known.add(name);
   // The backup job writes this metric, not a server.
-  known.add(/the gauge `(\w+)`/.exec(read("docs/operations/backup.md"))![1]!);
+  known.add(/the gauge\s`(\w+)`/.exec(read("docs/operations/backup.md"))![1]!);
   for (const file of ["ops/prometheus-rules.yaml", "ops/grafana.json"]) {
     const used = [...read(file).matchAll(/\b(?:sundial|process)_\w+/g)].map(([name]) =>
       name.replace(/_bucket$/, ""),
