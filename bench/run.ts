@@ -20,9 +20,7 @@ import { Workspace } from "./harness/workspace.ts";
 import { interfaces } from "./interfaces/part.ts";
 import { jobs } from "./jobs.ts";
 import { leases } from "./leases.ts";
-import { log } from "./log.ts";
 import { nfs } from "./nfs.ts";
-import { overload } from "./overload.ts";
 import { rivals } from "./rivals.ts";
 import { rpc } from "./rpc.ts";
 import { scale } from "./scale.ts";
@@ -37,9 +35,7 @@ const PARTS: readonly Part[] = [
   work,
   rivals,
   jobs,
-  overload,
   interfaces,
-  log,
   failover,
   scale,
   leases,

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { headlinePages } from "../bench/headlines/pages.ts";
+import { headlinePages, recordedFigures } from "../bench/headlines/pages.ts";
 import { headlinesOf } from "../bench/headlines/rows.ts";
 import { LIBRARIES } from "../tools/manifest.ts";
 import { ROOT } from "./support/child-programs.ts";
@@ -98,7 +98,7 @@ test("the headline table and the README's chart show the recorded figures: npm r
 });
 
 test("the README's chart has at most twelve rows, and among them every clear win of etcd", () => {
-  const groups = headlinesOf(readFileSync(join(ROOT, "bench/store-figures.md"), "utf8"));
+  const groups = headlinesOf(recordedFigures(ROOT));
   assert.ok(groups.flatMap(({ rows }) => rows).filter(({ isInChart }) => isInChart).length <= 12);
   const clearWins = groups.flatMap(({ isHigherBetter, rows }) => {
     const lead = (ratio: number) => (isHigherBetter ? 1 / ratio : ratio);

@@ -2,8 +2,8 @@ import type { Comparison } from "./comparison.ts";
 import type { Workspace } from "./workspace.ts";
 
 /**
- * The command-line options of the parts `work` and `rivals`. `failover` and `overload` also take `only` and `rounds`, as
- * does `scale`. `rpc` takes `rounds`, and `interfaces` takes all but `without`.
+ * The command-line options of the parts `work` and `rivals`. `failover` and `scale` also take `only` and `rounds`.
+ * `rpc` takes `rounds`, and `interfaces` takes all but `without`.
  */
 export interface WorkOptions {
   /** The names of workloads or groups. Default: all. */

@@ -21,9 +21,15 @@ function tableOf(groups: readonly Group<Headline>[]): string {
   return ["| Workload | Sundial | etcd | Ratio |", "|---|--:|--:|--:|", ...lines, ""].join("\n");
 }
 
+/** Returns the text of the pages that the headlines come from. */
+export function recordedFigures(root: string): string {
+  const pages = ["bench/store-figures.md", "bench/interface-figures.md"];
+  return pages.map((path) => readFileSync(join(root, path), "utf8")).join("\n");
+}
+
 /** Returns the contents that each file should have, by its path in the repository. */
 export function headlinePages(root: string): Record<string, string> {
-  const recorded = readFileSync(join(root, "bench/store-figures.md"), "utf8");
+  const recorded = recordedFigures(root);
   const groups = headlinesOf(recorded);
   return {
     [FIGURES]: readFileSync(join(root, FIGURES), "utf8")

@@ -14,9 +14,17 @@ export interface Figure {
 /** Finds a result in the rows of a section. Each row is a list of cells. */
 export type Reader = (rows: readonly string[][]) => Figure;
 
+/** Returns the section `name` with its heading, or undefined if the page has none. */
+export function sectionText(page: string, name: string): string | undefined {
+  return page
+    .split(/^(?=## )/m)
+    .find((text) => text.startsWith(`## ${name}\n`))
+    ?.trimEnd();
+}
+
 /** Returns the rows of all tables in the section `name`. */
 export function rowsOfSection(page: string, name: string): string[][] {
-  const section = page.split("\n## ").find((text) => text.startsWith(`${name}\n`));
+  const section = sectionText(page, name);
   if (section === undefined) throw new Error(`the figures have no section "${name}"`);
   const lines = section.split("\n").filter((line) => line.startsWith("|"));
   return lines.map((line) =>

@@ -62,6 +62,17 @@ const GROUPS: readonly Group<Source>[] = [
     ],
   },
   {
+    title: "Gets through other interfaces",
+    unit: "per second",
+    isHigherBetter: true,
+    rows: [
+      ["Go, 64 at a time", "interfaces", comparison("Go: get, 64 at a time"), "chart"],
+      ["Python, 64 at a time", "interfaces", comparison("asyncio: get, 64 at a time"), "chart"],
+      ["HTTP, 64 at a time", "interfaces", comparison("HTTP: get, 64 at a time"), "chart"],
+      ["The command line", "interfaces", comparison("command: get"), "chart"],
+    ],
+  },
+  {
     title: "Latency of a new store",
     unit: "in ms",
     isHigherBetter: false,
@@ -149,7 +160,7 @@ const GROUPS: readonly Group<Source>[] = [
   },
 ];
 
-/** @param page  the text of bench/store-figures.md */
+/** @param page  the text of the store figures and the interface figures */
 export function headlinesOf(page: string): Group<Headline>[] {
   return GROUPS.map((group) => ({
     ...group,

@@ -1,17 +1,17 @@
 /**
- * `npm run record [-- SECTION…]`: measures what is still missing for this commit and machine. It writes each page of
- * figures whose sections are all complete. The headline table and the README's chart follow the store figures.
+ * `npm run record [-- SECTION…]`: measures what is still missing for this commit and machine, and writes each section to
+ * its page. The headline table and the README's chart follow those pages.
  */
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeMachine } from "../harness/machine.ts";
 import { ROOT } from "../harness/workers.ts";
 import { headlinePages } from "../headlines/pages.ts";
 import { measure } from "./measure.ts";
-import { formatPage } from "./page.ts";
+import { formatSection, pageWith } from "./page.ts";
 import { type Conditions, SavedRuns } from "./saved-runs.ts";
-import { PAGES, type Page, type Section } from "./sections.ts";
+import { PAGES, REGULAR_SECTIONS, type Section } from "./sections.ts";
 
 const RESULTS = join(ROOT, "bench", "results");
 const SECTIONS = PAGES.flatMap(({ sections }) => sections);
@@ -48,17 +48,12 @@ async function complete(section: Section, saved: SavedRuns, { commit }: Conditio
   }
 }
 
-function writePage(page: Page, saved: SavedRuns, conditions: Conditions): void {
-  const incomplete = page.sections.filter((section) => !saved.isComplete(section));
-  if (incomplete.length > 0) {
-    console.log(`${page.path} was not written. Run npm run record again to measure ${namesOf(incomplete)}.`);
-    return;
-  }
-  writeFileSync(
-    join(ROOT, page.path),
-    formatPage(page, conditions, (section) => saved.of(section)),
-  );
-  console.log(`Wrote the figures of commit ${conditions.commit} to ${page.path}.`);
+function write(section: Section, saved: SavedRuns, conditions: Conditions): void {
+  const page = PAGES.find(({ sections }) => sections.includes(section))!;
+  const path = join(ROOT, page.path);
+  const text = formatSection(section, conditions, saved.of(section));
+  writeFileSync(path, pageWith(page, readFileSync(path, "utf8"), section, text));
+  console.log(`Wrote ${section.name} of commit ${conditions.commit} to ${page.path}.`);
 }
 
 function reportFailure(message: string): void {
@@ -67,16 +62,18 @@ function reportFailure(message: string): void {
 }
 
 async function main(names: readonly string[]): Promise<void> {
-  const selected = names.length === 0 ? SECTIONS : names.map(sectionNamed);
+  const selected = names.length === 0 ? REGULAR_SECTIONS : names.map(sectionNamed);
   const conditions: Conditions = { commit: currentCommit(), machine: describeMachine() };
   execFileSync("npm", ["run", "--silent", "build", "--", "--if-needed"], { cwd: ROOT, stdio: "inherit" });
   const saved = new SavedRuns(RESULTS, conditions);
-  for (const section of selected)
-    await complete(section, saved, conditions).catch((error: Error) =>
-      reportFailure(`${section.name} is not recorded: ${error.message}`),
-    );
-  for (const page of PAGES)
-    if (page.sections.some((section) => selected.includes(section))) writePage(page, saved, conditions);
+  for (const section of selected) {
+    try {
+      await complete(section, saved, conditions);
+      write(section, saved, conditions);
+    } catch (error) {
+      reportFailure(`${section.name} is not recorded: ${(error as Error).message}`);
+    }
+  }
   for (const [path, contents] of Object.entries(headlinePages(ROOT)))
     writeFileSync(join(ROOT, path), contents);
 }

@@ -2,6 +2,7 @@
 import type { Comparison } from "../harness/comparison.ts";
 import { median } from "../harness/median.ts";
 import { formatNumber, formatRows } from "../harness/table.ts";
+import { sectionText } from "../headlines/recorded.ts";
 import type { Conditions, Run } from "./saved-runs.ts";
 import type { Page, Section } from "./sections.ts";
 
@@ -12,45 +13,58 @@ const TEXT_COLUMNS = 2;
 
 type Column = readonly [heading: string, cell: (row: Comparison) => string];
 
-export function formatPage(
+/**
+ * Returns a page in which one section has new figures. The other sections keep their text.
+ * @param earlier  the page's current text
+ */
+export function pageWith(
   { title, sections }: Page,
-  { commit, machine }: Conditions,
-  runsOf: (section: Section) => readonly Run[],
+  earlier: string,
+  changed: Section,
+  changedText: string,
 ): string {
-  const runs = sections.flatMap(runsOf);
-  const date = runs
-    .map((run) => run.date)
-    .sort()
-    .at(-1);
-  const settings = new Set(
-    runs.flatMap(({ measured }) => measured).filter((line) => !machine.includes(line)),
+  const texts = sections.map((section) =>
+    section === changed ? changedText : sectionText(earlier, section.name),
   );
   const paragraphs = [
     `# ${title}`,
     "`npm run record` generates this page, so do not edit it. [Benchmarks](README.md) describes the workloads, and\n" +
       "[Figures](../docs/reference/figures.md#how-to-read-the-results) explains the columns.",
-    `All figures are from commit \`${commit}\`, ${date}, on ${machine.join(", ")}.`,
-    ...sections.flatMap((section) => formatSection(section, runsOf(section), machine)),
-    "## Versions and settings",
-    fenced([...settings].join("\n")),
+    ...texts.filter((text) => text !== undefined),
   ];
   return `${paragraphs.join("\n\n")}\n`;
 }
 
-function formatSection(section: Section, runs: readonly Run[], machine: readonly string[]): string[] {
-  const { name, args, rows, note } = section;
-  const head = [`## ${name}`, `    npm run bench -- ${args}`];
+export function formatSection(
+  section: Section,
+  { commit, machine }: Conditions,
+  runs: readonly Run[],
+): string {
+  const settings = new Set(
+    runs.flatMap(({ measured }) => measured).filter((line) => !machine.includes(line)),
+  );
+  return [
+    `## ${section.name}`,
+    `    npm run bench -- ${section.args}`,
+    `Commit \`${commit}\`, ${runs.at(-1)!.date}, on ${machine.join(", ")}.`,
+    ...formatResults(section, runs, machine),
+    ...(settings.size > 0 ? [fenced([...settings].join("\n"))] : []),
+  ].join("\n\n");
+}
+
+function formatResults(section: Section, runs: readonly Run[], machine: readonly string[]): string[] {
+  const { name, rows, note } = section;
   if (rows === undefined) {
-    const paragraphs = runs
+    return runs
       .flatMap(({ output }) => output.trim().split(/\n{2,}/))
-      .filter((text) => text !== machine.join("\n"));
-    return [...head, ...paragraphs.map((text) => (text.startsWith("|") ? text : fenced(text)))];
+      .filter((text) => text !== machine.join("\n"))
+      .map((text) => (text.startsWith("|") ? text : fenced(text)));
   }
   const selected = withAllRounds(runs).filter(({ benchmark }) => rows.test(benchmark));
   if (selected.length === 0) throw new Error(`no row of ${name} matches ${rows}`);
   const rounds = commonRounds(selected);
   const foot = [rounds === undefined ? undefined : `Rounds: ${rounds}.`, note];
-  return [...head, formatTable(section, selected), ...foot.filter((text) => text !== undefined)];
+  return [formatTable(section, selected), ...foot.filter((text) => text !== undefined)];
 }
 
 /** Returns the number of rounds if all rows have the same. It is then stated once, and not in a column. */

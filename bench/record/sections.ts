@@ -27,7 +27,7 @@ const MAIN_ROWS = /^\S/;
 const QUOTA_PHASES =
   "restart,idle,ranges,backup,join,listings,history,log,watch,old-watch,gets,large-gets,transactions,compaction";
 
-const STORE: readonly Section[] = [
+const REGULAR_STORE: readonly Section[] = [
   { name: "work", args: "work --only=mixed,put-64", rows: MAIN_ROWS },
   { name: "spread", args: "work --without=gateway --only=spread-1000,cold-throughput", rows: /at a time$/ },
   {
@@ -35,6 +35,13 @@ const STORE: readonly Section[] = [
     args: "work --without=gateway --only=latency,cold-latency",
     rows: /a second: p|gets: p50$|bare sync|without files$/,
   },
+  { name: "jobs", args: "jobs", rows: /update|caches show/ },
+  { name: "failover", args: "failover", rows: /median|a second: p(50|99)$/ },
+  { name: "lost-server", args: "lost-server outages --rounds=5" },
+  { name: "watches", args: "fairness watches watches watches" },
+];
+
+const LONG_STORE: readonly Section[] = [
   {
     name: "aged",
     args: "aged --only=overwrites --limit=180",
@@ -42,10 +49,6 @@ const STORE: readonly Section[] = [
     rows: /: (puts|slowest put|.* p50|.* p99|.* p99\.9|repeats .*|data directory)$/,
   },
   { name: "rivals", args: "rivals --without=etcd", rows: MAIN_ROWS, omitsOwnFigures: true },
-  { name: "jobs", args: "jobs", rows: /update|caches show/ },
-  { name: "failover", args: "failover", rows: /median|a second: p(50|99)$/ },
-  { name: "lost-server", args: "lost-server outages --rounds=5" },
-  { name: "watches", args: "fairness watches watches watches" },
   { name: "scale", args: "scale --rounds=1", runs: 3, rows: MAIN_ROWS },
   { name: "growth", args: "scale --only=growth", rows: MAIN_ROWS },
   {
@@ -61,6 +64,8 @@ const STORE: readonly Section[] = [
   },
   { name: "leases", args: "leases --without=etcd", rows: MAIN_ROWS },
   { name: "memory-limit", args: "memory-limit 160" },
+  { name: "links", args: "links" },
+  { name: "entries", args: "entries" },
 ];
 
 const TOOLKIT: readonly Section[] = [
@@ -68,6 +73,7 @@ const TOOLKIT: readonly Section[] = [
   { name: "rpc", args: "rpc --rounds=3", rows: /^echo/ },
   { name: "servers", args: "servers", rows: /echo/ },
   { name: "call-costs", args: "call-costs" },
+  { name: "nfs", args: "nfs", rows: MAIN_ROWS },
 ];
 
 const INTERFACES: Section = {
@@ -79,9 +85,11 @@ const INTERFACES: Section = {
     "longer to start than `etcdctl` takes to finish. The *bare script* shows that cost: it only opens a connection.",
 };
 
-/** Each page is recorded on one commit, independently of the other pages. */
+/** What `npm run record` measures without arguments. */
+export const REGULAR_SECTIONS: readonly Section[] = [...REGULAR_STORE, INTERFACES];
+
 export const PAGES: readonly Page[] = [
-  { path: "bench/store-figures.md", title: "Store figures", sections: STORE },
+  { path: "bench/store-figures.md", title: "Store figures", sections: [...REGULAR_STORE, ...LONG_STORE] },
   { path: "bench/toolkit-figures.md", title: "Toolkit figures", sections: TOOLKIT },
   { path: "bench/interface-figures.md", title: "Interface figures", sections: [INTERFACES] },
 ];

@@ -3,7 +3,7 @@ import * as assert from "uvu/assert";
 import type { Comparison } from "../../../bench/harness/comparison.ts";
 import { comparison, rowsOfSection } from "../../../bench/headlines/recorded.ts";
 import { rivalsTable } from "../../../bench/headlines/rivals.ts";
-import { formatPage } from "../../../bench/record/page.ts";
+import { formatSection, pageWith } from "../../../bench/record/page.ts";
 import { type Run, SavedRuns } from "../../../bench/record/saved-runs.ts";
 import type { Section } from "../../../bench/record/sections.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -24,7 +24,12 @@ function runWith(...results: Comparison[]): Run {
 }
 
 function pageOf(section: Section, ...runs: Run[]): string {
-  return formatPage({ path: "", title: "Figures", sections: [section] }, CONDITIONS, () => runs);
+  return pageWith(
+    { path: "", title: "Figures", sections: [section] },
+    "",
+    section,
+    formatSection(section, CONDITIONS, runs),
+  );
 }
 
 function tableOf(...runs: Run[]): string[][] {
@@ -75,8 +80,18 @@ test("a page states the commit, the machine, each command and each setting once"
     assert.is(page.split(text).length - 1, 1, text);
 });
 
+test("a new section replaces its earlier text, and the others keep their figures and commits", () => {
+  const long = { ...WORK, name: "long" };
+  const page = { path: "", title: "Figures", sections: [WORK, long, { ...WORK, name: "unmeasured" }] };
+  const textAt = (section: Section, commit: string) =>
+    formatSection(section, { ...CONDITIONS, commit }, [runWith(PUT)]);
+  let text = pageWith(page, "", long, textAt(long, "first"));
+  for (const commit of ["second", "third"]) text = pageWith(page, text, WORK, textAt(WORK, commit));
+  assert.is(text.slice(text.indexOf("## ")), `${textAt(WORK, "third")}\n\n${textAt(long, "first")}\n`);
+});
+
 test("a section's note follows its table", () => {
-  assert.match(pageOf({ ...WORK, note: "A note." }, runWith(PUT)), "Rounds: 3.\n\nA note.\n\n## Versions");
+  assert.match(pageOf({ ...WORK, note: "A note." }, runWith(PUT)), "Rounds: 3.\n\nA note.\n\n```\netcd");
 });
 
 test("a section that selects no rows has the command's own tables and text", () => {
@@ -84,7 +99,7 @@ test("a section that selects no rows has the command's own tables and text", () 
     { name: "own", args: "own" },
     { ...runWith(), output: "\n| a |\n| - |\n\nsurvived\n\n2 cores\nNode v24\n" },
   );
-  assert.match(page, "-- own\n\n| a |\n| - |\n\n```\nsurvived\n```\n\n## Versions");
+  assert.match(page, "Node v24.\n\n| a |\n| - |\n\n```\nsurvived\n```\n\n```\netcd");
 });
 
 test("the headlines find their figures in a recorded page", () => {

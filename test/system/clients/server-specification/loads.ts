@@ -1,4 +1,4 @@
-/** Large messages from stock C clients. The scenarios run them, and `npm run bench -- large-messages` times them. */
+/** Large messages from stock C clients. */
 import { readFileSync } from "node:fs";
 import { words } from "../../../support/bytes.ts";
 import { start } from "../../../support/child-programs.ts";
