@@ -36,12 +36,7 @@ const GROUPS: readonly Group<Source>[] = [
     isHigherBetter: false,
     rows: [
       ["Median at 1,000 calls/s", "aged", comparison("overwrites, full history: 1,000 calls a second: p50")],
-      [
-        "p99 at 1,000 calls/s",
-        "aged",
-        comparison("overwrites, full history: 1,000 calls a second: p99"),
-        "chart",
-      ],
+      ["p99 at 1,000 calls/s", "aged", comparison("overwrites, full history: 1,000 calls a second: p99")],
       ["Slowest put under full load", "aged", comparison("overwrites, full history: slowest put")],
     ],
   },
@@ -80,17 +75,11 @@ const GROUPS: readonly Group<Source>[] = [
       ["Median at 1,000 calls/s", "latency", comparison("1,000 calls a second: p50")],
       ["p99 at 1,000 calls/s", "latency", comparison("1,000 calls a second: p99"), "chart"],
       ["p99 in the first 3 s", "latency", comparison("first seconds: 1,000 calls a second: p99"), "chart"],
-      [
-        "p99 after a failover",
-        "failover",
-        comparison("after a failover: 1,000 calls a second: p99"),
-        "chart",
-      ],
+      ["p99 after a failover", "failover", comparison("after a failover: 1,000 calls a second: p99")],
       [
         "Median get on a slow disk",
         "latency",
         detail("syncs of 50 ms: 1,000 calls a second: p50", "gets: p50"),
-        "chart",
       ],
       ["p99 beside 64,000 watches", "watches", quietLatency("watches"), "chart"],
       ["A write reaches 100 caches", "jobs", comparison("write until 100 caches show it")],
@@ -128,7 +117,7 @@ const GROUPS: readonly Group<Source>[] = [
         "chart",
       ],
       ["Peak under full load", "work", comparison("peak memory of a server")],
-      ["With 2 million keys", "scale", comparison("2,000,000 keys: memory after a restart"), "chart"],
+      ["With 2 million keys", "scale", comparison("2,000,000 keys: memory after a restart")],
     ],
   },
   {
