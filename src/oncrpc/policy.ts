@@ -153,6 +153,8 @@ export const FINISHING_UPLOADS = 8;
 export const PROCESS_MEMORY_SHARE: number = 1 / 16;
 /** How often waiting messages look for memory that the program has freed. */
 export const MEMORY_CHECK_MS = 50;
+/** How long a call that must proceed first waits for missing memory, so that a running garbage collection can end. */
+export const COLLECTION_WAIT_MS = 500;
 /** A wait for memory is reported after this time. */
 export const WAIT_WARNING_MS = 1_000;
 /** The least time between two reports with the same cause, because any peer can trigger them. */

@@ -1,8 +1,14 @@
 import { LogLimiter } from "../../base/log-limiter.ts";
 import { WaitQueue } from "../../base/wait-queue.ts";
-import { MEMORY_CHECK_MS, UPLOAD_BYTES, WAIT_WARNING_MS, WARNING_INTERVAL_MS } from "../policy.ts";
+import {
+  COLLECTION_WAIT_MS,
+  MEMORY_CHECK_MS,
+  UPLOAD_BYTES,
+  WAIT_WARNING_MS,
+  WARNING_INTERVAL_MS,
+} from "../policy.ts";
 import { FreeMemory } from "./free-memory.ts";
-import { type RoomFigures, replyCase, reserveBytes, uploadCase } from "./room-rule.ts";
+import { hasMemoryForCopies, type RoomFigures, replyCase, reserveBytes, uploadCase } from "./room-rule.ts";
 import type { SharedMemory } from "./rpc-connection.ts";
 import { SERVER_CLOCK } from "./server-clock.ts";
 
@@ -38,20 +44,25 @@ export class MessageRoom implements RoomFigures {
   private readonly memory: Pick<SharedMemory, "unfinished" | "inFlight" | "unread">;
   private readonly process: Pick<FreeMemory, "limitBytes" | "marginBytes" | "spareBytes">;
   private readonly isSerial: boolean;
+  private readonly nowMs: () => number;
   private readonly warnings = new LogLimiter(WARNING_INTERVAL_MS);
   /** The next reads of the uploads that have just been resumed. */
   private resumedBytes = 0;
   private hasReceived = false;
+  /** When memory for a finishing upload was first missing, since the last upload ended. */
+  private shortSinceMs: number | undefined;
 
   /** @param isSerial  whether complete calls queue for one handler at a time */
   constructor(
     memory: MessageRoom["memory"],
     isSerial: boolean,
     process: MessageRoom["process"] = new FreeMemory(),
+    nowMs: () => number = () => performance.now(),
   ) {
     this.memory = memory;
     this.isSerial = isSerial;
     this.process = process;
+    this.nowMs = nowMs;
     this.waitingUploads = new WaitQueue(SERVER_CLOCK, {
       hasRoom: (upload) => this.mayGrow(upload, this.resumedBytes),
       start: (upload) => {
@@ -87,7 +98,16 @@ export class MessageRoom implements RoomFigures {
     const found = uploadCase(this, upload, expectedBytes);
     if ((found === "finishing" || found === "paused") && !this.finishing.has(upload))
       this.finishing.set(upload, upload.receivedBytes);
-    return found === "within limit" || found === "modest" || found === "finishing";
+    if (found === "finishing") return !this.awaitsCollection(upload);
+    return found === "within limit" || found === "modest";
+  }
+
+  /** Each call leaves its arguments as garbage, which a busy machine collects more slowly than new calls arrive. */
+  private awaitsCollection(upload: HeldUpload): boolean {
+    if (hasMemoryForCopies(this, upload)) return false;
+    const nowMs = this.nowMs();
+    this.shortSinceMs ??= nowMs;
+    return nowMs - this.shortSinceMs < COLLECTION_WAIT_MS;
   }
 
   /** Counts what has arrived of an upload. */
@@ -100,7 +120,7 @@ export class MessageRoom implements RoomFigures {
   release(upload: HeldUpload): void {
     this.uploadBytes -= upload.heldBytes;
     upload.heldBytes = 0;
-    this.finishing.delete(upload);
+    if (this.finishing.delete(upload)) this.shortSinceMs = undefined;
     this.waitingUploads.delete(upload);
     this.waitingUploads.scheduleStart();
   }

@@ -98,6 +98,11 @@ export function reserveBytes({ marginBytes }: RoomFigures): number {
   return Math.min(marginBytes, RESERVE_BYTES_MAX);
 }
 
+/** Whether free memory is enough to join an upload's parts, and to copy its arguments. */
+export function hasMemoryForCopies({ spareBytes }: RoomFigures, { receivedBytes }: UploadFigures): boolean {
+  return spareBytes > COPIES * receivedBytes;
+}
+
 /** The upload that has gone furthest beyond the limit needs only free memory. The others share a reserve. */
 function hasMemoryToFinish(room: RoomFigures, upload: UploadFigures): boolean {
   const finishing = room.finishing.has(upload)
