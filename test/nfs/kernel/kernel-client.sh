@@ -86,6 +86,8 @@ for program in ${KC_PROGRAMS:-}; do
   echo "$path"
   ldd "$path" 2>/dev/null | grep -o '/[^ ]*' || true
 done | sort -u | xargs -r cp -L --parents -t "$root" || fail "cannot copy KC_PROGRAMS"
+# The loader needs its cache to find libraries outside the standard directories.
+cp /etc/ld.so.cache "$root/etc"
 printf 'root:x:0:0::/tmp:/bin/sh\nuser:x:1000:1000::/tmp:/bin/sh\n' >"$root/etc/passwd"
 printf 'root:x:0:\nuser:x:1000:\n' >"$root/etc/group"
 printf 'export %s=%q\n' SERVER 10.0.2.2 PORT "$1" PATH /usr/bin:/bin HOME /tmp >"$root/etc/settings"

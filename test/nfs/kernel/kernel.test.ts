@@ -87,7 +87,8 @@ function guestFiles(settings: Readonly<Record<string, unknown>>): string {
     outfile: join(files, "nfs.cjs"),
     bundle: true,
     platform: "node",
-    define: { "import.meta.url": "__filename" },
+    // The test runner replaces this name wherever it stands in one piece, even in a string.
+    define: { [["import.meta", "url"].join(".")]: "__filename" },
   });
   cpSync(join(KERNEL, "programs.sh"), join(files, "programs.sh"));
   writeFileSync(
