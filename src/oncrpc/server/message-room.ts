@@ -16,6 +16,8 @@ import { SERVER_CLOCK } from "./server-clock.ts";
 export interface HeldUpload {
   /** The bytes that count towards the room. Only the room changes them. */
   heldBytes: number;
+  /** When the room first lacked the memory for this call's copies. */
+  shortSinceMs?: number;
   readonly receivedBytes: number;
   /** Called when the call may continue. It must not read at once. */
   resume(): void;
@@ -49,8 +51,6 @@ export class MessageRoom implements RoomFigures {
   /** The next reads of the uploads that have just been resumed. */
   private resumedBytes = 0;
   private hasReceived = false;
-  /** When memory for a finishing upload was first missing, since the last upload ended. */
-  private shortSinceMs: number | undefined;
 
   /** @param isSerial  whether complete calls queue for one handler at a time */
   constructor(
@@ -106,8 +106,8 @@ export class MessageRoom implements RoomFigures {
   private awaitsCollection(upload: HeldUpload): boolean {
     if (hasMemoryForCopies(this, upload)) return false;
     const nowMs = this.nowMs();
-    this.shortSinceMs ??= nowMs;
-    return nowMs - this.shortSinceMs < COLLECTION_WAIT_MS;
+    upload.shortSinceMs ??= nowMs;
+    return nowMs - upload.shortSinceMs < COLLECTION_WAIT_MS;
   }
 
   /** Counts what has arrived of an upload. */
@@ -120,7 +120,7 @@ export class MessageRoom implements RoomFigures {
   release(upload: HeldUpload): void {
     this.uploadBytes -= upload.heldBytes;
     upload.heldBytes = 0;
-    if (this.finishing.delete(upload)) this.shortSinceMs = undefined;
+    this.finishing.delete(upload);
     this.waitingUploads.delete(upload);
     this.waitingUploads.scheduleStart();
   }

@@ -96,4 +96,20 @@ test("each call without memory for its copies waits once, until the memory is fr
   assert.ok(room.mayGrow(second));
 });
 
+test("other uploads that end do not prolong a call's wait for the collector", () => {
+  const { room, clock } = newRoom(512, 60);
+  const [waiting, abandoned] = [34, 8].map((mib) => ({
+    heldBytes: 0,
+    receivedBytes: mib * MIB,
+    resume() {},
+  }));
+  room.hold(waiting!);
+  assert.not.ok(room.mayGrow(waiting!));
+  room.hold(abandoned!);
+  room.mayGrow(abandoned!);
+  clock.ms += COLLECTION_WAIT_MS;
+  room.release(abandoned!);
+  assert.ok(room.mayGrow(waiting!));
+});
+
 test.run();
