@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const NUMBER = /(?:0|[1-9]\d*)\.(?:0|[1-9]\d*)\.(?:0|[1-9]\d*)/.source;
+const GO_VERSION_FILE = "clients/go/VERSION";
 
 /** For each file, a pattern for the text that directly precedes the version. */
 const PLACES: Readonly<Record<string, RegExp>> = {
@@ -40,18 +41,16 @@ export function checkVersion(version: string, current: string): void {
 }
 
 /**
- * From version 2 on, Go requires the major version at the end of a module's path, which changes every import.
- * @throws Error if the Go client's module cannot have this version
+ * The Go module has its own version. From major version 2 on, Go would require another path, and so a change to every import.
+ * @throws Error unless that version has the form 1.MINOR.PATCH
  */
-export function checkGoModule(goMod: string, version: string): void {
-  const path = /^module (\S+)/m.exec(goMod)![1]!;
-  const major = Number.parseInt(version, 10);
-  const suffix = /\/v\d+$/.exec(path)?.[0];
-  const needed = major < 2 ? undefined : `/v${major}`;
-  if (suffix !== needed)
+export function goModuleVersion(root: string): string {
+  const version = readFileSync(join(root, GO_VERSION_FILE), "utf8").trim();
+  if (!new RegExp(`^(?=1\\.)${NUMBER}$`).test(version))
     throw new Error(
-      `the Go module ${path} cannot have the version ${version}; its path needs ${needed === undefined ? "no version suffix" : `the suffix ${needed}`}`,
+      `${GO_VERSION_FILE} must have the form 1.MINOR.PATCH, so that the module keeps its path; got ${JSON.stringify(version)}`,
     );
+  return version;
 }
 
 /** Returns the text of one of the `VERSIONED_FILES` with another version. */

@@ -3,9 +3,10 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MANIFEST, ROOT } from "../../../tools/manifest.ts";
+import { writeFile } from "../../../tools/package/files.ts";
 import {
-  checkGoModule,
   checkVersion,
+  goModuleVersion,
   setVersion,
   VERSIONED_FILES,
   versionsIn,
@@ -51,12 +52,17 @@ test("a version has three numbers, and does not go back", () => {
   assert.throws(() => checkVersion("1.9.0", "1.10.0"), /below the current version 1\.10\.0/);
 });
 
-test("the Go module keeps its path until version 2", () => {
-  const goMod = read(ROOT, "clients/go/go.mod");
-  for (const version of ["0.5.0", "1.0.0", "1.12.3"]) checkGoModule(goMod, version);
-  assert.throws(() => checkGoModule(goMod, "2.0.0"), /needs the suffix \/v2/);
-  checkGoModule("module sundial.example/kv/v2\n", "2.0.0");
-  assert.throws(() => checkGoModule("module sundial.example/kv/v2\n", "1.0.0"), /needs no version suffix/);
+test("the Go module stays at major version 1, so its path has no suffix", () => {
+  assert.match(read(ROOT, "clients/go/go.mod"), /^module sundial\.example\/kv$/m);
+  assert.match(goModuleVersion(ROOT), /^1\./);
+  const root = scratchDirectory();
+  const versionOf = (text: string) => {
+    writeFile(join(root, "clients/go/VERSION"), text);
+    return goModuleVersion(root);
+  };
+  assert.is(versionOf("1.12.3\r\n"), "1.12.3");
+  for (const text of ["2.0.0", "0.5.0", "10.0.0", "v1.5.0", "1.5", ""])
+    assert.throws(() => versionOf(text), /must have the form 1\.MINOR\.PATCH/);
 });
 
 test.run();
