@@ -1,9 +1,10 @@
-/** Today's `kv_client` reads the export files and contexts files of each release. */
-import { copyFileSync, readFileSync } from "node:fs";
+/** Today's clients read the exports, contexts files and fallback files of each release. */
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { KvClient } from "../../../src/kv/index.ts";
+import { z } from "zod";
+import { KvClient } from "../../../src/kv/index.ts";
 import { KV_CLIENT } from "../../support/child-programs.ts";
 import { succeed } from "../../support/languages.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
@@ -90,6 +91,29 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
         });
       }),
     );
+
+  if (expected.document !== undefined) {
+    testThatNeeds(lack, `the marks of a document of ${release.version} keep its types and names`, () =>
+      withCluster({ size: 1 }, async (cluster) => {
+        const command = [process.execPath, KV_CLIENT, `--server=${cluster.addresses.join()}`];
+        await succeed([...command, "import", join(files, "document.jsonl")]);
+        const exported = await succeed([...command, "export", "--prefix=shop/", "--format=json"]);
+        assert.equal(JSON.parse(exported), expected.document);
+      }),
+    );
+
+    testThatNeeds(
+      lack,
+      `a program starts from a fallback file of ${release.version} in an outage`,
+      async () => {
+        const fallbackFile = join(scratchDirectory(), "settings");
+        writeFileSync(fallbackFile, readFileSync(join(files, "settings")), { mode: 0o600 });
+        await using kv = new KvClient({ servers: ["127.0.0.1:9009"] });
+        await using settings = await kv.config("shop/", z.unknown(), { fallbackFile, onError: () => {} });
+        assert.equal(settings.value, expected.document);
+      },
+    );
+  }
 
   testThatNeeds(
     lack,

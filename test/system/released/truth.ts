@@ -111,6 +111,8 @@ export interface FilesTruth {
   readonly lock?: string;
   /** The output of `kv_client context list --output=json`. */
   readonly contexts: string;
+  /** The document under `shop/`, which `document.jsonl` and the fallback file `settings` contain (from 2.0.0). */
+  readonly document?: unknown;
 }
 
 export interface Retry {
