@@ -14,10 +14,11 @@ test("each intended change quotes its line of the changelog", () => {
   assert.equal(unannounced(INTENDED_CHANGES, readFileSync(join(ROOT, "CHANGELOG.md"), "utf8")), []);
 });
 
-test("a quotation counts only if it is in the section Unreleased", () => {
+test("a quotation counts only if it is in the first section", () => {
   const changelog = "# Changelog\n\n## Unreleased\n\n- A new line.\n\n## 1.4.0\n\n- An old line.\n";
   const changes = ["A new line", "An old line", "No such line", ""].map((text) => change("a", "b", text));
   assert.equal(unannounced(changes, changelog), changes.slice(1));
+  assert.equal(unannounced(changes, changelog.replace("Unreleased", "2.0.0")), changes.slice(1));
 });
 
 test("an intended change excuses only its own text, at its own step", () => {

@@ -18,9 +18,9 @@ export function withChanges(text: string, changes: readonly TextChange[]): strin
   return changes.reduce((edited, { released, today }) => edited.replace(released, () => today), text);
 }
 
-/** Returns the entries whose text is in no line of the changelog's section "Unreleased". */
+/** Returns the entries whose text is in no line of the changelog's first section, which is "Unreleased" until a release names it. */
 export function unannounced(changes: readonly IntendedChange[], changelog: string): IntendedChange[] {
-  const section = changelog.split(/^## /m).find((text) => text.startsWith("Unreleased\n")) ?? "";
+  const section = changelog.split(/^## /m)[1] ?? "";
   const lines = section.split("\n");
   return changes.filter(
     (change) => change.changelog.trim() === "" || !lines.some((line) => line.includes(change.changelog)),
