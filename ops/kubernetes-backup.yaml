@@ -38,7 +38,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: sundial:1.4.0
+              image: sundial:2.0.0
               imagePullPolicy: IfNotPresent
               command:
                 - kv_client

@@ -60,7 +60,7 @@ spec:
       containers:
         - name: server
           # Push the image of ops/Containerfile to your registry and name it here, or load it onto the nodes.
-          image: sundial:1.4.0
+          image: sundial:2.0.0
           imagePullPolicy: IfNotPresent
           command: ["/bin/sh", "-c"]
           args:

@@ -14,6 +14,7 @@ const RELEASE_LEVELS: ReadonlyMap<string, number> = new Map([
   ["1.2.0", 16],
   ["1.3.0", 16],
   ["1.4.0", 16],
+  ["2.0.0", 16],
 ]);
 
 /** The lowest feature level of the releases that can read split records (store format 5). */

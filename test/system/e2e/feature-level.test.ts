@@ -28,7 +28,7 @@ test("a release that cannot be held is a usage error", async () => {
   for (const release of ["0.5.0", "1.0.0", "1.1", "9.0.0", "latest", ""]) {
     const { code, stderr } = await run([KV_SERVER, "--id=1", "--port=1", `--compatible-with=${release}`]);
     assert.is(code, 2);
-    assert.match(stderr, "--compatible-with must be one of 1.2.0, 1.3.0, 1.4.0");
+    assert.match(stderr, "--compatible-with must be one of 1.2.0, 1.3.0, 1.4.0, 2.0.0");
   }
 });
 
