@@ -164,6 +164,12 @@ settings time-and-author=on
 lock cron --wait=0 --min-hold=10ms --leave-background -- true
 lock pool --limit=2 -- true
 diff --prefix app/ 7 --without-locks
+import --format=json one.json --add-prefix=document/
+export --prefix=document/ --format=yaml
+export --prefix=document/ --format=env
+import --format=json one.json --add-prefix=document/ --dry-run --exit-code
+run --env document/ -- printenv VALUE
+lock named --value=ann -- true
 status --check --output=json
 put mykey
 put mykey value --if-revision=x

@@ -60,7 +60,7 @@ export async function recordFiles(release: Release): Promise<void> {
     const source = join(scratchDirectory(), "shop.json");
     writeFileSync(source, JSON.stringify(DOCUMENT));
     const server = `--server=${cluster.addresses.join()}`;
-    await kvClient(server, "import", "--format=json", "--prefix=shop/", source);
+    await kvClient(server, "import", "--format=json", "--add-prefix=shop/", source);
     await kvClient(server, "export", "--prefix=shop/", join(into, "document.jsonl"));
     await recordFallbackFile(release, cluster.addresses, join(into, "settings"));
   });
