@@ -44,13 +44,16 @@ test("moving the baseline keeps only the previous release's data, and starts a n
     cpSync(join(ROOT, path), join(root, path), { recursive: true });
   writeFileSync(
     join(root, list),
-    read(list).replace(/(?<=INTENDED_CHANGES.* = \[)/, '\n  { kind: "go" },\n'),
+    read(list)
+      .replace(/(?<=INTENDED_CHANGES.* = \[)/, '\n  { kind: "go" },\n')
+      .replace(/(?<=UPGRADE_OPTIONS.* = \{)/, '\n  count: ["--new"],\n'),
   );
   writeFileSync(join(root, "CHANGELOG.md"), "# Changelog\n\n## 9.0.0\n");
   for (const version of ["9.0.0", "9.0.1"]) {
     moveBaseline(root, version, "abc");
     assert.equal(Object.entries(JSON.parse(read(releases))).at(-1), [version, "abc"]);
     assert.match(read(list), /^export const INTENDED_CHANGES.* = \[\];\n$/m);
+    assert.match(read(list), /^export const UPGRADE_OPTIONS.* = \{\};$/m);
     assert.is(read("CHANGELOG.md"), "# Changelog\n\n## Unreleased\n\n## 9.0.0\n");
   }
   assert.equal(readdirSync(join(root, previous)).sort(), ["backups", "data", "files", "gateway"]);

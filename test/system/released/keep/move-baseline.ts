@@ -12,6 +12,7 @@ const BASELINE_ONLY = [
   "tasks.json",
 ];
 const LIST = /(?<=^export const INTENDED_CHANGES\b.*? = )\[[\s\S]*/m;
+const OPTIONS = /(?<=^export const UPGRADE_OPTIONS\b.*? = )\{[\s\S]*?\};/m;
 
 /** Lists the release, deletes the previous baseline's programs and intended changes, and starts the changelog's next section. */
 export function moveBaseline(root: string, version: string, commit: string): void {
@@ -20,7 +21,9 @@ export function moveBaseline(root: string, version: string, commit: string): voi
   const folder = join(root, "test/system/released");
   const previous = Object.keys(JSON.parse(readFileSync(join(folder, "releases.json"), "utf8"))).at(-1)!;
   for (const name of BASELINE_ONLY) rmSync(join(folder, previous, name), { recursive: true, force: true });
-  edit("test/system/compatibility/intended-changes.ts", (text) => text.replace(LIST, "[];\n"));
+  edit("test/system/compatibility/intended-changes.ts", (text) =>
+    text.replace(LIST, "[];\n").replace(OPTIONS, "{};"),
+  );
   edit("CHANGELOG.md", (text) =>
     /^## Unreleased$/m.test(text) ? text : text.replace(/^## /m, "## Unreleased\n\n## "),
   );
