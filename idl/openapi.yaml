@@ -307,7 +307,7 @@ paths:
         Runs as one transaction, and needs permission to read every key under the prefix, or the whole store without
         a prefix, unless `readableOnly` is set. If one of the revision's keys has changed again, the status is 409 and
         nothing is written. Lock entries and keys with a lease are skipped. If every key is skipped, the status is
-        409 too.
+        409 too. So it is if the prefix has only the targets of a move, and `movedKey` then names one of them.
       parameters:
         - name: planId
           in: query
@@ -784,6 +784,8 @@ components:
           type: boolean
           description: Whether the period of an undo has older revisions than those in `candidates`.
         logUrl: { type: string, description: The URL of the log that lists all candidates of an undo. }
+        movedKey: { type: string, description: A key with the only copy of a moved value that an undo would discard. }
+        movedKeyHex: { $ref: "#/components/schemas/Hex" }
     Timestamp:
       type: string
       description: >-

@@ -3,6 +3,7 @@ import { changesAround } from "../client/keys/changes-between.ts";
 import { KvTransaction } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../gen/kv.ts";
+import { KeySet } from "./key-set.ts";
 import { addChecks, addWrites } from "./step-writer.ts";
 import type { RevisionCheck } from "./steps.ts";
 import { Undo, type UndoHistory } from "./undo.ts";
@@ -19,6 +20,8 @@ export class AtomicUndo extends Undo {
   readonly restored: RevisionCheck[] = [];
   readonly deleted: RevisionCheck[] = [];
   readonly skipped: { readonly key: Buffer; readonly reason: RestoreObstacle }[] = [];
+  /** The keys whose present values the undo replaces or deletes. */
+  private readonly discarded: { readonly key: Buffer; readonly size: number }[] = [];
 
   /**
    * Returns undefined if the undo does not fit in one transaction.
@@ -30,11 +33,7 @@ export class AtomicUndo extends Undo {
     keys: readonly Buffer[],
   ): Promise<AtomicUndo | undefined> {
     if (keys.length > KV_OPS_MAX) return undefined;
-    const history: UndoHistory = {
-      lookUp: (some, at) => Promise.all(some.map((key) => kv.entry(key, { revision: at }))),
-      changesOf: (some, first, last) => changesAround(kv, some, first, last),
-    };
-    const undo = new AtomicUndo(history, revision, keys);
+    const undo = new AtomicUndo(historyWithoutValues(kv), revision, keys);
     let bytes = 0;
     for await (const page of undo.versions(revision))
       for (const { past, current } of page) {
@@ -47,8 +46,37 @@ export class AtomicUndo extends Undo {
           bytes += key.length + past!.size;
         } else if (action === "delete") undo.deleted.push(check);
         else undo.skipped.push({ key, reason: action });
+        if (current !== undefined && (action === "restore" || action === "delete"))
+          undo.discarded.push({ key, size: current.size });
       }
     return bytes > KV_ITEM_MAX ? undefined : undo;
+  }
+
+  /**
+   * Returns a key whose value the undo would discard, although the revision seems to have moved it there from a key that
+   * is still missing at revision `current`. It reads one value at a time, and only those whose sizes match.
+   * @param otherKeys  the keys that the revision changed and that the undo leaves out, in sorted order
+   */
+  async findMovedKey(
+    kv: UndoClient,
+    otherKeys: readonly Buffer[],
+    current: number,
+  ): Promise<Buffer | undefined> {
+    if (this.discarded.length === 0) return undefined;
+    const valueAt = async (key: Buffer, revision: number): Promise<Buffer> =>
+      (await kv.getMany([key], { revision }))[0]!.value;
+    const discardedSizes = new Set(this.discarded.map(({ size }) => size));
+    const vanishedSizes = new Set<number>();
+    const vanishedValues = new KeySet();
+    const others = new Undo(historyWithoutValues(kv), this.revision, otherKeys);
+    for await (const { key, size } of others.vanished(current)) {
+      if (!discardedSizes.has(size)) continue;
+      vanishedSizes.add(size);
+      vanishedValues.add(await valueAt(key, this.revision - 1));
+    }
+    for (const { key, size } of this.discarded)
+      if (vanishedSizes.has(size) && vanishedValues.has(await valueAt(key, this.revision))) return key;
+    return undefined;
   }
 
   /** Applies the plan if its keys are still as the revision left them. Returns the new revision. */
@@ -64,4 +92,11 @@ export class AtomicUndo extends Undo {
     addWrites(txn, steps);
     return (await txn.commit()).revision;
   }
+}
+
+function historyWithoutValues(kv: UndoClient): UndoHistory {
+  return {
+    lookUp: (keys, revision) => Promise.all(keys.map((key) => kv.entry(key, { revision }))),
+    changesOf: (keys, first, last) => changesAround(kv, keys, first, last),
+  };
 }

@@ -153,9 +153,7 @@ export class Rollback implements Change {
       if (others.length === 0) return undefined;
       findings.add("partialUndo", undefined, String(others.length));
       const values = new KeySet();
-      for await (const page of this.undoOf(others).versions(now))
-        for (const { past, current } of page)
-          if (past !== undefined && current === undefined) values.add(past.value);
+      for await (const { value } of this.undoOf(others).vanished(now)) values.add(value);
       return values;
     } catch (error) {
       if (!(error instanceof KvError)) throw error;

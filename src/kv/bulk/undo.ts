@@ -55,6 +55,13 @@ export class Undo {
       yield await this.read(this.keys.slice(at, at + PAGE_KEYS), current);
   }
 
+  /** Yields the old entries of the keys that are missing at revision `current`. A move may have taken their values elsewhere. */
+  async *vanished(current: number): AsyncGenerator<KvEntry, void> {
+    for await (const page of this.versions(current))
+      for (const versions of page)
+        if (versions.past !== undefined && versions.current === undefined) yield versions.past;
+  }
+
   private async read(keys: readonly Buffer[], revision: number): Promise<KeyVersions[]> {
     // Revision 0 is the empty store, and cannot be read.
     const past = this.revision === 1 ? [] : await this.history.lookUp(keys, this.revision - 1);

@@ -59,6 +59,23 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.equal(await stored(kv, "beside/"), ["beside/cfg-dev/a=1"]);
   },
 
+  async "an undo of a move's targets is refused until its sources are back"(a, _b, kv) {
+    await kv.txn().put("half/old/a", "one").put("half/old/b", "two").put("half/kept/b", "was").commit();
+    const move = kv.txn().delete("half/old/a").put("half/new/a", "one");
+    // The value under `same-size/` has not been moved.
+    move.delete("half/old/b").put("half/kept/b", "two").put("half/same-size/a", "six");
+    const path = `undo?revision=${(await move.commit()).revision}&prefix=half/`;
+    for (const method of ["GET", "POST"])
+      for (const movedKey of ["half/new/a", "half/kept/b"]) {
+        const { status, json } = await a.ask(`${method} ${path}${movedKey.split("/")[1]}/`);
+        assert.equal([status, json.code, json.movedKey], [409, "CONFLICT", movedKey]);
+      }
+    assert.is((await a.ask(`GET ${path}`)).status, 200);
+    for (const directory of ["same-size/", "old/", "new/", "kept/"])
+      assert.is((await a.ask(`POST ${path}${directory}`)).status, 200);
+    assert.equal(await stored(kv, "half/"), ["half/kept/b=was", "half/old/a=one", "half/old/b=two"]);
+  },
+
   async "an undo reverses one revision, and its retry returns the same result"(a, b, kv) {
     await kv.txn().put("undo/changed", "old").put("undo/deleted", "old").commit();
     const txn = kv.txn().put("undo/changed", "new").put("undo/created", "new").delete("undo/deleted");

@@ -34,8 +34,8 @@ const ALL_KEYS = Buffer.alloc(0);
 
 interface UndoPlan {
   readonly reversal: AtomicUndo;
-  /** The number of readable keys that the revision changed outside the prefix. */
-  readonly otherKeys: number;
+  /** The readable keys that the revision changed outside the prefix. */
+  readonly otherKeys: readonly Buffer[];
   /** Whether the caller may not read some keys, which the revision may have changed too. */
   readonly mayHaveHiddenKeys: boolean;
 }
@@ -65,8 +65,9 @@ async function undo(request: ApiRequest): Promise<Reply> {
 }
 
 /**
- * Rejects an undo whose keys have changed again. For a retry, the later change may be the undo itself. So a request
- * with an Idempotency-Key records that it has passed this check, and its transaction then returns the original result.
+ * Rejects an undo whose keys have changed again, or hold a moved value. For a retry, the later change may be the undo
+ * itself. So a request with an Idempotency-Key records that it has passed this check, and its transaction then returns
+ * the original result.
  */
 async function requireNoConflict({ kv, idempotency, query }: ApiRequest, plan: UndoPlan): Promise<void> {
   const fact = noConflictFact(plan.reversal.revision, query.bytes("prefix") ?? ALL_KEYS);
@@ -99,7 +100,8 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   const revision =
     typeof named === "number" ? named : await revisionToUndo(request, prefix, named, wasAccepted);
   const changed = await keysChangedAt(kv, revision);
-  const keys = changed.filter((key) => key.subarray(0, prefix.length).equals(prefix));
+  const isSelected = (key: Buffer): boolean => key.subarray(0, prefix.length).equals(prefix);
+  const keys = changed.filter(isSelected);
   if (keys.length === 0)
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
   const reversal = await AtomicUndo.plan(kv, revision, keys);
@@ -107,7 +109,7 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   requireNoSibling(prefix, reversal);
   // Trying to read all keys would be logged as a denial, although the undo is permitted.
   const mayHaveHiddenKeys = !mayRead(await kv.access.whoami(), { start: ALL_KEYS, end: ALL_KEYS });
-  return { reversal, otherKeys: changed.length - keys.length, mayHaveHiddenKeys };
+  return { reversal, otherKeys: changed.filter((key) => !isSelected(key)), mayHaveHiddenKeys };
 }
 
 function requireNoSibling(prefix: Buffer, { restored, deleted, skipped }: AtomicUndo): void {
@@ -145,11 +147,20 @@ async function keysChangedAt(kv: Store, revision: number): Promise<Buffer[]> {
   return keys.sort(Buffer.compare);
 }
 
-async function findConflict(kv: Store, { reversal }: UndoPlan): Promise<Problem | undefined> {
-  const change = await reversal.findConflict(await kv.currentRevision());
-  if (change === undefined) return undefined;
-  const detail = `the key ${JSON.stringify(change.key.toString())} changed again at revision ${change.modRevision}`;
-  return new Problem("CONFLICT", detail, { fields: jsonData("key", change.key) });
+async function findConflict(kv: Store, { reversal, otherKeys }: UndoPlan): Promise<Problem | undefined> {
+  const current = await kv.currentRevision();
+  const change = await reversal.findConflict(current);
+  if (change !== undefined) {
+    const detail = `the key ${JSON.stringify(change.key.toString())} changed again at revision ${change.modRevision}`;
+    return new Problem("CONFLICT", detail, { fields: jsonData("key", change.key) });
+  }
+  const movedKey = await reversal.findMovedKey(kv, otherKeys, current);
+  if (movedKey === undefined) return undefined;
+  return new Problem(
+    "CONFLICT",
+    `the key ${JSON.stringify(movedKey.toString())} seems to have been moved here from outside the prefix, and holds the only copy of its value; undo the whole revision, or undo its source first`,
+    { fields: jsonData("movedKey", movedKey) },
+  );
 }
 
 async function commit({ kv, idempotency }: ApiRequest, { reversal }: UndoPlan): Promise<number> {
@@ -181,7 +192,7 @@ function planJson({ reversal, otherKeys, mayHaveHiddenKeys }: UndoPlan): Record<
     restored: restored.map(({ key }) => jsonData("key", key)),
     deleted: deleted.map(({ key }) => jsonData("key", key)),
     skipped: skipped.map(({ key, reason }) => ({ ...jsonData("key", key), reason: SKIP_REASONS[reason] })),
-    otherKeys,
+    otherKeys: otherKeys.length,
     mayHaveHiddenKeys,
   };
 }
