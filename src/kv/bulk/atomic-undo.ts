@@ -5,8 +5,8 @@ import type { KvClient } from "../client/kv-client.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../gen/kv.ts";
 import { KeySet } from "./key-set.ts";
 import { addChecks, addWrites } from "./step-writer.ts";
-import type { RevisionCheck } from "./steps.ts";
-import { Undo, type UndoHistory } from "./undo.ts";
+import type { RevisionCheck, Step } from "./steps.ts";
+import { isDistinctive, Undo, type UndoHistory } from "./undo.ts";
 import { type RestoreObstacle, restoreActionFor } from "./write-rules.ts";
 
 type UndoClient = Pick<KvClient, "entry" | "delivery" | "getMany" | "transact">;
@@ -54,7 +54,7 @@ export class AtomicUndo extends Undo {
 
   /**
    * Returns a key whose value the undo would discard, although the revision seems to have moved it there from a key that
-   * is still missing at revision `current`. It reads one value at a time, and only those whose sizes match.
+   * lacks it at revision `current`. It reads one value at a time, and only those whose sizes match.
    * @param otherKeys  the keys that the revision changed and that the undo leaves out, in sorted order
    */
   async findMovedKey(
@@ -69,23 +69,31 @@ export class AtomicUndo extends Undo {
     const vanishedSizes = new Set<number>();
     const vanishedValues = new KeySet();
     const others = new Undo(historyWithoutValues(kv), this.revision, otherKeys);
-    for await (const { key, size } of others.vanished(current)) {
+    for await (const versions of others.deletions(current)) {
+      const { key, size } = versions.past;
       if (!discardedSizes.has(size)) continue;
+      const value = await valueAt(key, this.revision - 1);
+      const isBack = versions.current?.size === size && value.equals(await valueAt(key, current));
+      if (isBack || !isDistinctive(value)) continue;
       vanishedSizes.add(size);
-      vanishedValues.add(await valueAt(key, this.revision - 1));
+      vanishedValues.add(value);
     }
     for (const { key, size } of this.discarded)
       if (vanishedSizes.has(size) && vanishedValues.has(await valueAt(key, this.revision))) return key;
     return undefined;
   }
 
-  /** Applies the plan if its keys are still as the revision left them. Returns the new revision. */
-  async commit(kv: UndoClient, session: SessionPool | undefined): Promise<number> {
+  /**
+   * Applies the plan if its keys are still as the revision left them. Returns the new revision.
+   * @param marks  the writes that restore the types of these keys
+   */
+  async commit(kv: UndoClient, session: SessionPool | undefined, marks: readonly Step[]): Promise<number> {
     const keys = this.restored.map(({ key }) => key);
     const pairs = await kv.getMany(keys, { revision: this.revision - 1 });
     const steps = [
       ...this.restored.map((check, at) => ({ ...check, value: pairs[at]!.value })),
       ...this.deleted.map((check) => ({ ...check, value: undefined })),
+      ...marks,
     ];
     const txn = new KvTransaction((branches) => kv.transact(branches, {}, session));
     addChecks(txn, steps);

@@ -1,27 +1,10 @@
 /** Keeps the marks right when keys are copied, so that the values of a document keep their types (ADR 67). */
 import { isUtf8 } from "node:buffer";
-import { isForbidden } from "../client/calls/try-failure.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvClient } from "../client/kv-client.ts";
-import { DocumentError } from "../document/document-error.ts";
-import {
-  directoryOfMarksKey,
-  isMarksKey,
-  MARKS_NAME,
-  type Marks,
-  marksKeys,
-  nextMarksKey,
-  parseMarks,
-} from "../document/marks.ts";
-import { KV_KEY_MAX } from "../gen/kv.ts";
+import { directoryOfMarksKey, isMarksKey, type Marks, marksKeys } from "../document/marks.ts";
 import type { Plan } from "./plan.ts";
-
-interface Directory {
-  readonly path: string;
-  readonly marks: Marks;
-  /** The keys that hold the marks. */
-  readonly stored: Map<string, KvEntry>;
-}
+import { type Directory, directoriesOf, levelOf, readDirectory, stepsToStore } from "./stored-marks.ts";
 
 /** Where the mark of a key is, or would be. */
 interface Place {
@@ -106,14 +89,6 @@ function markOfTarget(
   return target.name.includes("/") ? "name" : undefined;
 }
 
-function levelOf(key: string): string {
-  return key.slice(0, key.lastIndexOf("/") + 1);
-}
-
-function directoriesOf(key: string): string[] {
-  return ["", ...key.matchAll(/\//g).map(({ index }) => key.slice(0, index + 1))];
-}
-
 function markedPlace(key: string, byPath: ReadonlyMap<string, Directory>): Place | undefined {
   return directoriesOf(key)
     .map((path) => {
@@ -124,30 +99,8 @@ function markedPlace(key: string, byPath: ReadonlyMap<string, Directory>): Place
     .find(({ mark }) => mark !== undefined);
 }
 
-/** Leaves out marks that are invalid, or that the user may not read. */
-async function readDirectory(kv: KvClient, path: string, revision: number): Promise<Directory> {
-  const directory: Directory = { path, marks: new Map(), stored: new Map() };
-  try {
-    for (let key = path + MARKS_NAME; Buffer.byteLength(key) <= KV_KEY_MAX; key = nextMarksKey(key)) {
-      const entry = await kv.entry(key, { values: true, revision });
-      if (entry === undefined) break;
-      directory.stored.set(key, entry);
-      parseMarks(key, entry.value.toString(), directory.marks);
-    }
-  } catch (error) {
-    if (!isForbidden(error) && !(error instanceof DocumentError)) throw error;
-  }
-  return directory;
-}
-
-function planDirectory(plan: Plan, { path, marks, stored }: Directory): void {
-  const wanted = marksKeys(path, marks);
-  for (const name of new Set([...wanted.keys(), ...stored.keys()])) {
-    const key = Buffer.from(name);
-    const text = wanted.get(name);
-    const modRevision = stored.get(name)?.modRevision ?? 0;
-    if (modRevision !== 0) plan.conditions.push({ key, modRevision });
-    if (text !== stored.get(name)?.value.toString())
-      plan.add({ key, value: text === undefined ? undefined : Buffer.from(text), modRevision });
-  }
+/** Adds the writes of a directory's edited marks to a plan, which then depends on all keys of these marks. */
+export function planDirectory(plan: Plan, directory: Directory): void {
+  for (const { key, modRevision } of directory.stored.values()) plan.conditions.push({ key, modRevision });
+  for (const step of stepsToStore(directory)) plan.add(step);
 }

@@ -12,6 +12,7 @@ import { mergedMarks, planMark } from "./copy-mark.ts";
 import { BulkError } from "./errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
+import { PrefixMarks } from "./prefix-marks.ts";
 import { continuesName, doublesSeparator, joinsNames, SiblingCheck } from "./separators.ts";
 import { hasValue, StoreReader, type Target } from "./store-reader.ts";
 import { readAhead } from "./streams.ts";
@@ -69,6 +70,7 @@ export class Copy implements Change {
     const checksNames = request.isPrefix && !request.hasBinaryKeys;
     const siblings = new SiblingCheck(checksNames ? request.from : undefined);
     const mayJoin = checksNames && joinsNames(request);
+    const marks = checksNames ? new PrefixMarks(this.reader.kv, plan, request, request.isMove) : undefined;
     for await (const page of readAhead(this.pairings(plan))) {
       for (const pairing of page) {
         const { source, key } = pairing;
@@ -80,6 +82,7 @@ export class Copy implements Change {
           value === undefined ? pairing : { ...pairing, source: { ...source, value } },
         );
         if (isWritten && !request.isPrefix) await planMark(this.reader.kv, plan, source, key, request.isMove);
+        marks?.add(source.key, key, pairing.replaced !== undefined);
         siblings.add(source.key, isWritten);
         if (isWritten && mayJoin && continuesName(key, request.to.length))
           plan.findings.add("joinedName", key);
@@ -89,6 +92,9 @@ export class Copy implements Change {
       yield page.length;
     }
     siblings.report(plan.findings);
+    await marks?.finish();
+    // The marks count towards the limits of a transaction too.
+    yield 0;
   }
 
   /** Reports the source keys that another client created during a move in batches. */

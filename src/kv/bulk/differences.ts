@@ -2,6 +2,7 @@ import { hasCode, isDeniedByEtcd } from "../client/calls/try-failure.ts";
 import { changesAround, changesAt, changesBetween } from "../client/keys/changes-between.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
+import type { KvClient } from "../client/kv-client.ts";
 import type { EntryPage, StoreReader } from "./store-reader.ts";
 import type { KeyChange } from "./undo.ts";
 import type { KeyVersions } from "./write-rules.ts";
@@ -82,6 +83,22 @@ export async function keysChangedAt(
     // has changes.
     if (revision === 1) return [];
     for await (const { key } of differencesIn(reader, span, revision - 1, revision)) keys.push(key);
+  }
+  return keys.sort(Buffer.compare);
+}
+
+/**
+ * Returns the keys that one revision changed and that the user may read, in sorted order. Returns undefined if the history
+ * before that revision has been compacted.
+ */
+export async function readableKeysChangedAt(
+  kv: Pick<KvClient, "log">,
+  revision: number,
+): Promise<Buffer[] | undefined> {
+  const keys: Buffer[] = [];
+  for await (const { entries, isCutOff } of kv.log({ revision, after: revision - 1, withLocks: true })) {
+    for (const { changes } of entries) for (const { key } of changes) keys.push(key);
+    if (isCutOff && keys.length === 0) return undefined;
   }
   return keys.sort(Buffer.compare);
 }

@@ -21,6 +21,14 @@ export interface UndoHistory {
 /** The number of keys that are read at a time, so that large values do not fill the memory. */
 const PAGE_KEYS = 32;
 
+/** Values that so many keys have that an equal one is no sign of a move. */
+const COMMON_VALUES: readonly Buffer[] = ["", "true", "false"].map((text) => Buffer.from(text));
+
+/** Whether a value that a revision deleted from one key and wrote to another has probably been moved. */
+export function isDistinctive(value: Buffer): boolean {
+  return !COMMON_VALUES.some((common) => common.equals(value));
+}
+
 /** The reversal of one revision's changes to some keys. */
 export class Undo {
   readonly revision: number;
@@ -55,11 +63,17 @@ export class Undo {
       yield await this.read(this.keys.slice(at, at + PAGE_KEYS), current);
   }
 
-  /** Yields the old entries of the keys that are missing at revision `current`. A move may have taken their values elsewhere. */
-  async *vanished(current: number): AsyncGenerator<KvEntry, void> {
-    for await (const page of this.versions(current))
-      for (const versions of page)
-        if (versions.past !== undefined && versions.current === undefined) yield versions.past;
+  /**
+   * Yields the keys that the revision deleted, as they were before it and at revision `current`. A move may have taken
+   * their values to other keys.
+   */
+  async *deletions(current: number): AsyncGenerator<KeyVersions & { readonly past: KvEntry }, void> {
+    for await (const page of this.versions(this.revision)) {
+      const deleted = page.flatMap((versions) => (versions.current === undefined && versions.past) || []);
+      const keys = deleted.map(({ key }) => key);
+      const entries = await this.history.lookUp(keys, current);
+      yield* deleted.map((past, at) => ({ past, current: entries[at] }));
+    }
   }
 
   private async read(keys: readonly Buffer[], revision: number): Promise<KeyVersions[]> {

@@ -184,4 +184,12 @@ test("lease keys lists the keys that the user may read, and reports the others",
   assert.match((await as("ann", `lease keys ${id}`, 1)).stderr, `there is no lease ${id}`);
 });
 
+test("an undo of a move's target is refused for a user who may not read the whole store", async () => {
+  await as("ann", "put ann/from/pw secret");
+  const { revision } = JSON.parse((await as("ann", "-o json mv ann/from/pw ann/to/pw")).stdout);
+  assert.match((await as("ann", `rollback --undo ${revision} --prefix ann/to/`, 2)).stderr, "only copy");
+  for (const key of ["ann/from/pw", "ann/to/pw"]) await as("ann", `rollback --undo ${revision} ${key}`);
+  assert.equal(await lines("ann", "get ann/from/pw"), ["secret"]);
+});
+
 test.run();

@@ -76,6 +76,33 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.equal(await stored(kv, "half/"), ["half/kept/b=was", "half/old/a=one", "half/old/b=two"]);
   },
 
+  async "a source with another value is not back, and an equal flag is no move"(a, _b, kv) {
+    await kv.txn().put("reused/old", "secret").put("reused/legacy", "true").commit();
+    const txn = kv.txn().delete("reused/old").put("reused/new", "secret");
+    const { revision } = await txn.delete("reused/legacy").put("reused/beta", "true").commit();
+    await kv.put("reused/old", "preset");
+    assert.is(await a.outcome(`POST undo?revision=${revision}&prefix=reused/new`), "409 CONFLICT");
+    assert.is(await a.outcome(`POST undo?revision=${revision}&prefix=reused/beta`), "200");
+  },
+
+  async "an undo of some keys restores their marks, also if it is repeated"(a, b, kv) {
+    const marks = "marked/.sundial-types";
+    await kv
+      .txn()
+      .put(marks, '{"cpu":"null","tag":"string"}')
+      .put("marked/cpu", "")
+      .put("marked/tag", "1")
+      .commit();
+    const txn = kv.txn().put(marks, '{"id":"string"}').put("marked/cpu", "4").put("marked/tag", "2");
+    const path = `undo?revision=${(await txn.put("marked/id", "3").commit()).revision}&prefix=marked/`;
+    const sent = { headers: { "idempotency-key": "undo a mark" } };
+    const { json } = await a.ask(`POST ${path}cpu`, sent);
+    assert.is(String((await kv.get(marks))?.value), '{"cpu":"null","id":"string"}');
+    await a.ask(`POST ${path}tag`);
+    assert.equal((await b.ask(`POST ${path}cpu`, sent)).json, json);
+    assert.is(String((await kv.get(marks))?.value), '{"cpu":"null","id":"string","tag":"string"}');
+  },
+
   async "an undo reverses one revision, and its retry returns the same result"(a, b, kv) {
     await kv.txn().put("undo/changed", "old").put("undo/deleted", "old").commit();
     const txn = kv.txn().put("undo/changed", "new").put("undo/created", "new").delete("undo/deleted");

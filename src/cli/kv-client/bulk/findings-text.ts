@@ -46,7 +46,7 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
   ],
   halfOfMove: [
     "keys seem to have been moved here from outside the selection, and hold the only copy of their values",
-    "undo the whole revision, or undo their sources first",
+    "undo the whole revision, or undo their sources first; if nothing was moved, use --to with the revision before",
   ],
   unknownExpiry: [
     "keys may have had a lease, which older servers did not record",

@@ -1,8 +1,13 @@
 import { hash } from "node:crypto";
 import { jsonData } from "../../../base/json-data.ts";
 import { AtomicUndo } from "../../bulk/atomic-undo.ts";
+import { readableKeysChangedAt } from "../../bulk/differences.ts";
+import { startsWith } from "../../bulk/key-prefix.ts";
+import { restoreMarks } from "../../bulk/restore-marks.ts";
 import { SiblingCheck } from "../../bulk/separators.ts";
 import { isTooLarge } from "../../bulk/step-writer.ts";
+import type { Step } from "../../bulk/steps.ts";
+import { markedDirectoryOf } from "../../bulk/stored-marks.ts";
 import type { RestoreObstacle } from "../../bulk/write-rules.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
 import { mayRead } from "../../protocol/model/allowance.ts";
@@ -99,8 +104,10 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
     idempotency && ((undone: number) => idempotency.isMarked(noConflictFact(undone, prefix)));
   const revision =
     typeof named === "number" ? named : await revisionToUndo(request, prefix, named, wasAccepted);
-  const changed = await keysChangedAt(kv, revision);
-  const isSelected = (key: Buffer): boolean => key.subarray(0, prefix.length).equals(prefix);
+  const changed = await readableKeysChangedAt(kv, revision);
+  if (changed === undefined)
+    throw new Problem("COMPACTED", `the history before revision ${revision} has been compacted`);
+  const isSelected = (key: Buffer): boolean => startsWith(key, prefix);
   const keys = changed.filter(isSelected);
   if (keys.length === 0)
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
@@ -136,17 +143,6 @@ async function denialOf(kv: Store, prefix: Buffer): Promise<KvError | undefined>
   }
 }
 
-/** Returns the readable keys that a revision changed, in sorted order. */
-async function keysChangedAt(kv: Store, revision: number): Promise<Buffer[]> {
-  const keys: Buffer[] = [];
-  for await (const { entries, isCutOff } of kv.log({ revision, after: revision - 1, withLocks: true })) {
-    for (const { changes } of entries) for (const { key } of changes) keys.push(key);
-    if (isCutOff && keys.length === 0)
-      throw new Problem("COMPACTED", `the history before revision ${revision} has been compacted`);
-  }
-  return keys.sort(Buffer.compare);
-}
-
 async function findConflict(kv: Store, { reversal, otherKeys }: UndoPlan): Promise<Problem | undefined> {
   const current = await kv.currentRevision();
   const change = await reversal.findConflict(current);
@@ -158,14 +154,38 @@ async function findConflict(kv: Store, { reversal, otherKeys }: UndoPlan): Promi
   if (movedKey === undefined) return undefined;
   return new Problem(
     "CONFLICT",
-    `the key ${JSON.stringify(movedKey.toString())} seems to have been moved here from outside the prefix, and holds the only copy of its value; undo the whole revision, or undo its source first`,
+    `the key ${JSON.stringify(movedKey.toString())} seems to have been moved here from outside the prefix, and holds the only copy of its value; undo the whole revision, or undo its source first. If nothing was moved, put the old value`,
     { fields: jsonData("movedKey", movedKey) },
   );
 }
 
-async function commit({ kv, idempotency }: ApiRequest, { reversal }: UndoPlan): Promise<number> {
+/** Returns the writes that restore the selected keys' marks, if the revision changed those outside the prefix. */
+async function marksToRestore({ kv, query }: ApiRequest, { reversal, otherKeys }: UndoPlan): Promise<Step[]> {
+  const prefix = query.bytes("prefix") ?? ALL_KEYS;
+  const start = prefix.toString();
+  const paths = new Set(
+    otherKeys.flatMap((key) => markedDirectoryOf(key) ?? []).filter((path) => start.startsWith(path)),
+  );
+  if (paths.size === 0) return [];
+  const now = await kv.currentRevision();
+  // A retry must make the same transaction, so it reads the marks from before its own undo.
+  const undoneAt = (await reversal.findConflict(now))?.modRevision;
+  const restore = {
+    past: reversal.revision - 1,
+    last: reversal.revision,
+    current: undoneAt === undefined ? now : undoneAt - 1,
+    start,
+    isSelected: (key: Buffer) => startsWith(key, prefix),
+  };
+  return (await Promise.all(Array.from(paths, (path) => restoreMarks(kv, path, restore)))).flat();
+}
+
+async function commit(request: ApiRequest, plan: UndoPlan): Promise<number> {
+  const { kv, idempotency } = request;
+  const { reversal } = plan;
+  const marks = await marksToRestore(request, plan);
   try {
-    return await reversal.commit(kv, idempotency?.session);
+    return await reversal.commit(kv, idempotency?.session, marks);
   } catch (error) {
     if (error instanceof KvConditionsError)
       throw new Problem("CONFLICT", "another client has just changed one of the keys");

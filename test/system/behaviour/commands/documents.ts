@@ -127,6 +127,56 @@ export const DOCUMENTS: CommandTests = {
     await assertDocument(site, "doc20/to/", { tag: "1.10", size: 2, pin: "1234" });
   },
 
+  async "a copy from a directory without marks drops those of the keys that it replaces"(site) {
+    await output(site, importOf("doc21/from/", { port: 8080, same: 1, db: { proxy: "" } }));
+    for (const [to, command] of [
+      ["doc21/a/", "cp"],
+      ["doc21/b/", "cp --batches"],
+      ["doc21/c/", "mv"],
+    ] as const) {
+      await output(site, importOf(to, { port: "80", same: "1", pin: "1234", db: { proxy: null } }));
+      await output(site, `${command} --prefix doc21/from/ ${to}`);
+      await assertDocument(site, to, { port: 8080, same: 1, pin: "1234", db: { proxy: "" } });
+    }
+  },
+
+  async "a prefix that ends inside a name takes its marks along"(site) {
+    await output(site, importOf("doc22/", { db_pin: "1234", db_port: 1, pg_port: "2", tag: "1.10" }));
+    await output(site, "mv --prefix doc22/db_ doc22/pg_");
+    await output(site, "cp --prefix doc22/pg_ doc22/pg/");
+    const pg = { pin: "1234", port: 1 };
+    await assertDocument(site, "doc22/", { pg_pin: "1234", pg_port: 1, tag: "1.10", pg });
+    assert.is(await output(site, "get doc22/.sundial-types"), '{"pg_pin":"string","tag":"string"}\n');
+  },
+
+  async "a rollback of some keys restores their types, and keeps those of the others"(site) {
+    const deploy = async (document: object): Promise<number> =>
+      JSON.parse(await output(site, `${importOf("doc23/", document)} --delete-others --output=json`))
+        .revision;
+    const old = { tag: "1.10", cpu: null, port: 1, "a/b": { c: 1 }, id: "1", kept: 1 };
+    const before = await deploy(old);
+    const changed = await deploy({ tag: 2, cpu: 4, port: "2", id: 2, kept: "2" });
+    await output(site, `rollback doc23/tag --to ${before}`);
+    await output(site, `rollback doc23/cpu --undo ${changed}`);
+    await output(site, `rollback doc23/port --undo ${changed}`);
+    await output(site, `rollback --prefix doc23/a/b/ --to ${before}`);
+    await assertDocument(site, "doc23/", { ...old, id: 2, kept: "2" });
+    await output(site, `rollback --prefix doc23/ --to ${before} --exclude kept`);
+    await assertDocument(site, "doc23/", { ...old, kept: "2" });
+  },
+
+  async "a move that is undone key by key keeps its type, also after another move"(site) {
+    await output(site, importOf("doc24/", { a: "1", b: "2" }));
+    const { revision } = JSON.parse(await output(site, "mv doc24/a doc24/x --output=json"));
+    await output(site, "mv doc24/b doc24/y");
+    for (const key of ["doc24/a", "doc24/x"]) await output(site, `rollback --undo ${revision} ${key}`);
+    assert.equal(await contents(site.client(), "doc24/"), [
+      '.sundial-types={"a":"string","y":"string"}',
+      "a=1",
+      "y=2",
+    ]);
+  },
+
   async "cp and mv of one key carry its mark"(site) {
     await output(site, importOf("doc12/", { tag: "1.10", n: 1, db: { pw: "123", ca: null }, "a/b": "2" }));
     for (const line of [

@@ -161,12 +161,33 @@ export const REFUSALS: CommandTests = {
     await kv.put("half/stg/a", "1");
     const { revision } = JSON.parse(await output(site, "mv --prefix half/stg/ half/prod/ -o json"));
     const undo = `rollback --undo ${revision}`;
-    for (const selection of ["--prefix half/prod/", "half/prod/a"])
+    for (const selection of [
+      "--prefix half/prod/",
+      "half/prod/a",
+      "--prefix half/ --exclude stg",
+      "--exclude stg",
+    ])
       await refused(site, `${undo} ${selection}`, /only copy.*"half\/prod\/a"/);
     await output(site, `${undo} --prefix half/ --dry-run`);
     await output(site, `${undo} --prefix half/stg/`);
     await output(site, `${undo} --prefix half/prod/`);
     assert.equal(await contents(kv, "half/"), ["stg/a=1"]);
+  },
+
+  async "an undo of a move's target is refused if its source has another value"(site) {
+    const kv = site.client();
+    await kv.put("reused/old", "secret");
+    const { revision } = JSON.parse(await output(site, "mv reused/old reused/new -o json"));
+    await kv.put("reused/old", "preset");
+    await refused(site, `rollback --undo ${revision} reused/new`, "only copy");
+  },
+
+  async "a flag that was turned on while another was deleted has not been moved"(site) {
+    const kv = site.client();
+    await kv.txn().put("flags/legacy", "true").put("flags/beta", "false").commit();
+    const { revision } = await kv.txn().delete("flags/legacy").put("flags/beta", "true").commit();
+    await output(site, `rollback --undo ${revision} flags/beta`);
+    assert.equal(await contents(kv, "flags/"), ["beta=false"]);
   },
 
   async "an export is not written to a variant of .env"(site) {
