@@ -784,7 +784,7 @@ components:
           type: boolean
           description: Whether the period of an undo has older revisions than those in `candidates`.
         logUrl: { type: string, description: The URL of the log that lists all candidates of an undo. }
-        movedKey: { type: string, description: A key with the only copy of a moved value that an undo would discard. }
+        movedKey: { type: string, description: A key whose moved value an undo would discard. }
         movedKeyHex: { $ref: "#/components/schemas/Hex" }
     Timestamp:
       type: string
