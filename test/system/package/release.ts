@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MANIFEST, ROOT } from "../../../tools/manifest.ts";
+import { goModuleVersion } from "../../../tools/release/version.ts";
 import { npmInstall, outputOf } from "../../support/installed-package.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -31,19 +32,19 @@ async function installedPackage(name: string) {
 async function outputOfFirstProgram(
   guide: string,
   file: string,
-  run: () => Promise<string>,
+  run: (env: Record<string, string>) => Promise<string>,
 ): Promise<string> {
   const [, program] = /^```\w+\n(.*?)^```/ms.exec(readFileSync(join(ROOT, "docs/guides", guide), "utf8"))!;
   let output = "";
   await withCluster({ size: 1 }, async ({ addresses }) => {
-    writeFileSync(file, program!.replace(/localhost:900\d/g, addresses[0]!));
-    output = await run();
+    writeFileSync(file, program!);
+    output = await run({ SUNDIAL_SERVERS: addresses.join() });
   });
   return output;
 }
 
-/** Offers the committed Go client at the release's version, and returns the value for GOPROXY. */
-async function goProxyFor(module: string): Promise<string> {
+/** Offers the committed Go client at a version, and returns the value for GOPROXY. */
+async function goProxyFor(module: string, version: string): Promise<string> {
   const proxy = scratchDirectory();
   const versions = join(proxy, module, "@v");
   mkdirSync(versions, { recursive: true });
@@ -88,20 +89,22 @@ test("the wheel runs the first program of the Python guide", async () => {
   const cwd = scratchDirectory();
   const wheel = join(RELEASE, `sundial_kv-${version}-py3-none-any.whl`);
   await outputOf(["python3", "-m", "pip", "install", "--no-index", "--target", cwd, wheel]);
-  const run = () =>
-    outputOf(["python3", "-I", "-S", "-c", "import sys; sys.path.append('.'); import hello"], { cwd });
+  const run = (env: Record<string, string>) =>
+    outputOf(["python3", "-I", "-S", "-c", "import sys; sys.path.append('.'); import hello"], { cwd, env });
   assert.is(await outputOfFirstProgram("python.md", join(cwd, "hello.py"), run), "Hello from Python\n");
 });
 
-test("Go accepts the module at this version, under the path that programs already import", async () => {
+test("Go accepts the module at its own version, under the path that programs already import", async () => {
   const module = "sundial.example/kv";
   const cwd = scratchDirectory();
-  const GOPROXY = await goProxyFor(module);
+  const goVersion = goModuleVersion(ROOT);
+  const GOPROXY = await goProxyFor(module, goVersion);
   const env = { GOPROXY, GONOSUMDB: module, GOMODCACHE: scratchDirectory(), GOFLAGS: "-modcacherw" };
   const go = (...args: string[]) => outputOf(["go", ...args], { cwd, env });
   await go("mod", "init", "hello");
-  await go("get", `${module}@v${version}`);
-  const run = () => go("run", "hello.go");
+  await go("get", `${module}@v${goVersion}`);
+  const run = (servers: Record<string, string>) =>
+    outputOf(["go", "run", "hello.go"], { cwd, env: { ...env, ...servers } });
   assert.is(await outputOfFirstProgram("go.md", join(cwd, "hello.go"), run), "Hello from Go\n");
 });
 
