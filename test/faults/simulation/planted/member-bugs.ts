@@ -59,9 +59,9 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "the log is discarded up to a change of the members that is on disk nowhere else",
-    file: "src/kv/native/node/background/checkpointer.ts",
-    find: "const limit = Math.min(this.checkpointIndex, membership.retainedIndex);",
-    replace: "const limit = this.checkpointIndex;",
+    file: "src/kv/native/members/membership.ts",
+    find: "return this.committed.index > this.savedIndex ? this.savedIndex : Number.POSITIVE_INFINITY;",
+    replace: "return Number.POSITIVE_INFINITY;",
   },
   {
     name: "§7: a snapshot leaves the members as they were",

@@ -165,7 +165,7 @@ export class Checkpointer {
     await this.reclaiming.ended();
     await this.running;
     const isNeeded = !this.isSuspended && this.parts.machine.appliedIndex > this.checkpointIndex;
-    if (isNeeded && this.isLogDurable) this.begin();
+    if (isNeeded && this.isLogDurable && this.areMembersSaved) this.begin();
     await this.running;
   }
 
@@ -173,10 +173,18 @@ export class Checkpointer {
     return this.logWait.isDurable(this.parts.machine.appliedIndex);
   }
 
+  /**
+   * A checkpoint must not pass a change of the members that only the log has. If that part of the log were lost, it would
+   * look discarded, and the server would start with the old members.
+   */
+  private get areMembersSaved(): boolean {
+    return this.parts.membership.retainedIndex === Number.POSITIVE_INFINITY;
+  }
+
   private isDue(): boolean {
     const { machine, clock, log } = this.parts;
     const hasChanges = machine.appliedIndex > this.checkpointIndex || this.isFromSnapshot;
-    if (!hasChanges) return false;
+    if (!hasChanges || !this.areMembersSaved) return false;
     const mayWait = !log.full && !this.isEnding;
     if (!(mayWait || this.isLogDurable)) return false;
     // Checkpoint soon after a snapshot. Until then, a restart cannot tell whether the log has already been reset to the

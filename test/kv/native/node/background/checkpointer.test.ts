@@ -482,6 +482,37 @@ test("the log is kept behind a configuration that is nowhere else yet, however l
   assert.ok(bench.log.firstIndex > 5);
 });
 
+test("no checkpoint passes a configuration that only the log has, not even at a shutdown", async () => {
+  const bench = await Bench.start();
+  await bench.write(25);
+  bench.membership.retainedIndex = 5;
+  await bench.pass(2 * DUE_MS);
+  assert.is(bench.checkpointIndex, 0);
+  bench.membership.retainedIndex = Number.POSITIVE_INFINITY;
+  await bench.pass(200);
+  assert.is(bench.checkpointIndex, 25);
+
+  await bench.write(5);
+  bench.membership.retainedIndex = 5;
+  await Promise.all([bench.checkpointer.finish(), bench.clock.advance(CHECKPOINT_MS)]);
+  await bench.clock.advance(CHECKPOINT_MS);
+  assert.is(bench.checkpointIndex, 25);
+});
+
+test("the log is also kept if an earlier release's checkpoint has passed such a configuration", async () => {
+  const bench = await Bench.start();
+  await grow(bench, 18);
+  await bench.pass(DUE_MS);
+  assert.is(bench.checkpointIndex, bench.log.lastIndex);
+  bench.membership.retainedIndex = 5;
+  bench.room.isTight = true;
+  await bench.pass(1_000, bench.log.lastIndex);
+  assert.ok(bench.log.firstIndex <= 6);
+  bench.membership.retainedIndex = Number.POSITIVE_INFINITY;
+  await bench.pass(1_000, bench.log.lastIndex);
+  assert.ok(bench.log.firstIndex > 6);
+});
+
 test("while a snapshot is installed nothing is brought to disk, and nothing discarded", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
