@@ -96,7 +96,7 @@ export function replayCommand(
     strikes === undefined || strikes === Number.POSITIVE_INFINITY ? "" : `--strikes ${strikes}`,
     faults === undefined ? "" : `--faults ${faults.join(",") || "none"}`,
   ];
-  return `npm run ${isExtreme ? "extremes" : "simulate"} -- ${flags.filter((flag) => flag !== "").join(" ")}`;
+  return `npm run faults -- ${isExtreme ? "extremes" : "simulate"} ${flags.filter((flag) => flag !== "").join(" ")}`;
 }
 
 function faultsOf(text: string): FaultName[] {

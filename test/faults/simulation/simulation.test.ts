@@ -39,7 +39,7 @@ test("a bug is found, cut down to a small run, and found again by the command th
     const drawn = drawScenario(3);
     assert.ok(small.limits.operations! < drawn.operations);
     assert.equal([small.limits.faults, small.limits.strikes], [[], 0]);
-    const { from, limits } = parseCommandLine(replayCommand(3, small.limits).split(" ").slice(4));
+    const { from, limits } = parseCommandLine(replayCommand(3, small.limits).split(" ").slice(5));
     assert.equal(await runSeed(from, limits), small.report);
   });
   assert.is((await runSeed(3)).violation, undefined);

@@ -65,6 +65,10 @@ async function checkOutages({ cluster, ports }: HttpCluster): Promise<void> {
     await openKey(new PageUser(keys, "mouse"), keys, "motto");
     const leases = await open("/keys#leases");
     await leases.locator("#holders td").first().waitFor();
+    // The server knows since when a member is down only if one of its polls has found that member up.
+    const healthy = await open("/");
+    await healthy.locator("#servers .role:not(.down)").nth(2).waitFor();
+    await healthy.close();
     await Promise.all([first!.kill("SIGKILL"), second!.kill("SIGKILL")]);
     await checkViewsWithoutQuorum(keys);
     await leases.getByText(/^Last updated/).waitFor();

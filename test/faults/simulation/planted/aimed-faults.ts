@@ -8,6 +8,8 @@ export const AIMED_FAULTS: Readonly<Record<string, string>> = {
   "a leader without space waits": "fullDisk,fullMemory",
   "a learner receives uncommitted entries": "interruptedPromotion",
   "answers of learners confirm a read": "secludedLearners",
+  "assertion: a write with an old sequence number": "lateMessages,doubledMessages",
+  "assertion: an idle server saves": "none",
   "checklist 7: nobody misses the newest segment": "lostSegment,kill",
   "checklist 8: the name of the identity file": "blackout,addedServer",
   "checklist 27: KvClient forgets": "standstill,lostMessages,kill",
