@@ -18,6 +18,9 @@ export interface SeedReport {
   readonly traceHash: string;
 }
 
+// An unhandled rejection already fails its seed. Without a listener, Node.js would also warn if it is handled later.
+process.on("rejectionHandled", () => {});
+
 /**
  * Runs a cluster through all that `seed` draws, and says whether it kept its promises.
  *
