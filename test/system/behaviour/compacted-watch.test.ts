@@ -11,6 +11,8 @@ onBothEngines({
     const { revision } = await kv.put("key", "2");
     const next = await kv.put("key", "3");
     await output(site, `compact ${revision}`);
+    // A server that has not applied the compaction yet would serve the watch. A read waits until it has.
+    for (const server of site.engine.addresses) await site.client({ servers: [server] }).get("key");
     const { stderr } = await exitsWith(4, site, `watch key --from ${revision}`);
     assert.match(stderr, `is ${revision}; its own changes are gone, so a watch must start after it`);
     const changes = kv.watch({ key: "key", from: revision + 1 });
