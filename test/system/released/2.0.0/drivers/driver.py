@@ -2,14 +2,19 @@
 
 import asyncio
 import math
+import os
+import re
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import unquote
 
 from call_recorder import CallRecorder, label
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
 from log_commands import run_on_log
 from recipe_commands import RecipeCommands, add_to_each
+from settings_commands import SettingsCommands
+from value_commands import get_text, put_invalid_text, visit
 
 import sundial
 from sundial import Branch, Span, check, op
@@ -56,6 +61,7 @@ class Driver:
         self.kv = new_client()
         self.namespace: Dynamic = None
         self.recipes = RecipeCommands()
+        self.settings = SettingsCommands()
         self.calls = CallRecorder()
         self.outages: list[str] = []
         self.range_options: dict[str, bool] = {}
@@ -74,6 +80,12 @@ class Driver:
             case ["servers", addresses]:
                 await call(self.kv.close)
                 self.kv = new_client(addresses=addresses)
+            case ["setenv", name, *value]:
+                os.environ[name] = unquote("".join(value))
+            case ["from-environment", *directory]:
+                return await self.from_environment(unquote("".join(directory)))
+            case ["key-texts", prefix]:
+                return await self.key_texts(prefix)
             case ["nearest"]:
                 self.kv = new_client(prefer_nearest=True)
             case ["discover"]:
@@ -103,12 +115,16 @@ class Driver:
             case ["busy", milliseconds]:
                 if not IS_BLOCKING:
                     self.load = asyncio.create_task(block_each_turn(int(milliseconds) / 1000))
+            case [name, *_] if name.startswith("setting"):
+                return await self.settings.run(self.kv, words, wait_for_cluster=self.recipes.wait_for_cluster)
             case ["namespace", prefix]:
                 self.namespace = (self.namespace or self.kv).namespace(prefix)
             case ["close"]:
                 await call(self.kv.close)
             case ["shutdown"]:
                 await call(self.kv.shutdown)
+            case ["leave"]:
+                await call(self.kv.__exit__ if IS_BLOCKING else self.kv.__aexit__, None, None, None)
             case ["shutdown-soon"]:
                 self.shutting_down = asyncio.create_task(call(self.kv.shutdown))
             case ["shutdown-within", milliseconds]:
@@ -141,16 +157,39 @@ class Driver:
                 return value_of(await call(kv.get, key, revision=number(revision) or 0, timeout=timeout))
             case ["get-many", *keys]:
                 return " ".join(value_of(pair) or "-" for pair in await call(kv.get_many, keys))
+            case ["txn-keeping", flag, first, second]:
+                flagged = Branch(when=[check.exists(flag)], then=[op.put(first, "first", keep_lease=True)])
+                return (await call(kv.txn, flagged, Branch(then=[op.put(second, "second", keep_lease=True)]))).branch
             case ["put-keeping", key, value]:
                 return await call(kv.put, key, value, keep_lease=True)
             case ["add-expiring", key, ttl_ms]:
                 return await call(kv.add, key, 1, ttl=int(ttl_ms) / 1000)
+            case ["put-invalid-text", key]:
+                return await put_invalid_text(kv, key)
+            case ["get-text", key]:
+                return await get_text(kv, key)
+            case ["visit", key, *options]:
+                return await visit(kv, key, options)
             case ["size", key]:
                 return len((await call(kv.get, key)).value)
             case ["delete", key, *revision]:
                 return await call(kv.delete, key, if_revision=number(revision))
             case ["update", key, value]:
                 return await call(kv.put, key, value, if_exists=True)
+            case ["misuse", key]:
+                misuses: list[tuple[Dynamic, list[object], dict[str, object]]] = [
+                    (kv.put, [key, ""], {"lease": "0123456789abcdef", "ttl": 60}),
+                    (kv.put, [key, ""], {"if_exists": True, "if_revision": 1}),
+                    (kv.count, [Span.prefix(key)], {"separator": "/"}),
+                    (kv.get, [key], {"limit": 1}),
+                ]
+                rejected = 0
+                for method, args, keywords in misuses:
+                    try:
+                        await call(method, *args, **keywords)
+                    except TypeError, ValueError:
+                        rejected += 1
+                return rejected
             case ["add-existing", key]:
                 return await call(kv.add, key, 1, if_exists=True)
             case ["add", key]:
@@ -208,11 +247,15 @@ class Driver:
                 steps = [op.delete_span(Span.prefix(prefix), **self.range_options), op.put(key, "new"), op.get(key)]
                 deleted, _, read = (await call(kv.txn, Branch(then=steps))).results
                 return f"{deleted.number} {value_of(read.pairs[0])}"
-            case ["without-locks"]:
-                self.range_options = {"without_locks": True}
+            case ["spare-and-add", prefix, key]:
+                steps = [op.delete_span(Span.prefix(prefix)), op.add(key, 1)]
+                await call(kv.txn, Branch(then=steps))
+                return None
+            case ["with-locks"]:
+                self.range_options = {"with_locks": True}
                 return None
             case ["lock-entries", prefix]:
-                entries = await all_of(kv.entries(Span.prefix(prefix)))
+                entries = await all_of(kv.entries(Span.prefix(prefix), with_locks=True))
                 return " ".join(entry.key.decode() for entry in entries if entry.is_lock)
             case ["watch", prefix, *after]:
                 self.watched = (Span.prefix(prefix), after[0] if after else None)
@@ -254,6 +297,14 @@ class Driver:
             case ["resign", name, how]:
                 async with kv.lock(name) as lock:
                     return await self.resign(lock, how)
+            case ["scoped", name, deleter] if IS_BLOCKING:
+                with new_client() as other, await call(kv.lock, name, ttl=600) as lock:
+                    if deleter != "nobody":
+                        await call((kv if deleter == "holder" else other).delete, lock.place)
+            case ["scoped", name, deleter]:
+                async with new_client() as other, kv.lock(name, ttl=600) as lock:
+                    if deleter != "nobody":
+                        await (kv if deleter == "holder" else other).delete(lock.place)
             case ["fenced", key]:
                 fenced = Branch(when=[check.exists(self.lock.place)], then=[op.put(key, "")])
                 return (await call(kv.txn, fenced)).revision
@@ -283,6 +334,20 @@ class Driver:
             puts.append(op.put(prefix + letter, buffer))
         await call(self.kv.txn, Branch(then=puts))
         return b"".join([(await call(self.kv.get, prefix + letter)).value for letter in "abc"]).decode()
+
+    async def from_environment(self, directory: str) -> str | None:
+        await call(self.kv.close)
+        client_class = sundial.Client if IS_BLOCKING else sundial.aio.Client
+        try:
+            self.kv = client_class(certs=directory) if directory else client_class()
+        except ValueError as error:
+            return f"names {re.findall(r'SUNDIAL_\w+', str(error))[0]}"
+        return None
+
+    async def key_texts(self, prefix: str) -> str:
+        page = await next_of(self.kv.namespace(prefix).pages())
+        texts = [pair.key_text for pair in page.pairs]
+        return " ".join([*(text if text.isprintable() else "binary" for text in texts), str(len(set(texts)))])
 
     async def next_batch(self) -> str:
         if self.batches is None:

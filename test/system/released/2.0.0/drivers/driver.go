@@ -9,13 +9,16 @@ import (
 	"fmt"
 	"iter"
 	"log"
+	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"sundial.example/kv"
 )
@@ -28,7 +31,7 @@ var (
 	lease      *kv.Lease
 	lock       *kv.Lock
 
-	withoutLocks   bool
+	withLocks      bool
 	prefixes       []string
 	waitForCluster bool
 	isShared       bool
@@ -68,8 +71,8 @@ func ifRevision(text string, options ...kv.PutOption) []kv.PutOption {
 }
 
 func reading(options ...kv.ReadOption) []kv.ReadOption {
-	if withoutLocks {
-		return append(options, kv.WithoutLocks())
+	if withLocks {
+		return append(options, kv.WithLocks())
 	}
 	return options
 }
@@ -122,9 +125,7 @@ func race(count int, increment func() (int64, error)) int {
 	var mu sync.Mutex
 	sums := map[int64]bool{}
 	for range count {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			sum, err := increment()
 			if err != nil {
 				log.Fatal(err)
@@ -132,7 +133,7 @@ func race(count int, increment func() (int64, error)) int {
 			mu.Lock()
 			defer mu.Unlock()
 			sums[sum] = true
-		}()
+		})
 	}
 	group.Wait()
 	return len(sums)
@@ -172,7 +173,7 @@ func reuse(ctx context.Context, prefix string) (string, error) {
 
 func lockEntries(ctx context.Context, prefix string) (string, error) {
 	var keys []string
-	for entry, err := range client.Entries(ctx, kv.Prefix(prefix)) {
+	for entry, err := range client.Entries(ctx, kv.Prefix(prefix), kv.WithLocks()) {
 		if err != nil {
 			return "", err
 		}
@@ -185,8 +186,8 @@ func lockEntries(ctx context.Context, prefix string) (string, error) {
 
 func replace(ctx context.Context, prefix string) (string, error) {
 	deleteSpan := kv.DeleteSpan
-	if withoutLocks {
-		deleteSpan = kv.DeleteSpanWithoutLocks
+	if withLocks {
+		deleteSpan = kv.DeleteSpanWithLocks
 	}
 	key := prefix + "new"
 	done, err := client.Txn(ctx, kv.Do(deleteSpan(kv.Prefix(prefix), 0), kv.Put(key, []byte("new")), kv.Get(key)))
@@ -231,6 +232,18 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return client.Delete(ctx, key, kv.IfRevision(number(w[0])))
 	case "update":
 		return client.Put(ctx, key, []byte(w[0]), kv.IfExists)
+	case "misuse":
+		_, leaseAndTTL := client.Put(ctx, key, nil, kv.LeaseID{1}, kv.TTL(time.Minute))
+		_, twoConditions := client.Put(ctx, key, nil, kv.IfExists, kv.IfRevision(1))
+		_, countByLevel := client.Count(ctx, kv.Prefix(key), kv.Levels('/'))
+		_, limitedGet := client.Get(ctx, key, kv.Limit(1))
+		rejected := 0
+		for _, err := range []error{leaseAndTTL, twoConditions, countByLevel, limitedGet} {
+			if errors.Is(err, kv.ErrInvalid) {
+				rejected++
+			}
+		}
+		return rejected, nil
 	case "add-existing":
 		return client.AddIfExists(ctx, key, 1)
 	case "add":
@@ -247,17 +260,20 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return joined(client.Keys(ctx, kv.Prefix(key), reading(kv.Levels('/'))...), func(key []byte) string { return string(key) })
 	case "count":
 		return scope().Count(ctx, kv.Prefix(key), reading()...)
-	case "without-locks":
-		withoutLocks = true
+	case "with-locks":
+		withLocks = true
 	case "lock-entries":
 		return lockEntries(ctx, key)
 	case "replace":
 		return replace(ctx, key)
+	case "spare-and-add":
+		_, err := client.Txn(ctx, kv.Do(kv.DeleteSpan(kv.Prefix(key), 0), kv.Add(w[0], 1)))
+		return "-", err
 	case "resign":
 		return resign(ctx, key, w[0])
 	case "clear":
-		if withoutLocks {
-			return scope().DeleteSpanWithoutLocks(ctx, kv.Prefix(key))
+		if withLocks {
+			return scope().DeleteSpanWithLocks(ctx, kv.Prefix(key))
 		}
 		return scope().DeleteSpan(ctx, kv.Prefix(key))
 	case "reserve":
@@ -268,17 +284,18 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return string(done.Results[0].Pairs[0].Value), err
 	case "watch":
 		ctx, cancelWatch = context.WithCancel(ctx)
-		nextBatch, _ = iter.Pull2(scope().WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithoutLocks: withoutLocks}))
+		nextBatch, _ = iter.Pull2(scope().WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithLocks: withLocks}))
 	case "next":
 		batch := kv.ItemBatch[[]byte]{Kind: kv.KindProgress}
 		for batch.Kind == kv.KindProgress {
 			batch, err, _ = nextBatch()
 		}
-		text := fmt.Sprintf("%s@%s", batch.Kind, batch.Position)
+		var text strings.Builder
+		text.WriteString(fmt.Sprintf("%s@%s", batch.Kind, batch.Position))
 		for _, change := range batch.Changes {
-			text += fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, valueOf(change.Item), change.Position)
+			text.WriteString(fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, valueOf(change.Item), change.Position))
 		}
-		return text, err
+		return text.String(), err
 	case "lease":
 		lease, err = client.Lease(ctx, ms(key))
 	case "leased":
@@ -308,7 +325,17 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		done, err := scope().Txn(ctx, kv.If(kv.Exists(lock.Place)).Then(kv.Put(key, nil)))
 		return done.Revision, err
 	case "release":
-		err = lock.Release(ctx)
+		// Only in Go does an explicit release report a loss. The command "scoped" checks that.
+		hasEnded := lock.Err() != nil
+		if err = lock.Release(ctx); hasEnded && errors.Is(err, kv.ErrLost) {
+			err = nil
+		}
+	case "scoped":
+		err = holdInScope(ctx, key, w[0])
+	case "leave":
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		err = client.Shutdown(ended)
 	case "observe":
 		nextHolder, _ = iter.Pull2(client.Holders(ctx, key))
 	case "holder":
@@ -330,6 +357,20 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		client.Close()
 		config.Servers = strings.Split(key, ",")
 		client, err = kv.New(config)
+	case "setenv":
+		value, _ := url.PathUnescape(w[0])
+		err = os.Setenv(key, value)
+	case "from-environment":
+		client.Close()
+		directory, _ := url.PathUnescape(key)
+		created, err := kv.New(kv.Config{Certs: directory})
+		if errors.Is(err, kv.ErrInvalid) {
+			return "names " + regexp.MustCompile(`SUNDIAL_\w+`).FindString(err.Error()), nil
+		}
+		client = created
+		return "-", err
+	case "key-texts":
+		return keyTexts(ctx, key)
 	case "nearest":
 		client.Close()
 		config.PreferNearest = true
@@ -376,6 +417,10 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return writeUntilFailure(ctx, key, number(w[0])), nil
 	case "outages":
 		return outages.Load(), nil
+	case "txn-keeping":
+		flagged := kv.If(kv.Exists(key)).Then(kv.PutKeepingExpiry(w[0], []byte("first")))
+		done, err := client.Txn(ctx, flagged, kv.Do(kv.PutKeepingExpiry(w[1], []byte("second"))))
+		return done.Branch, err
 	case "put-keeping":
 		return client.Put(ctx, key, []byte(w[0]), kv.KeepExpiry)
 	case "add-expiring":
@@ -487,18 +532,19 @@ func logOptions(words []string) (options kv.LogOptions) {
 }
 
 func logEntryText(entry kv.ItemLogEntry[[]byte], hasValues bool) string {
-	text := fmt.Sprint(entry.Revision, ",", stampText(entry.Stamp))
+	var text strings.Builder
+	text.WriteString(fmt.Sprint(entry.Revision, ",", stampText(entry.Stamp)))
 	for _, change := range entry.Changes {
-		text += fmt.Sprintf(",%s:%s", change.Kind, change.Key)
+		text.WriteString(fmt.Sprintf(",%s:%s", change.Kind, change.Key))
 		previous := "-"
 		if change.Previous != nil {
 			previous = valueOf(*change.Previous)
 		}
 		if hasValues {
-			text += ":" + previous + ">" + valueOf(change.Item)
+			text.WriteString(":" + previous + ">" + valueOf(change.Item))
 		}
 	}
-	return text
+	return text.String()
 }
 
 func recordOutage(err error) {
@@ -688,6 +734,17 @@ func hangInSecondRun(ctx context.Context, key string) error {
 	return err
 }
 
+var (
+	cacheCodec = kv.Bytes()
+	// cacheErrors holds the codes that the latest cache has reported, as one string.
+	cacheErrors atomic.Value
+)
+
+func noteCacheError(err error) {
+	code, _ := errors.AsType[kv.Code](err)
+	cacheErrors.Store(strings.TrimSpace(fmt.Sprint(cacheErrors.Load(), " ", string(code))))
+}
+
 func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	numbers, err := kv.WithCodec(client.Namespace(prefix), kv.JSON[int]()).Cache(ctx, kv.Span{}, kv.CacheOptions{})
 	if err != nil {
@@ -705,6 +762,110 @@ func cachedNumbers(ctx context.Context, prefix string) (string, error) {
 	return strings.Join(texts, " "), err
 }
 
+func typedKeys(ctx context.Context, prefix, from string) (string, error) {
+	typed := kv.WithCodec(client.Namespace(prefix), kv.JSON[any]())
+	first, err := strconv.ParseUint(from, 10, 64)
+	if err != nil {
+		return "", err
+	}
+	var keys []string
+	for item, err := range typed.Scan(ctx, kv.Span{}) {
+		if err != nil {
+			return "", err
+		}
+		keys = append(keys, item.Key)
+	}
+	for page, err := range typed.Pages(ctx, kv.Span{}) {
+		if err != nil {
+			return "", err
+		}
+		for _, item := range page.Items {
+			keys = append(keys, item.Key)
+		}
+	}
+	for change, err := range typed.Watch(ctx, kv.Span{}, kv.WatchOptions{From: first}) {
+		if err != nil {
+			return "", err
+		}
+		keys = append(keys, change.Key)
+		break
+	}
+	for batch, err := range typed.WatchBatches(ctx, kv.Span{}, kv.WatchOptions{From: first}) {
+		if err != nil {
+			return "", err
+		}
+		for _, change := range batch.Changes {
+			keys = append(keys, change.Key)
+		}
+		if batch.Kind == kv.KindChanges {
+			break
+		}
+	}
+	return strings.Join(keys, " "), nil
+}
+
+type guest struct {
+	Visits int    `json:"visits"`
+	Name   string `json:"name,omitempty"`
+	Tags   []struct {
+		ID int `json:"id"`
+	} `json:"tags,omitempty"`
+}
+
+// visit counts a visit in a guest's record, and removes its name. It returns the fields if the update would drop any.
+func visit(ctx context.Context, key, read, option string) (string, error) {
+	codec := kv.JSON[guest]()
+	if option == "own-codec" || option == "own-dropping-codec" {
+		codec = kv.Codec[guest]{Encode: codec.Encode, Decode: codec.Decode}
+	}
+	if option == "drop-unknown" || option == "own-dropping-codec" {
+		codec = codec.DropUnknown()
+	}
+	err := kv.WithCodec(scope(), codec).Update(ctx, func(tx *kv.Tx[guest]) (err error) {
+		var record guest
+		if read == "range" {
+			items, _ := tx.Range(kv.Prefix(key))
+			record, err = items[0].Value()
+		} else {
+			record, err = tx.Get(key)
+		}
+		if err != nil {
+			return err
+		}
+		record = guest{Visits: record.Visits + 1, Tags: record.Tags}
+		switch option {
+		case "delete":
+			return tx.Delete(key)
+		case "delete-put":
+			return errors.Join(tx.Delete(key), tx.Put(key, record))
+		case "move":
+			return errors.Join(tx.Put(key+"-moved", record), tx.Delete(key))
+		}
+		return tx.Put(key, record)
+	})
+	if _, rest, ok := strings.Cut(fmt.Sprint(err), "drop the fields "); ok && errors.Is(err, kv.ErrUndecodable) {
+		fields, _, _ := strings.Cut(rest, ";")
+		return "drops " + fields, nil
+	}
+	return "-", err
+}
+
+func keyTexts(ctx context.Context, prefix string) (string, error) {
+	var words []string
+	distinct := map[string]bool{}
+	for item, err := range client.Namespace(prefix).Scan(ctx, kv.Span{}) {
+		if err != nil {
+			return "", err
+		}
+		distinct[item.Key] = true
+		if !utf8.ValidString(item.Key) {
+			item.Key = "binary"
+		}
+		words = append(words, item.Key)
+	}
+	return fmt.Sprint(strings.Join(words, " "), " ", len(distinct)), nil
+}
+
 func getMany(ctx context.Context, keys []string) (string, error) {
 	items, err := scope().GetMany(ctx, keys)
 	texts := textsOf(items, func(item *kv.Item[[]byte]) string {
@@ -716,6 +877,23 @@ func getMany(ctx context.Context, keys []string) (string, error) {
 	return strings.Join(texts, " "), err
 }
 
+// holdInScope acquires and releases a lock. In between, deleter ("nobody", "holder" or "other") deletes its entry.
+func holdInScope(ctx context.Context, name, deleter string) error {
+	other, err := kv.New(config)
+	if err != nil {
+		return err
+	}
+	defer other.Close()
+	own, err := client.Lock(ctx, name, kv.LockOptions{TTL: 10 * time.Minute})
+	if err != nil {
+		return err
+	}
+	if by := map[string]*kv.Client{"holder": client, "other": other}[deleter]; by != nil {
+		_, err = by.Delete(ctx, own.Place)
+	}
+	return errors.Join(err, own.Release(ctx))
+}
+
 // doRecipe runs the commands for namespaces, caches, registrations, leaders and updates.
 func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err error) {
 	arguments := strings.Fields(key + " " + strings.Join(w, " "))
@@ -724,16 +902,44 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		prefixes = append(prefixes, key)
 	case "get-many":
 		return getMany(ctx, arguments)
+	case "typed-keys":
+		return typedKeys(ctx, key, w[0])
 	case "numbers":
 		return cachedNumbers(ctx, key)
+	case "put-invalid-text":
+		if _, err = kv.WithCodec(scope(), kv.Text()).Put(ctx, key, "\xff"); errors.Is(err, kv.ErrInvalid) {
+			return "rejected", nil
+		}
+	case "get-text":
+		item, err := kv.WithCodec(scope(), kv.Text()).Get(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		return item.Value()
+	case "visit":
+		return visit(ctx, key, w[0], w[1])
 	case "wait-for-cluster":
 		waitForCluster = true
 	case "shared":
 		isShared = true
 	case "cache":
-		if cache, err = client.Cache(ctx, kv.Prefix(key), kv.CacheOptions{MaxBytes: number(w[0]), WaitForCluster: waitForCluster}); err == nil {
+		cacheErrors.Store("")
+		options := kv.CacheOptions{MaxBytes: number(w[0]), WaitForCluster: waitForCluster, OnError: noteCacheError}
+		if cache, err = kv.WithCodec(client.Namespace(""), cacheCodec).Cache(ctx, kv.Prefix(key), options); err == nil {
 			nextChanges, _ = iter.Pull2(cache.Changes(context.Background()))
+			_, err, _ = nextChanges()
 		}
+	case "digits-only":
+		cacheCodec.Decode = func(stored []byte) ([]byte, error) {
+			_, err := strconv.Atoi(string(stored))
+			return stored, err
+		}
+	case "cache-subscribe":
+		nextChanges, _ = iter.Pull2(cache.Changes(context.Background()))
+	case "cache-errors":
+		return cacheErrors.Load(), nil
+	case "cache-close":
+		err = cache.Close()
 	case "cached":
 		return orDash(cache.Get(key))
 	case "cache-entries":
@@ -751,6 +957,11 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		brief, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 		defer cancel()
 		return cache.WaitFor(brief, uint64(number(key))) == nil, nil
+	case "cache-follow":
+		runs.Store(0)
+		for _, err = range cache.Changes(ctx) {
+			runs.Add(1)
+		}
 	case "cache-next":
 		batch, err, _ := nextChanges()
 		texts := textsOf(batch.Changes, func(change kv.ItemChange[[]byte]) string { return string(change.Kind) + "," + change.Key })
@@ -805,6 +1016,79 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		err = errors.Join(concurrently(number(w[0]), func() error { return hangInSecondRun(ctx, key) })...)
 	case "contend":
 		return race(number(w[0]), func() (int64, error) { return increment(ctx, key) }), nil
+	default:
+		return doSettings(ctx, command, key, w)
+	}
+	return "-", err
+}
+
+// shopSettings is the schema of ../scenarios/settings.ts.
+type shopSettings struct {
+	DB struct {
+		Host     string
+		Port     int
+		Password string `default:""`
+	}
+	Debug bool     `default:"false"`
+	ID    int64    `default:"0"`
+	Ratio float64  `default:"0"`
+	Tags  []string `default:"[]"`
+}
+
+func (s shopSettings) address() string { return fmt.Sprint(s.DB.Host, ":", s.DB.Port) }
+
+var (
+	settings       *kv.LiveSettings[shopSettings]
+	nextSettings   func() (shopSettings, error, bool)
+	followed       atomic.Value
+	settingsErrors atomic.Int32
+)
+
+func doSettings(ctx context.Context, command, key string, w []string) (_ any, err error) {
+	switch command {
+	case "settings":
+		options := kv.SettingsOptions{FallbackFile: strings.TrimPrefix(w[0], "-"), MaxBytes: number(w[1]), WaitForCluster: waitForCluster}
+		options.OnError = func(err error) {
+			log.Print(err)
+			settingsErrors.Add(1)
+		}
+		opened, err := client.Settings[shopSettings](ctx, strings.TrimPrefix(key, "-"), options)
+		if err != nil {
+			return nil, err
+		}
+		settings = opened
+		nextSettings, _ = iter.Pull2(settings.Values(context.Background()))
+		followed.Store("")
+	case "settings-value":
+		return settings.Value().address(), nil
+	case "setting":
+		value := settings.Value()
+		return map[string]any{
+			"password": value.DB.Password,
+			"debug":    value.Debug,
+			"id":       value.ID,
+			"ratio":    fmt.Sprintf("%.1f", value.Ratio),
+			"tags":     strings.Join(value.Tags, ","),
+		}[key], nil
+	case "settings-current":
+		return settings.IsCurrent(), nil
+	case "settings-next":
+		if value, err, ok := nextSettings(); ok {
+			return value.address(), err
+		}
+	case "settings-follow":
+		for value, err := range settings.Values(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			followed.Store(strings.TrimSpace(fmt.Sprint(followed.Load(), " ", value.address())))
+		}
+	case "settings-followed":
+		return followed.Load(), nil
+	case "settings-invalid":
+		return settingsErrors.Load(), nil
+	case "settings-close":
+		err = settings.Close()
 	default:
 		log.Fatal(command)
 	}

@@ -1,13 +1,13 @@
 """The driver's commands for logs, stamps and times; see log-commands.ts."""
 
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 
 from either_client import Dynamic, all_of, call
 
 from sundial import Span
 
 #: The driver passes times in a zone other than UTC, to check that the client converts them.
-EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc).astimezone(timezone(timedelta(hours=5, minutes=30)))
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC).astimezone(timezone(timedelta(hours=5, minutes=30)))
 MILLISECOND = timedelta(milliseconds=1)
 
 

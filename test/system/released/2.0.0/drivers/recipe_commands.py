@@ -6,7 +6,7 @@ import itertools
 import time
 from collections.abc import Callable, Coroutine
 
-from either_client import IS_BLOCKING, Dynamic, call, next_of, value_of
+from either_client import IS_BLOCKING, Dynamic, all_of, call, next_of, value_of
 
 import sundial
 from sundial import Span
@@ -34,11 +34,23 @@ def value_or_code(pair: Dynamic) -> object:
         return error.code
 
 
+async def typed_keys(typed: Dynamic, first: int) -> str:
+    pairs = await all_of(typed.scan())
+    pairs += [pair for page in await all_of(typed.pages()) for pair in page.pairs]
+    pairs.append(await next_of(typed.watch(from_revision=first)))
+    batches = typed.watch_batches(from_revision=first)
+    while (batch := await next_of(batches)).kind != "changes":
+        pass
+    return " ".join(pair.key_text for pair in [*pairs, *batch.changes])
+
+
 class RecipeCommands:
     def __init__(self) -> None:
         self.losses: list[sundial.Error] = []
         self.wait_for_cluster = False
         self.shared = False
+        self.cache_codec: sundial.codec.Codec[bytes] | None = None
+        self.cache_errors: list[sundial.Error] = []
         self.runs = 0
         self.resumed = asyncio.Event()
         self.resumed.set()
@@ -51,10 +63,24 @@ class RecipeCommands:
                 self.shared = True
             case ["cache", prefix, *limit]:
                 options = {"max_bytes": int(limit[0])} if limit else {}
+                self.cache_errors = []
                 self.cache = await call(
-                    kv.cache, Span.prefix(prefix), wait_for_cluster=self.wait_for_cluster, **options
+                    (kv if self.cache_codec is None else kv.namespace("", self.cache_codec)).cache,
+                    Span.prefix(prefix),
+                    wait_for_cluster=self.wait_for_cluster,
+                    on_error=self.cache_errors.append,
+                    **options,
                 )
                 self.changes = self.cache.changes()
+                await next_of(self.changes)
+            case ["digits-only"]:
+                self.cache_codec = sundial.codec.Codec(bytes, lambda stored: b"%d" % int(stored))
+            case ["cache-subscribe"]:
+                self.changes = self.cache.changes()
+            case ["cache-errors"]:
+                return " ".join(error.code for error in self.cache_errors)
+            case ["cache-close"]:
+                await call(self.cache.close)
             case ["cached", key]:
                 try:
                     return value_of(self.cache.get(key))
@@ -76,10 +102,15 @@ class RecipeCommands:
                 except sundial.WaitTimeoutError:
                     return False
                 return True
+            case ["cache-follow"]:
+                self.runs = 0
+                await self.follow_cache()
             case ["cache-next"]:
                 batch = await next_of(self.changes)
                 changes = [b"delete," + key for key in batch.deleted] + [b"put," + pair.key for pair in batch.updated]
                 return b" ".join(sorted(changes)).decode()
+            case ["typed-keys", prefix, first]:
+                return await typed_keys(kv.namespace(prefix, sundial.codec.json()), int(first))
             case ["numbers", prefix]:
                 numbers = await call(kv.namespace(prefix, sundial.codec.json()).cache)
                 return " ".join(f"{pair.key.decode()}={value_or_code(pair)}" for pair in numbers.entries())
@@ -143,6 +174,19 @@ class RecipeCommands:
             case _:
                 raise ValueError(words)
         return None
+
+    async def follow_cache(self) -> None:
+        def follow(cancel: sundial.Cancellation) -> None:
+            for _ in self.cache.changes(cancel=cancel):
+                self.runs += 1
+
+        if IS_BLOCKING:
+            await call(follow)
+            return
+        # A cancelled task always ends with this exception, as in the command "lead".
+        with contextlib.suppress(asyncio.CancelledError):
+            async for _ in self.cache.changes():
+                self.runs += 1
 
     async def pause(self) -> None:
         self.resumed.clear()
