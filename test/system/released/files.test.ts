@@ -1,3 +1,4 @@
+// test-budget-s: 30
 /** Today's clients read the exports, contexts files and fallback files of each release. */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

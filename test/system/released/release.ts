@@ -1,4 +1,4 @@
-/** The stored data of every release, and the programs of the latest release. See README.md. */
+/** The stored data of every release, and the programs of two of them. See README.md. */
 import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -43,7 +43,7 @@ export class Release {
     this.kept = join(RELEASES, version);
   }
 
-  /** The package as npm installs it, with the release's own dependencies. Only the baseline has a package. */
+  /** The package as npm installs it, with the release's own dependencies. Only `BASELINE` and `OLDEST_PEER` have one. */
   package(): Promise<string> {
     this.unpacked ??= this.install();
     return this.unpacked;
@@ -161,3 +161,6 @@ export const RELEASED: readonly Release[] = Object.keys(COMMITS).map((version) =
 
 /** The latest release, with which every change is compared. */
 export const BASELINE: Release = RELEASED.at(-1)!;
+
+/** The oldest release from which a cluster can be upgraded without downtime. */
+export const OLDEST_PEER: Release = new Release("1.4.0");

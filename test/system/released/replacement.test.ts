@@ -1,6 +1,6 @@
 // test-limit-ms: 300000
-// test-budget-s: 60
-/** Follows docs/operations/upgrading.md: servers of the baseline and of today are one cluster, whichever of them leads. */
+// test-budget-s: 80
+/** Follows docs/operations/upgrading.md: servers of a release and of today are one cluster, whichever of them leads. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,12 +15,14 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 import { CountingWriters } from "./counting-writers.ts";
+import { installDependencies } from "./dependencies.ts";
 import { leaveBehind } from "./fill-log.ts";
-import { BASELINE, Release } from "./release.ts";
+import { BASELINE, OLDEST_PEER, Release } from "./release.ts";
 
 const EXIT_DISAGREEMENT = 4;
 const SHORT_LOG = "--log-retain-mib=1";
 
+installDependencies(OLDEST_PEER.dependencies);
 const lack = BASELINE.enterNamespaces();
 
 async function restart(server: RealServer, executable: string, flags: string[]): Promise<void> {
@@ -57,16 +59,16 @@ async function replaceAll(
   }
 }
 
-/** Upgrades a cluster of the baseline that is at `level`, and goes back, while clients of both releases write. */
-async function upgradeAndGoBack(cluster: RealCluster, level: number): Promise<void> {
-  const { KvClient } = await BASELINE.import<typeof Sundial>("sundial-kv");
+/** Upgrades a cluster of a release that is at `level`, and goes back, while clients of both releases write. */
+async function upgradeAndGoBack(release: Release, cluster: RealCluster, level: number): Promise<void> {
+  const { KvClient } = await release.import<typeof Sundial>("sundial-kv");
   const { revision: first } = await cluster.client().put("before", "the upgrade");
   await using released = new KvClient({ servers: cluster.addresses, timeoutMs: 60_000 });
   const writers = new CountingWriters([cluster.client(), released]);
   await writers.goOn();
   assert.equal(await levelsOf(cluster), [level, level, level]);
-  await replaceAll(cluster, KV_SERVER, [SHORT_LOG, `--compatible-with=${BASELINE.version}`], writers);
-  await replaceAll(cluster, await BASELINE.program("kv_server"), [SHORT_LOG], writers);
+  await replaceAll(cluster, KV_SERVER, [SHORT_LOG, `--compatible-with=${release.version}`], writers);
+  await replaceAll(cluster, await release.program("kv_server"), [SHORT_LOG], writers);
   const writes = await writers.stop();
   const all = await cluster.settled();
   assert.equal(new Set(all.map(({ header }) => header.revision)), new Set([first + writes]));
@@ -75,26 +77,32 @@ async function upgradeAndGoBack(cluster: RealCluster, level: number): Promise<vo
   await writers.requireAll(cluster.client());
 }
 
-testThatNeeds(
-  lack,
-  "a new cluster of the baseline is upgraded and goes back: no call fails, nothing is lost",
-  async () => {
-    const executable = await BASELINE.program("kv_server");
-    await withCluster({ executable, flags: [SHORT_LOG] }, (cluster) => upgradeAndGoBack(cluster, 12));
-  },
-);
+for (const [release, level] of [
+  [OLDEST_PEER, 12],
+  [BASELINE, FEATURE_LEVEL],
+] as const)
+  testThatNeeds(
+    lack,
+    `a new cluster of ${release.version} is upgraded and goes back: no call fails, nothing is lost`,
+    async () => {
+      const executable = await release.program("kv_server");
+      await withCluster({ executable, flags: [SHORT_LOG] }, (cluster) =>
+        upgradeAndGoBack(release, cluster, level),
+      );
+    },
+  );
 
 testThatNeeds(
   lack,
   "so is a cluster that is still at level 1, which records times from then on",
   async () => {
-    const executable = await BASELINE.program("kv_server");
+    const executable = await OLDEST_PEER.program("kv_server");
     const seats = (await new Release("0.1.0").data("killed")).map((seat) => ({
       ...seat,
       flags: [SHORT_LOG],
     }));
     await withCluster({ executable, seats }, async (cluster) => {
-      await upgradeAndGoBack(cluster, 1);
+      await upgradeAndGoBack(OLDEST_PEER, cluster, 1);
       assert.is(await cluster.client().cluster.recordsStamps(), true);
     });
   },
@@ -104,9 +112,9 @@ testThatNeeds(
   lack,
   "beside peers that cannot run its level, a server exits, and changes nothing",
   async () => {
-    const baseline = await BASELINE.program("kv_server");
+    const released = await OLDEST_PEER.program("kv_server");
     const hold = ["--compatible-with=1.1.0"];
-    await withCluster({ executable: baseline, flags: hold }, async (cluster) => {
+    await withCluster({ executable: released, flags: hold }, async (cluster) => {
       const kv = cluster.client();
       await kv.put("key", "before");
       const server = cluster.servers[0]!;
@@ -117,11 +125,11 @@ testThatNeeds(
       assert.match(stderr, "restart the other servers without --compatible-with");
       await kv.put("key", "meanwhile");
 
-      server.executable = baseline;
+      server.executable = released;
       server.start();
       assert.equal(await levelsOf(cluster), [12, 12, 12]);
       for (const other of cluster.servers.slice(1)) {
-        await restart(other, baseline, []);
+        await restart(other, released, []);
         await cluster.voting(...cluster.servers);
       }
       await restart(server, KV_SERVER, []);
@@ -137,8 +145,8 @@ testThatNeeds(
   lack,
   "an upgraded follower keeps serving when such a peer comes back from an outage",
   async () => {
-    const baseline = await BASELINE.program("kv_server");
-    await withCluster({ executable: baseline }, async (cluster) => {
+    const released = await OLDEST_PEER.program("kv_server");
+    await withCluster({ executable: released }, async (cluster) => {
       const [upgraded, leader, returning] = cluster.servers as [RealServer, RealServer, RealServer];
       const kv = cluster.client();
       await kv.put("key", "before");

@@ -8,9 +8,9 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withServers } from "../../support/real-cluster.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { certify, certsOf } from "./certified.ts";
-import { BASELINE } from "./release.ts";
+import { OLDEST_PEER } from "./release.ts";
 
-const lack = BASELINE.enterNamespaces();
+const lack = OLDEST_PEER.enterNamespaces();
 
 async function exitCodeOf(user: "admin" | "guest", address: string, line: string): Promise<number> {
   const args = [`--certs=${await certsOf(user)}`, "--timeout=60s", ...line.split(" ")];
@@ -32,8 +32,8 @@ for (const { name, setUp, expected } of [
   { name: "without permissions", setUp: "put a 1", expected: [0, 0] },
   { name: "with permissions", setUp: "access grant user:guest admin", expected: [0, 4] },
 ])
-  testThatNeeds(lack, `a cluster of ${BASELINE.version} ${name} keeps its users`, async () => {
-    await withServers({ size: 2, executable: await BASELINE.program("kv_server") }, async (cluster) => {
+  testThatNeeds(lack, `a cluster of ${OLDEST_PEER.version} ${name} keeps its users`, async () => {
+    await withServers({ size: 2, executable: await OLDEST_PEER.program("kv_server") }, async (cluster) => {
       for (const server of cluster.servers) {
         await certify(server);
         server.start();

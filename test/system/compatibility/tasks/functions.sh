@@ -18,8 +18,8 @@ without_ids() {
 serve() {
   local port=$1
   shift
-  # Debian's etcd is unsafe. Releases before 2.0 accept it anyway, and reject the flag.
-  if [ "$1" = --engine=etcd ] && [[ $(kv_server --help) == *--etcd-accept-unsafe-version* ]]; then
+  # Debian's etcd is unsafe.
+  if [ "$1" = --engine=etcd ]; then
     set -- "$@" --etcd-accept-unsafe-version
   fi
   kv_server --port="$port" --http=$((port + 100)) --http-data "$@" >>"servers.log" 2>&1 &
