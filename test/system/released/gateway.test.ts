@@ -1,3 +1,4 @@
+// test-budget-s: 25
 // test-mostly-waits
 /** Today's gateway understands the records that the gateway of each release has stored in etcd. */
 import { readFileSync } from "node:fs";
