@@ -25,7 +25,8 @@
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
  *     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
- *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
+ *                        KV_CHANGE_MEMBERS_SINCE, KV_MOVE_LEADER
  *     Clients            KV_CLIENTS (who uses a server)
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
@@ -254,7 +255,7 @@ struct kv_span { kv_key start; kv_key end; };
  * So an entry with a separator at its end is a level, unless it is the start of the span itself.
  *
  * KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that contain
- * nothing else. It has to visit each key that it counts or leaves out.
+ * nothing else.
  */
 enum kv_list_what {
     KV_LIST_PAIRS = 0,          /* keys with their values */
@@ -302,7 +303,7 @@ struct kv_list_res {
  * KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
  *
  * Any client that may read a key receives the remaining time of its lease. Only administrators receive the lease id,
- * because any writer that knows the id can revoke the lease.
+ * because any writer that knows the id can renew the lease.
  *
  * If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
  * Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
@@ -317,13 +318,14 @@ const KV_TIMES_IN_SECONDS = 32;     /* ttl_ms and left_ms are in seconds, rounde
                                        which stands for any longer etcd lease */
 const KV_MARK_LOCKS = 64;           /* set KV_LOCK_MARK in the value_size of each lock entry */
 const KV_WITHOUT_LOCKS = 128;       /* leave out lock entries, as KV_LIST_DATA does */
+const KV_ONLY_LOCKS = 256;          /* leave out everything else. Servers of release 2.0 return KV_INVALID */
 
 const KV_TTL_UNKNOWN = 1;
 const KV_LOCK_MARK = 0x40000000;    /* a bit that no real size has */
 
 struct kv_entries_args {
     kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
-    unsigned int flags;             /* bitwise OR of the eight flags above */
+    unsigned int flags;             /* bitwise OR of the flags above */
     unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
     unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
     kv_revision revision;           /* the revision to read at, or 0 for the current revision */
@@ -478,8 +480,7 @@ enum kv_op_kind {
     KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
     KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
     KV_OP_PUT_NUMBERED = 7,         /* creates a key that consists of key and an increasing number in 16 hex digits.
-                                       This lets many callers append to one queue without conflicts. Returns
-                                       KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK) */
+                                       This lets many callers append to one queue without conflicts */
     KV_OP_PUT_KEEP_LEASE = 8        /* a put that keeps the key's lease. A missing or expired key is created without a
                                        lease, so check that the key exists */
 };
@@ -676,7 +677,7 @@ struct kv_stamps_res {
  *
  *     KV_FUTURE_REVISION   the time is more than two seconds in the future
  *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
- *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off under a leader of release 1.4
+ *     KV_NO_STAMPS         the server is a gateway
  */
 struct kv_revision_at_args {
     unsigned hyper time_ms;         /* UTC, in milliseconds since 1970 */
@@ -762,6 +763,10 @@ struct kv_log_res {
  * is delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
  * after a third of ttl_ms, so that one lost response does no harm.
  *
+ * In a cluster with permissions, a lease can be revoked, or get keys, only from the user who granted it, an administrator,
+ * or a user who may write all its keys. Others get AUTH_TOOWEAK. Any writer who knows the id can renew the lease. A lease
+ * that was granted below feature level 17 has no recorded user, and its id is enough.
+ *
  * Never reuse a lease id, not even to retry a KV_LEASE_GRANT whose outcome is unknown. A delayed copy of that call
  * could recreate the lease after it has ended, without its keys.
  */
@@ -771,7 +776,8 @@ const KV_LEASE_MAX_MS = 0x9A7EC800;     /* 30 days; written in hex because the d
 const KV_LEASES_MAX = 10000;            /* leases in one call */
 
 struct kv_lease_grant_args {
-    kv_lease lease;                 /* if the lease exists, its timer restarts with the new ttl_ms */
+    kv_lease lease;                 /* if the lease exists, its timer restarts with the new ttl_ms. Only the user
+                                       who granted it can shorten that */
     unsigned int ttl_ms;
     bool ends_with_keys;            /* revoke the lease when its last key is deleted or attached to another lease */
 };
@@ -915,14 +921,13 @@ struct kv_lease_keys_res {
  * Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
  * kv_check for create_revision = ticket), and a late write changes nothing.
  *
- * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
- * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
- * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
- * "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for a name that
- * begins like one of its places.
+ * A place is a key, also called a lock entry. It consists of the lock's name, a slash, and a number in 16 hex digits,
+ * which begins with "00". You choose its value. The number is the ticket, except on a gateway, or if it had to skip
+ * the name of another key. A lock therefore also works as an election: the first entry of the queue belongs to the
+ * leader, its value identifies the leader, and KV_WATCH reports when that changes. Data keys can have the same form,
+ * so use KV_MARK_LOCKS or KV_ONLY_LOCKS to tell the two apart.
  *
- * The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to tell the two
- * apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
+ * Below feature level 17, any key that begins with "jobs/00" blocks the lock "jobs", and KV_LOCK returns KV_INVALID.
  */
 struct kv_lock_args {
     kv_session session;
@@ -970,7 +975,6 @@ struct kv_lock_res {
  *
  * Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and below the limit
  * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
- * A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
  */
 const KV_LOCK_LIMIT_MAX = 256;
 
@@ -1045,7 +1049,7 @@ const KV_ALARM_DISK_LOW = 32768;    /* little disk space is left; writes still w
 const KV_ALARM_DISK_SLOW = 65536;   /* entries that were committed an election timeout ago are not on this disk yet */
 const KV_ALARM_BACKLOG = 131072;    /* checkpoints do not keep up, so writes are slowed down */
 const KV_ALARM_BEHIND = 262144;     /* entries that were committed an election timeout ago are not applied here yet */
-const KV_ALARM_OUT_OF_FILES = 524288;   /* the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too */
+const KV_ALARM_OUT_OF_FILES = 524288;   /* the server lacks file descriptors */
 const KV_ALARM_UNREACHABLE = 1048576;   /* a majority responds to this server, but cannot connect to it */
 const KV_ALARM_BLOCKED = 2097152;   /* the server refuses entries; another alarm names the resource that it lacks */
 const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved for deletes */
@@ -1206,7 +1210,7 @@ struct kv_client_use {
     unsigned int http_connections;
     unsigned int watches;           /* the key ranges in the watch requests that are waiting now */
     unsigned int lock_waiters;
-    double calls_per_second;        /* calls that were served; release 1.4 counts all calls */
+    double calls_per_second;        /* calls that were served */
     double bytes_per_second;        /* requests and responses */
     unsigned hyper refusals;        /* calls that were denied, or failed at a limit or for lack of a quorum, since it
                                        was first listed */
@@ -1300,9 +1304,20 @@ case KV_UPDATE_MEMBER:
     kv_update_member update;
 };
 
-/* Safe to resend: a change that has already been made returns KV_OK. */
+/* A change that has already been made returns KV_OK. However, a late copy of the call can undo a later change. */
 struct kv_change_members_args {
     kv_change change;
+};
+
+/*
+ * KV_CHANGE_MEMBERS_SINCE is safe from late copies. Call KV_MEMBERS first, with KV_LINEARIZABLE. If the change is still
+ * needed, but the members or the leader have changed since that call, the result is KV_CONFLICT: start again. Below
+ * feature level 17, a server that does not lead may skip this check.
+ */
+struct kv_change_members_since_args {
+    kv_change change;
+    unsigned hyper term;            /* from the header of the response to KV_MEMBERS */
+    unsigned hyper last_index;      /* from its result */
 };
 
 struct kv_change_members_ok {
@@ -1740,5 +1755,6 @@ program KV_PROGRAM {
         kv_lock_res KV_LOCK_WITH_LIMIT(kv_lock_with_limit_args) = 47;
         kv_lock_holders_res KV_LOCK_HOLDERS(kv_lock_holders_args) = 48;
         kv_lease_keys_res KV_LEASE_KEYS(kv_lease_keys_args) = 49;
+        kv_change_members_res KV_CHANGE_MEMBERS_SINCE(kv_change_members_since_args) = 50;
     } = 1;
 } = 0x20004B56;

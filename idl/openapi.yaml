@@ -487,7 +487,7 @@ paths:
     get:
       operationId: listLocks
       summary: Find the locks that are held
-      description: Each request scans up to 50,000 keys. Values larger than 256 bytes are omitted.
+      description: Each request returns up to 100 locks. Values larger than 256 bytes are omitted.
       parameters:
         - $ref: "#/components/parameters/prefix"
         - name: start

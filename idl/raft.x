@@ -196,27 +196,12 @@ default:
 };
 
 /* A client's call, handed by a follower to the leader: the procedure of KV_V1, its arguments and results. */
-struct raft_forward_args {
-    raft_header header;
-    unsigned int proc;
-    opaque args<RAFT_ENTRY_MAX>;
-};
-
-/* The same, in a cluster with rights: the caller's rights were checked against this version (KV_ACCESS). */
-struct raft_forward_checked_args {
-    raft_header header;
-    unsigned int proc;
-    unsigned hyper rights_version;
-    opaque args<RAFT_ENTRY_MAX>;
-};
-
-/* The same, with the user of the client's certificate. Servers send only this form, but those of 1.4 send all three. */
 const RAFT_USER_MAX = 256;
 
 struct raft_forward_authored_args {
     raft_header header;
     unsigned int proc;
-    unsigned hyper rights_version;
+    unsigned hyper rights_version;      /* the caller's rights were checked against this version (KV_ACCESS) */
     string user<RAFT_USER_MAX>;         /* as in kv_author */
     opaque args<RAFT_ENTRY_MAX>;
 };
@@ -340,7 +325,7 @@ default:
 /*
  * RAFT_VERSION, called on each new connection, asks which level the receiver supports. Levels are numbered, and each
  * includes the lower ones. The features of a level are used only after a RAFT_LEVEL entry, which the leader appends
- * before its first write. A server that would raise the level beyond what a peer reports exits instead.
+ * once all members have reported that level. A server exits if a peer lacks even the lowest level at which it writes.
  */
 struct raft_version_args {
     raft_header header;
@@ -471,15 +456,13 @@ program RAFT_PROGRAM {
         raft_vote_res RAFT_VOTE(raft_vote_args) = 2;
         raft_append_res RAFT_APPEND(raft_append_args) = 3;
         raft_timeout_now_res RAFT_TIMEOUT_NOW(raft_timeout_now_args) = 4;
-        /* 5 is retired, and must not be used again. */
-        raft_forward_res RAFT_FORWARD(raft_forward_args) = 6;
+        /* 5, 6 and 13 are retired, and must not be used again. */
         raft_snapshot_open_res RAFT_SNAPSHOT_OPEN(raft_snapshot_open_args) = 7;
         raft_snapshot_read_res RAFT_SNAPSHOT_READ(raft_snapshot_read_args) = 8;
         raft_readmit_res RAFT_READMIT(raft_readmit_args) = 9;
         raft_version_res RAFT_VERSION(raft_version_args) = 10;
         raft_snapshot_history_res RAFT_SNAPSHOT_HISTORY(raft_snapshot_history_args) = 11;
         raft_store_hash_res RAFT_STORE_HASH(raft_store_hash_args) = 12;
-        raft_forward_res RAFT_FORWARD_CHECKED(raft_forward_checked_args) = 13;
         raft_hashes_res RAFT_STATE_HASH(raft_state_hash_args) = 14;
         raft_hashes_res RAFT_RECORDS_HASH(raft_records_hash_args) = 15;
         raft_read_index_res RAFT_READ_INDEX_IN_TERM(raft_read_index_in_term_args) = 16;

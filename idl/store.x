@@ -73,7 +73,8 @@ const STORE_TEXT_MAX = 1024;
 struct store_txn {
     unsigned int status;                /* kv_status */
     unsigned hyper revision;            /* as in kv_txn_ok */
-    unsigned hyper before;              /* the revision that the transaction read */
+    unsigned hyper before;              /* the revision that the transaction read; for a lock, the number in the
+                                           entry's key minus 1 */
     unsigned int branch;
     unsigned int checksum;              /* CRC-32 of its arguments: reusing a sequence with other arguments is an error */
     unsigned int failed<STORE_BRANCHES_MAX>;
@@ -126,6 +127,16 @@ struct store_lease {
 
 struct store_leases {
     store_lease leases<>;
+};
+
+/* From level 17, the leases that a user has granted are in pages whose ids are "granted leases, page " and a number. */
+struct store_granted_lease {
+    store_lease lease;
+    unsigned hyper grantor;             /* the first 53 bits of the SHA-256 of the user's name; 1 in place of 0 */
+};
+
+struct store_granted_leases {
+    store_granted_lease leases<>;
 };
 
 /*

@@ -183,6 +183,7 @@ export class FakeKvServer {
     watch: (args, context) => this.store.call("watch", { ...args, cluster: 0 }, context),
     members: () => succeeded(this.membership.now),
     changeMembers: ({ change }) => ({ result: this.membership.change(change) }),
+    changeMembersSince: ({ change }) => ({ result: this.membership.change(change) }),
     moveLeader: ({ server }) => ({ result: this.membership.moveLeader(server) }),
     replicas: () => succeeded({ replicas: this.replicaCount, members: this.memberCount }),
     storage: () => ({

@@ -89,6 +89,7 @@ const settings = leftToEtcd(
 /** Handlers that reject unsupported administrative calls, and name the etcd tool to use instead. */
 export const LEFT_TO_ETCD: EtcdAnswers<
   | "changeMembers"
+  | "changeMembersSince"
   | "moveLeader"
   | "snapshotOpen"
   | "snapshotRead"
@@ -97,6 +98,7 @@ export const LEFT_TO_ETCD: EtcdAnswers<
   | "changeSettings"
 > = {
   changeMembers: leftToEtcd("change its members with etcdctl member"),
+  changeMembersSince: leftToEtcd("change its members with etcdctl member"),
   moveLeader: leftToEtcd("move its leader with etcdctl move-leader"),
   snapshotOpen: snapshots,
   snapshotRead: snapshots,

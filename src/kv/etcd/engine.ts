@@ -33,6 +33,7 @@ import type { EtcdCall } from "./etcd-call.ts";
 import { GatewayFirstRules } from "./first-rules.ts";
 import { GatheredReads } from "./gathered-reads.ts";
 import { EtcdHealth } from "./health.ts";
+import { KeptListings } from "./kept-listings.ts";
 import { KeyLeases } from "./key-leases.ts";
 import { leaseKeyAnswers } from "./lease-keys.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
@@ -82,6 +83,8 @@ export class EtcdEngine implements KnownRights {
   private readonly firstRules: GatewayFirstRules;
   private readonly limits: KvLimits;
   private readonly memory: CallMemory;
+  private readonly leaseIds: KeptListings<BigInt64Array>;
+  private readonly leaseKeys: KeptListings<readonly Uint8Array[]>;
 
   constructor(options: EtcdEngineOptions) {
     const { clock, random, limits } = options;
@@ -110,6 +113,8 @@ export class EtcdEngine implements KnownRights {
       etcd.versionCheck = new VersionCheck(async () => (await parts.members.look()).memberVersions);
     this.parts = parts;
     this.limits = limits;
+    this.leaseIds = new KeptListings(clock);
+    this.leaseKeys = new KeptListings(clock);
     this.memory = new CallMemory(etcd, options.memory);
     this.firstRules = new GatewayFirstRules(parts, options.admins, options.onEvent);
     this.health = new EtcdHealth(parts, options.onEvent, () => this.firstRules.ensure());
@@ -118,8 +123,8 @@ export class EtcdEngine implements KnownRights {
       ...readAnswers(parts, limits),
       ...pairWriteAnswers(parts),
       ...transactionAnswers(parts),
-      ...etcdLeaseAnswers(forRenewals),
-      ...leaseKeyAnswers(parts, limits),
+      ...etcdLeaseAnswers(forRenewals, this.leaseIds),
+      ...leaseKeyAnswers(parts, limits, this.leaseKeys),
       ...lockAnswers(parts, parts.lockWaiters),
       ...lockWaitAnswers({ ...forRenewals, leases, restores, validity }, parts.lockWaiters, waits),
       ...lockHolderAnswers(parts),
@@ -183,6 +188,8 @@ export class EtcdEngine implements KnownRights {
     this.parts.watchers.end(new Refused(KvStatus.KV_UNAVAILABLE));
     this.parts.lockWaiters.clear();
     this.parts.keyLeases.stop();
+    this.leaseIds.clear();
+    this.leaseKeys.clear();
     this.parts.members.close();
     this.parts.etcd.close();
   }

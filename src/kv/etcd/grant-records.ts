@@ -1,3 +1,6 @@
+import type { RequestOp } from "../gen/etcd.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
+import { NO_GRANTOR } from "../protocol/model/lease-rights.ts";
 import type { EtcdClient } from "./client.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
@@ -13,6 +16,8 @@ export interface GrantFacts {
    * 0.4.0, and of a store without permissions have no such record.
    */
   readonly isRecorded: boolean;
+  /** The `grantorOf` the user who has asked for the lease. Default: none. */
+  readonly grantor?: number;
   readonly endsWithKeys: boolean;
 }
 
@@ -21,15 +26,23 @@ export async function recordGrant(
   etcd: EtcdClient,
   call: EtcdCall,
   id: string,
-  { isRecorded, endsWithKeys }: GrantFacts,
+  { isRecorded, grantor = NO_GRANTOR, endsWithKeys }: GrantFacts,
 ): Promise<void> {
-  const keys = [...(isRecorded ? [grantKey(id)] : []), ...(endsWithKeys ? [endsWithKeysKey(id)] : [])];
-  const success = keys.map((key) => ({ put: { key, lease: id } }));
+  const success: RequestOp[] = [];
+  if (isRecorded)
+    success.push({ put: { key: grantKey(id), value: Buffer.from(String(grantor)), lease: id } });
+  if (endsWithKeys) success.push({ put: { key: endsWithKeysKey(id), lease: id } });
   if (success.length > 0) await etcd.ask(call, "repeatable", TXN, { success }).catch(unless("NO_LEASE"));
 }
 
-/** Returns for each lease whether its grant is recorded. */
-export async function areRecorded(reader: EtcdReader, ids: readonly string[]): Promise<boolean[]> {
-  const responses = await reader.read(ids.map((id) => ({ key: grantKey(id), keysOnly: true })));
-  return responses.map((response) => pairsIn(response).length > 0);
+/** Returns the grantor of each lease, or undefined if its grant is not recorded. An empty record has `NO_GRANTOR`. */
+export async function recordedGrantors(
+  reader: EtcdReader,
+  ids: readonly string[],
+): Promise<(number | undefined)[]> {
+  const responses = await reader.read(ids.map((id) => ({ key: grantKey(id) })));
+  return responses.map((response) => {
+    const [record] = pairsIn(response);
+    return record && Number(toLatin1(record.value));
+  });
 }

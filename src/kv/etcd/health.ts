@@ -7,7 +7,9 @@ import type { ClusterParts } from "./cluster-answers.ts";
 import { EtcdError, Refused, strayText } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
 import { type BarrierParts, shortenVoidEntries } from "./lock-barriers.ts";
+import { completeIndex } from "./lock-index.ts";
 import { alarmsOf } from "./members.ts";
+import { INDEX_CHECK_MS } from "./policy.ts";
 import { EtcdReader } from "./reader.ts";
 import { type MemberVersion, unsafeVersionText } from "./version-check.ts";
 import { safeVersionFor, TESTED_VERSIONS, traitsOf } from "./versions.ts";
@@ -33,6 +35,7 @@ export class EtcdHealth {
   private cancel: () => void = () => {};
   /** The revision of the latest grace period for which `shortenVoidEntries` has run. */
   private sweptGrace = 0;
+  private nextIndexCheckMs = 0;
   private isStopped = false;
 
   /** @param onReachable  runs in each check that has reached etcd. Its error stops the gateway. */
@@ -129,6 +132,18 @@ export class EtcdHealth {
     }
   }
 
+  private async checkLockIndex(): Promise<void> {
+    const nowMs = this.parts.etcd.clock.nowMs();
+    if (nowMs < this.nextIndexCheckMs) return;
+    this.nextIndexCheckMs = nowMs + INDEX_CHECK_MS;
+    try {
+      await completeIndex(this.parts);
+    } catch (error) {
+      // The next check tries again. Until then, counts and listings read the keys themselves.
+      if (!(error instanceof Refused)) throw error;
+    }
+  }
+
   private async refreshValidity(): Promise<void> {
     try {
       await this.parts.validity.refresh(this.parts.etcd.newCall());
@@ -183,6 +198,7 @@ export class EtcdHealth {
       await this.onReachable();
       await this.checkForRestore();
       await this.refreshValidity();
+      await this.checkLockIndex();
     }
     if (this.isStopped) return;
     for (const version of cluster.versions) this.warnIfUntested(version);

@@ -13,6 +13,7 @@ import { Refused } from "./errors.ts";
 
 const PREFIX = "__sundial/";
 const RESERVED = { start: Buffer.from(PREFIX), end: endOfPrefix(Buffer.from(PREFIX)) };
+const INDEX_PREFIX = Buffer.from(`${PREFIX}lock/`);
 /** etcd's lowest key. As the end of a range, it means that there is no upper bound. */
 const ZERO = Buffer.of(0);
 
@@ -63,6 +64,21 @@ export function limitKey(place: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from(`${PREFIX}limit/`), place]);
 }
 
+/** Returns the key that lists a lock entry in the index of lock entries. These keys have the same order as their entries. */
+export function indexKey(place: Uint8Array): Buffer {
+  return Buffer.concat([INDEX_PREFIX, place]);
+}
+
+/** Returns the lock entry that a key of the index names. */
+export function placeIn(key: Uint8Array): Uint8Array {
+  return key.subarray(INDEX_PREFIX.length);
+}
+
+/** Returns the part of the index that covers a key range. */
+export function indexRange({ start, end }: KeySpan): EtcdRange {
+  return { key: indexKey(start), rangeEnd: end.length === 0 ? endOfPrefix(INDEX_PREFIX) : indexKey(end) };
+}
+
 /** Returns the key that records a raised cap on a lock's `valid_ms`. See `LockValidity`. */
 export function validityKey(validMs: number): Buffer {
   return Buffer.from(`${PREFIX}validity/${validMs}`);
@@ -95,6 +111,15 @@ export function sessionKey(session: Uint8Array): Buffer {
 export function counterKey(name: Uint8Array): Buffer {
   return Buffer.from(`${PREFIX}number/${Buffer.of(crc32(name) & 0xff).toString("hex")}`);
 }
+
+/** The range of all counters, and of `UNINDEXED_KEY`. */
+export const COUNTERS: EtcdRange = {
+  key: Buffer.from(`${PREFIX}number/`),
+  rangeEnd: endOfPrefix(Buffer.from(`${PREFIX}number/`)),
+};
+
+/** Exists after a gateway has replaced a counter that one without the index of lock entries had written. */
+export const UNINDEXED_KEY: Buffer = Buffer.from(`${PREFIX}number/unindexed`);
 
 /** Returns the marker key that exists while a write has priority on `key`. See `WritePriority`. */
 export function priorityKey(key: Uint8Array): Buffer {

@@ -1,5 +1,8 @@
+import { partitionPoint } from "../../base/partition-point.ts";
+import { userOf } from "../front/caller-names.ts";
 import { type KvLeaseState, KvStatus } from "../gen/kv.ts";
 import { cappedTime } from "../protocol/lease.ts";
+import { grantorOf } from "../protocol/model/lease-rights.ts";
 import { refusal } from "../protocol/refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
@@ -7,6 +10,7 @@ import type { EtcdClient } from "./client.ts";
 import { Refused, timedOut, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { recordGrant } from "./grant-records.ts";
+import type { KeptListings } from "./kept-listings.ts";
 import { isReserved } from "./keys.ts";
 import { LeasePermissions } from "./lease-permissions.ts";
 import { isOwnLease, ttlSeconds } from "./own-leases.ts";
@@ -16,6 +20,7 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 /** The page size of KV_LEASES. It is below the protocol's limit, because each lease needs its own request to etcd. */
 const LISTED_MAX = 500;
 const AT_ONCE = 100;
+const ALL_LEASES = "all leases";
 
 /**
  * Converts a lease name to an etcd lease id. The top bit is dropped, because etcd 3.4 loses leases with negative ids
@@ -60,6 +65,7 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
 /** Returns the handlers for the lease procedures. Each client lease maps directly to an etcd lease. */
 export function etcdLeaseAnswers(
   parts: EtcdParts,
+  listings: KeptListings<BigInt64Array>,
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
   const { etcd, rights } = parts;
   const permissions = new LeasePermissions(parts);
@@ -71,7 +77,8 @@ export function etcdLeaseAnswers(
         // A copy that waits in a paused member could recreate the lease, so only the client retries, with a new id.
         const granting = etcd.ask(call, "once", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
         if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) {
-          await recordGrant(etcd, call, id, { isRecorded: !rights.access.isOpen, endsWithKeys });
+          const grantor = grantorOf(userOf(context, rights.access));
+          await recordGrant(etcd, call, id, { isRecorded: !rights.access.isOpen, grantor, endsWithKeys });
           return { status: KvStatus.KV_OK };
         }
         if (permissions.isRestricted(context)) await permissions.require("renew", [id], call, context);
@@ -114,11 +121,12 @@ export function etcdLeaseAnswers(
       // A member lists leases from its local state. A linearizable read first brings that state up to date.
       await new EtcdReader(parts, call, 0, consistency).read();
       const first = Buffer.from(from).readBigUInt64BE();
-      const ids = (await allIds(etcd, call))
-        .map(BigInt)
-        .filter((id) => id >= first)
-        .sort((a, b) => (a < b ? -1 : 1));
-      const states = await mapInBatches(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, call, String(id)));
+      const all = (first === 0n ? undefined : listings.get(ALL_LEASES)) ?? (await sortedIds(etcd, call));
+      const ids = all.subarray(partitionPoint(all, (id) => id < first));
+      if (ids.length > LISTED_MAX) listings.keep(ALL_LEASES, all);
+      const states = await mapInBatches([...ids.subarray(0, LISTED_MAX)], (id) =>
+        stateOf(etcd, call, String(id)),
+      );
       return okWith({
         leases: states
           .filter(({ ttlMs }) => ttlMs > 0)
@@ -146,6 +154,10 @@ export async function mapInBatches<Item, Result>(
 async function allIds(etcd: EtcdClient, call: EtcdCall): Promise<string[]> {
   const { leases } = await etcd.ask(call, "repeatable", LEASE_LEASES, {});
   return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
+}
+
+async function sortedIds(etcd: EtcdClient, call: EtcdCall): Promise<BigInt64Array> {
+  return BigInt64Array.from(await allIds(etcd, call), BigInt).sort();
 }
 
 /**

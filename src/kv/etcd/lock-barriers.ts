@@ -10,12 +10,11 @@ import type { EtcdClient } from "./client.ts";
 import { isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { isReserved } from "./keys.ts";
-import { mapInBatches } from "./leases.ts";
+import { forEachLockEntry, indexOp } from "./lock-index.ts";
 import type { LockValidity } from "./lock-validity.ts";
-import { isOwnLease, type OwnLeases, ttlSeconds } from "./own-leases.ts";
+import { type OwnLeases, ttlSeconds } from "./own-leases.ts";
 import { BARRIER_MARGIN_MS } from "./policy.ts";
-import { LEASE_LEASES, LEASE_TIME_TO_LIVE, TXN } from "./protocol.ts";
+import { TXN } from "./protocol.ts";
 import type { GracePeriod, RestoreGuard } from "./restore-guard.ts";
 
 export interface BarrierParts {
@@ -46,15 +45,16 @@ export function locksPaused({ etcd }: BarrierParts, { endsMs }: GracePeriod): Kv
   );
 }
 
-/** Grants a lease for the rest of the grace period, and returns the operation that makes `key` a barrier. */
+/** Grants a lease for the rest of the grace period, and returns the operations that make `key` a barrier. */
 export async function barrierAt(
   { etcd, leases }: BarrierParts,
   call: EtcdCall,
   key: Uint8Array,
   { endsMs }: GracePeriod,
-): Promise<RequestOp> {
+): Promise<RequestOp[]> {
   const ttlMs = Math.max(0, endsMs - etcd.clock.nowMs()) + BARRIER_MARGIN_MS;
-  return { put: { key, value: BARRIER_VALUE, lease: await leases.grant(call, "place", ttlMs) } };
+  const lease = await leases.grant(call, "place", ttlMs);
+  return [{ put: { key, value: BARRIER_VALUE, lease } }, indexOp(key, lease)];
 }
 
 /**
@@ -63,16 +63,13 @@ export async function barrierAt(
  */
 export async function shortenVoidEntries(parts: BarrierParts, grace: GracePeriod): Promise<void> {
   const { etcd } = parts;
-  const listed = await etcd.ask(etcd.newCall(), "repeatable", LEASE_LEASES, {}).catch(unless("DENIED"));
-  await mapInBatches(listed?.leases.filter(({ id }) => isOwnLease(id, "place")) ?? [], async ({ id }) => {
+  await forEachLockEntry(parts, async ({ key, leftMs }) => {
+    if (leftMs <= grace.lengthMs) return;
     const call = etcd.newCall();
-    const { ttl, keys } = await etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id, keys: true });
-    const key = keys.find((one) => !isReserved(one));
-    if (key === undefined || Number(ttl) * 1_000 <= grace.lengthMs) return;
     const isOld = { key, target: "CREATE", result: "LESS", createRevision: grace.revision } as const;
-    const success = [await barrierAt(parts, call, key, grace)];
+    const success = await barrierAt(parts, call, key, grace);
     await etcd.ask(call, "repeatable", TXN, { compare: [isPresent(key), isOld], success });
-  });
+  }).catch(unless("DENIED"));
 }
 
 /**
@@ -92,7 +89,7 @@ export async function promised(
   const grace = await parts.restores.grace(call);
   if (grace === undefined || grace.keepsHolders || (!held && ticket > grace.revision))
     return { ...result, ok: { ...result.ok, validMs: Math.min(validMs, parts.validity.capMs) } };
-  const success = [await barrierAt(parts, call, place, grace)];
+  const success = await barrierAt(parts, call, place, grace);
   await parts.etcd.ask(call, "renewal", TXN, { compare: [isPresent(place)], success });
   return LOST_IN_RESTORE;
 }

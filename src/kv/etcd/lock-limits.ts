@@ -9,7 +9,7 @@
 import type { RequestOp } from "../gen/etcd.ts";
 import type { KvLockHoldersOk } from "../gen/kv.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
-import { isLockLimit, placesOf, queueOf } from "../protocol/lease.ts";
+import { isLockLimit, isPlaceOf, placesOf } from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { holderCount, holdsBehind } from "../protocol/model/locks.ts";
 import { requireRights } from "./access.ts";
@@ -18,7 +18,8 @@ import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { limitKey } from "./keys.ts";
 import { isBarrier } from "./lock-barriers.ts";
-import { isOwnLease, mayHaveLimit } from "./own-leases.ts";
+import { findLockEntries, isEntryOf, lockEntriesAt } from "./lock-entries.ts";
+import { mayHaveLimit } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -49,11 +50,29 @@ export async function limitOfQueue(
   first: EtcdPair,
 ): Promise<number | undefined> {
   // A barrier has no limit. The entries that joined after the restore are behind it.
-  const [entry] = isBarrier(first)
-    ? (await reader.page(queueOf(name), { limit: 1, isBackwards: true })).pairs
-    : [first];
-  if (entry === undefined || isBarrier(entry) || !isOwnLease(entry.lease, "place")) return undefined;
-  return limitOf(reader, entry);
+  const entry = isBarrier(first) ? await entryAtEnd(reader, name, true) : first;
+  return entry === undefined || isBarrier(entry) ? undefined : limitOf(reader, entry);
+}
+
+/**
+ * Returns the first entry of a lock's queue, with its lease and its value.
+ * @param firstKey  the first key in the range of the queue, which is usually that entry
+ */
+export async function firstEntry(
+  reader: EtcdReader,
+  name: Uint8Array,
+  firstKey: EtcdPair | undefined,
+): Promise<EtcdPair | undefined> {
+  return firstKey === undefined || isEntryOf(name, firstKey) ? firstKey : entryAtEnd(reader, name, false);
+}
+
+async function entryAtEnd(
+  reader: EtcdReader,
+  name: Uint8Array,
+  isBackwards: boolean,
+): Promise<EtcdPair | undefined> {
+  const [entry] = await findLockEntries(reader, placesOf(name), { name, limit: 1, isBackwards });
+  return entry && reader.get(entry.key);
 }
 
 /** @param upTo  the last entry of interest. etcd visits every key of a range, even if it returns only a few. */
@@ -65,19 +84,39 @@ export async function frontOfQueue(
 ): Promise<QueueFront> {
   const { start, end } = placesOf(name);
   const rangeEnd = upTo === undefined ? end : keyAfter(upTo);
-  const entries = pairsIn((await reader.read([{ key: start, rangeEnd, limit, keysOnly: true }]))[0]);
-  if (entries.length === 0) return { holders: [], limits: [], hasRoom: true };
-  // The range has no limit, because a record can outlast its entry until the lease ends.
-  const range = { key: limitKey(entries[0]!.key), rangeEnd: keyAfter(limitKey(entries.at(-1)!.key)) };
-  const [response] = await reader.read([range]);
-  const records = new Map(pairsIn(response).map((record) => [toLatin1(record.key), record]));
-  const limits = entries.map((entry) => recordedLimit(entry, records.get(toLatin1(limitKey(entry.key)))));
+  let entries = pairsIn((await reader.read([{ key: start, rangeEnd, limit, keysOnly: true }]))[0]);
+  let limits = await recordedLimits(reader, entries);
+  if (!(await areEntries(reader, name, entries, limits))) {
+    entries = await findLockEntries(reader, { start, end: rangeEnd }, { name, limit });
+    limits = await recordedLimits(reader, entries);
+  }
   const count = holderCount(limits);
   return {
     holders: entries.slice(0, count),
     limits: limits.slice(0, count),
     hasRoom: holdsBehind(limits, limit),
   };
+}
+
+async function recordedLimits(reader: EtcdReader, entries: readonly EtcdPair[]): Promise<number[]> {
+  if (entries.length === 0) return [];
+  // The range has no limit, because a record can outlast its entry until the lease ends.
+  const range = { key: limitKey(entries[0]!.key), rangeEnd: keyAfter(limitKey(entries.at(-1)!.key)) };
+  const [response] = await reader.read([range]);
+  const records = new Map(pairsIn(response).map((record) => [toLatin1(record.key), record]));
+  return entries.map((entry) => recordedLimit(entry, records.get(toLatin1(limitKey(entry.key)))));
+}
+
+/** Whether all these keys are entries of the lock. A recorded limit proves that a key is an entry, without its lease. */
+async function areEntries(
+  reader: EtcdReader,
+  name: Uint8Array,
+  pairs: readonly EtcdPair[],
+  limits: readonly number[],
+): Promise<boolean> {
+  if (!pairs.every(({ key }) => isPlaceOf(name, key))) return false;
+  const unproven = pairs.filter((_, at) => limits[at] === 1).map(({ key }) => key);
+  return (await lockEntriesAt(reader, unproven)).length === unproven.length;
 }
 
 /** Runs several reads at the current revision, and starts again if etcd compacts that revision meanwhile. */
@@ -105,7 +144,7 @@ export function lockHolderAnswers(parts: EtcdParts): EtcdAnswers<"lockHolders"> 
 }
 
 async function holdersOf(reader: EtcdReader, name: Uint8Array): Promise<KvLockHoldersOk> {
-  const [first] = (await reader.page(placesOf(name), { limit: 1 })).pairs;
+  const first = await firstEntry(reader, name, (await reader.page(placesOf(name), { limit: 1 })).pairs[0]);
   const limit = first && (await limitOfQueue(reader, name, first));
   if (first === undefined || limit === undefined) return { limit: 0, tickets: [] };
   // Nobody holds a lock behind a barrier.

@@ -6,6 +6,7 @@ import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
 import { HolderReads } from "./holder-reads.ts";
 import { keepAlive } from "./leases.ts";
+import { isLockEntry } from "./lock-entries.ts";
 import { pairOf, pairsIn } from "./pair.ts";
 import { ALIGNMENT_MS, FRESH_LEASE_MS, FRESH_LEASE_SHARE, MANY_WAITERS, RENEWAL_BATCH_MS } from "./policy.ts";
 import { WATCH } from "./protocol.ts";
@@ -38,7 +39,7 @@ export async function isBlocked(
   const keys = holders === undefined ? [place, behind] : [place];
   const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
   const pairs = responses.map((response) => pairsIn(response)[0]);
-  return pairs[0]?.lease === lease && !pairs.includes(undefined);
+  return pairs[0]?.lease === lease && pairs.every((pair) => pair !== undefined && isLockEntry(pair));
 }
 
 /** The waiters for one lock, and the watch that they share. Keys are in latin1. */

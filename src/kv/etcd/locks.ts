@@ -4,7 +4,6 @@
  * Tested in `test/system/behaviour/engines.test.ts` and `test/system/behaviour/lock-limits.test.ts`.
  */
 
-import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import {
   KV_LOCK,
   KV_LOCK_WITH_LIMIT,
@@ -17,38 +16,40 @@ import {
 } from "../gen/kv.ts";
 import { Deadline } from "../platform/deadline.ts";
 import type { KvContext } from "../protocol/handlers.ts";
+import { type LockArgs, lockOf, looksLikePlace, numberIn, placeOf, placesOf } from "../protocol/lease.ts";
 import {
-  insideQueue,
-  type LockArgs,
-  lockOf,
-  looksLikePlace,
-  placeOf,
-  queueOf,
-  queuesAround,
-  startOfPlaces,
-} from "../protocol/lease.ts";
-import { toLatin1 } from "../protocol/model/latin1.ts";
-import { PLACE_LOST, patienceOf, refusalOfPlace } from "../protocol/model/locks.ts";
+  NAMES_TAKEN,
+  PLACE_LOST,
+  patienceOf,
+  placeNumbers,
+  refusalUnlessFree,
+} from "../protocol/model/locks.ts";
 import { refusal } from "../protocol/refusal.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
+import { isAt } from "./compares.ts";
 import { Counters } from "./counters.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
 import { type BarrierParts, barrierAt, locksPaused, promised } from "./lock-barriers.ts";
-import { holderOfAny } from "./lock-entries.ts";
-import { frontOfQueue, limitOf, limitOfQueue, limitRecordOps, readAtOnce } from "./lock-limits.ts";
+import { isLockEntry } from "./lock-entries.ts";
+import { indexOp } from "./lock-index.ts";
+import {
+  firstEntry,
+  frontOfQueue,
+  limitOf,
+  limitOfQueue,
+  limitRecordOps,
+  readAtOnce,
+} from "./lock-limits.ts";
+import { predecessorIn, predecessorReads } from "./lock-predecessors.ts";
 import { isBlocked, type LockWaiters } from "./lock-waiters.ts";
-import { isOwnLease } from "./own-leases.ts";
-import { type EtcdPair, pairsIn } from "./pair.ts";
+import { pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
-
-/** In a busy lock queue, the number in an entry's key exceeds that of the previous entry by at most this much. */
-const NEARBY = 32;
 
 /** Returns the handlers that join a queue. As in the native engine, a lock is a queue of keys, each with its own lease. */
 export function lockAnswers(
@@ -115,7 +116,7 @@ function placeFor(
   args: LockArgs,
 ): EtcdWrite<KvLockResult> {
   const { name, value, ttlMs, onlyIfFree, limit = 1 } = args;
-  const queue = queueOf(name);
+  const queue = placesOf(name);
   requireOrdinary(queue.start);
   const checked = parts.rights.access.all;
   const counterKeys = counterKeysOf(name);
@@ -125,47 +126,53 @@ function placeFor(
     proc: ("limit" in args ? KV_LOCK_WITH_LIMIT : KV_LOCK).proc,
     codec: kvLockResultCodec,
     contended: counterKeys,
-    async plan(reader) {
+    async plan(reader, isFirst) {
       const found = await reader.read([
         { key: queue.start, rangeEnd: queue.end, limit: 1 },
         ...counterKeys.map((key) => ({ key })),
       ]);
-      const [first, ...stored] = found.map((response) => pairsIn(response)[0]);
+      const [firstKey, ...stored] = found.map((response) => pairsIn(response)[0]);
       const counters = new Counters(counterKeys, stored, reader);
+      const first = await firstEntry(reader, name, firstKey);
       const hasRoom = first === undefined || (limit > 1 && (await frontOfQueue(reader, name, limit)).hasRoom);
-      const refused = await refusalToJoin(reader, args, first, hasRoom);
+      const refused =
+        onlyIfFree && first !== undefined
+          ? refusalUnlessFree(limit, await limitOfQueue(reader, name, first), hasRoom)
+          : undefined;
       if (refused !== undefined) return refused;
       const grace = await parts.restores.knownGrace(call);
       if (grace !== undefined && onlyIfFree) return locksPaused(parts, grace);
       // An entry that has joined during the grace period is a barrier, or stood behind one.
       const needsBarrier = grace !== undefined && (first?.createRevision ?? 0) < grace.revision;
-      const barriers = needsBarrier
-        ? [await barrierAt(parts, call, placeOf(name, counters.last + 1), grace)]
-        : [];
-      const number = counters.last + barriers.length;
+      const keys = await keysOfNewEntries(reader, name, counters.last + 1, needsBarrier ? 2 : 1, isFirst);
+      if (keys === undefined) return refusal(KvStatus.KV_INVALID, NAMES_TAKEN);
+      const place = keys.at(-1)!;
+      const barrierOps = needsBarrier ? await barrierAt(parts, call, keys[0]!, grace) : [];
       grantedMs ??= parts.etcd.clock.nowMs();
       lease ??= await parts.leases.grant(call, "place", ttlMs, limit > 1);
-      const place = placeOf(name, number + 1);
       return {
         // Require that the lock's counter is unchanged. Each new queue entry advances it, so entries are created in key
         // order.
-        compares: counters.compares,
+        compares: [...counters.compares, ...keys.map((key) => isAt(key, 0))],
         ops: [
-          ...barriers,
+          ...barrierOps,
           ...(limit === 1 ? predecessorReads(place) : []).map((range) => ({ range })),
           { put: { key: place, value, lease } },
+          indexOp(place, lease),
           ...limitRecordOps(place, limit, lease),
-          ...counters.advance(barriers.length + 1),
+          ...counters.advance(numberIn(place) - counters.last),
         ],
-        notes: { number },
+        notes: { number: numberIn(place) - 1 },
         async result(revision, responses) {
           // With a limit, the position is that of the plan's revision. No entry has joined since, so the room remains.
           const position =
             limit === 1
-              ? positionBehind(
-                  await predecessorIn(responses.slice(barriers.length), reader.at(revision), place),
+              ? await predecessorIn(responses.slice(barrierOps.length), reader.at(revision), place).then(
+                  positionBehind,
+                  unless("COMPACTED"),
                 )
               : { held: hasRoom && !needsBarrier, behind: NO_KEY };
+          if (position === undefined) return (await renewPlace(parts, call, place, checked)).result;
           const ok = { place, ticket: revision, ...position, validMs: ttlMs, revision };
           waiters.expect(limit === 1 ? ok : { ...ok, revision: reader.revision }, lease!, grantedMs!, limit);
           return okWith(ok);
@@ -177,71 +184,34 @@ function placeFor(
   };
 }
 
-/** @param first  the first key in the range of the lock's queue */
-async function refusalToJoin(
+/**
+ * Returns `count` consecutive keys for new entries, or undefined if data keys have all the names that it tries.
+ * @param isFirst  false after a conflict. Only then are the keys read, because their names are nearly always free.
+ */
+async function keysOfNewEntries(
   reader: EtcdReader,
-  args: LockArgs,
-  first: EtcdPair | undefined,
-  hasRoom: boolean,
-): Promise<KvLockResult | undefined> {
-  const head = first && {
-    key: first.key,
-    isPlace: isOwnLease(first.lease, "place"),
-    limit: args.onlyIfFree ? await limitOfQueue(reader, args.name, first) : undefined,
-  };
-  const refused = refusalOfPlace(args, head, hasRoom);
-  if (refused !== undefined) return refused;
-  const outerHolder = await holderOfAny(reader, queuesAround(args.name));
-  return outerHolder && insideQueue(outerHolder);
+  name: Uint8Array,
+  lowest: number,
+  count: number,
+  isFirst: boolean,
+): Promise<Uint8Array[] | undefined> {
+  for (const number of placeNumbers(lowest)) {
+    const keys = Array.from({ length: count }, (_, at) => placeOf(name, number + at));
+    if (isFirst) return keys;
+    const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));
+    if (responses.flatMap(pairsIn).length === 0) return keys;
+  }
+  return undefined;
 }
 
 /**
  * Returns the counters that a lock request advances: its own, and the counter for numbered keys under `NAME/`. Those
- * keys look like the lock's queue entries, so a concurrent lock and numbered put must conflict. The second of them then
- * sees the key of the first.
+ * keys have the form of the lock's entries, and must get other numbers.
  */
 function counterKeysOf(name: Uint8Array): Buffer[] {
   const own = counterKey(name);
   const numbered = counterKey(Buffer.concat([name, Buffer.from("/")]));
   return own.equals(numbered) ? [own] : [own, numbered];
-}
-
-function placeBefore(place: Uint8Array): RangeRequest {
-  return {
-    key: startOfPlaces(lockOf(place)),
-    rangeEnd: place,
-    sortOrder: "DESCEND",
-    limit: 1,
-    keysOnly: true,
-  };
-}
-
-/**
- * Returns two reads that usually find the previous key in a lock's queue. They avoid asking for the last key of the
- * whole range, which etcd would have to load and sort.
- */
-function predecessorReads(place: Uint8Array): RangeRequest[] {
-  const name = lockOf(place);
-  const number = Number.parseInt(toLatin1(place.subarray(name.length + 1)), 16);
-  const nearby = placeOf(name, number > NEARBY ? number - NEARBY : 0);
-  const last = placeBefore(place);
-  return [
-    { ...last, key: nearby },
-    { ...last, rangeEnd: nearby, sortOrder: "NONE" },
-  ];
-}
-
-/** Finds the key ahead of `place` in a lock's queue, from the responses to `predecessorReads`. */
-async function predecessorIn(
-  [near, far]: readonly ResponseOp__Output[],
-  reader: EtcdReader,
-  place: Uint8Array,
-): Promise<KvPair | undefined> {
-  const [nearest] = pairsIn(near);
-  const [first] = pairsIn(far);
-  if (nearest !== undefined || !far!.range!.more) return nearest ?? first;
-  const responses = await reader.read([placeBefore(place)]).catch(unless("COMPACTED"));
-  return pairsIn(responses?.[0])[0] ?? first;
 }
 
 /** Returns the position of an entry with a limit of 1, which holds the lock if it has no predecessor. */
@@ -263,7 +233,7 @@ async function standing(reader: EtcdReader, place: Uint8Array, validMs: number):
   if (!looksLikePlace(place)) return NO_STANDING;
   const responses = await reader.read([{ key: place, keysOnly: true }, ...predecessorReads(place)]);
   const [own] = pairsIn(responses.shift());
-  if (own === undefined || !isOwnLease(own.lease, "place")) return NO_STANDING;
+  if (own === undefined || !isLockEntry(own)) return NO_STANDING;
   const limit = await limitOf(reader, own);
   const position =
     limit === 1

@@ -17,7 +17,7 @@ import { refusal } from "../protocol/refusal.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { isAt, isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";
-import { requireOrdinary } from "./keys.ts";
+import { indexKey, requireOrdinary } from "./keys.ts";
 import { isOwnLease, type OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
@@ -65,6 +65,7 @@ function putOf({ key, value, condition }: KvPutArgs): EtcdWrite<KvPutResult> {
 function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrite<KvDeleteResult> {
   requireOrdinary(key);
   const wanted = wantedBy(condition);
+  const mayBeLockEntry = looksLikePlace(key);
   return {
     proc: KV_DELETE.proc,
     codec: kvDeleteResultCodec,
@@ -79,7 +80,11 @@ function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrit
         compares: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
         // Read the whole pair if the key may be in a lock's queue. Its lease must be revoked, and a
         // keys-only read may omit it.
-        ops: [{ range: { key, keysOnly: !looksLikePlace(key) } }, { deleteRange: { key } }],
+        ops: [
+          { range: { key, keysOnly: !mayBeLockEntry } },
+          { deleteRange: { key } },
+          ...(mayBeLockEntry ? [{ deleteRange: { key: indexKey(key) } }] : []),
+        ],
         result(revision, [before]) {
           const { modRevision: prevRevision, lease } = pairsIn(before)[0]!;
           if (isOwnLease(lease, "place")) leases.discard(lease);

@@ -223,3 +223,12 @@ assertPolicy(
   SILENCE_MAX_MS < VALIDITY_MARGIN_MS / 2,
   "a silent connection is replaced in time to renew the record of the lock validity",
 );
+
+/** With up to this many keys that look like lock entries in a page, reading them again costs less than reading the index. */
+export const UNINDEXED_CANDIDATES_MAX = 16;
+/** How often a gateway checks whether the index of lock entries needs to be completed. */
+export const INDEX_CHECK_MS = 10_000;
+/** How long a sorted list of leases or of a lease's keys is kept after its last use, for the following pages. */
+export const LISTING_KEPT_MS = 5_000;
+/** The most items that all kept lists have together. The latest list is kept even if it has more. */
+export const LISTING_ITEMS_MAX = 200_000;

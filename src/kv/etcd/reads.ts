@@ -1,6 +1,5 @@
 import {
   KV_RANGE_MAX,
-  KV_WITHOUT_LOCKS,
   type KvEntriesArgs,
   type KvGetArgs,
   type KvHistoryArgs,
@@ -12,7 +11,7 @@ import {
 } from "../gen/kv.ts";
 import type { KeySpan, KvLimits } from "../protocol/arguments.ts";
 import { endOfPrefix, keyAfter } from "../protocol/key-prefix.ts";
-import { listOf } from "../protocol/model/entries.ts";
+import { listOf, type Selection, selectionOf } from "../protocol/model/entries.ts";
 import { keysLeft, levelOf } from "../protocol/model/list-query.ts";
 import { bytesOf } from "../protocol/model/pairs.ts";
 import { refusal } from "../protocol/refusal.ts";
@@ -22,7 +21,7 @@ import { compactedAt, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { historyOf } from "./key-history.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
-import { DataReader } from "./lock-entries.ts";
+import { countData, type DataCount, DataReader, LockEntryReader } from "./lock-entries.ts";
 import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -32,6 +31,12 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 const LEVEL_PAGE = 250;
 /** The most keys that a count reports when it exceeds its limit and returns a continuation key. */
 const COUNT_PAGE = 10_000;
+
+const READERS: Readonly<Record<Selection, typeof EtcdReader>> = {
+  all: EtcdReader,
+  data: DataReader,
+  locks: LockEntryReader,
+};
 
 export function readAnswers(
   parts: EtcdParts,
@@ -45,10 +50,10 @@ export function readAnswers(
     <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
       gone: KvStatus,
       read: (reader: EtcdReader, args: Args, call: EtcdCall) => Promise<Result>,
-      withoutLocks: (args: Args) => boolean = () => false,
+      select: (args: Args) => Selection = () => "all",
     ) =>
     async (args: Args, call: EtcdCall): Promise<Result> => {
-      const Reader = withoutLocks(args) ? DataReader : EtcdReader;
+      const Reader = READERS[select(args)];
       for (;;) {
         const reader = new Reader(parts, call, args.revision, args.consistency);
         const result = await read(reader, args, call).catch(unless("COMPACTED"));
@@ -81,14 +86,14 @@ export function readAnswers(
       });
     }),
     list: reading(KvStatus.KV_COMPACTED, listing),
-    listData: reading(KvStatus.KV_COMPACTED, listing, () => true),
+    listData: reading(KvStatus.KV_COMPACTED, listing, () => "data"),
     entries: reading(
       KvStatus.KV_COMPACTED,
       async (reader, args: KvEntriesArgs, call) => {
         const listed = await list(reader, listOf(args), rangeBytes, call);
         return okWith(await entriesOf({ etcd: parts.etcd, reader, call }, args, listed, rangeBytes));
       },
-      ({ flags }) => (flags & KV_WITHOUT_LOCKS) !== 0,
+      selectionOf,
     ),
     history: reading(KvStatus.KV_COMPACTED, async (reader, args: KvHistoryArgs, call) =>
       okWith(await historyOf(reader, call, args, rangeBytes)),
@@ -135,10 +140,13 @@ async function list(
 
 async function countKeys(reader: EtcdReader, args: KvListArgs, span: KeySpan): Promise<Listed> {
   const isFiltered = reader instanceof DataReader;
-  if (!isFiltered) {
-    const count = await reader.count(span);
-    if (args.limit === 0 || count <= args.limit) return { count };
-  }
+  const counted: DataCount | undefined = isFiltered
+    ? await countData(reader, span)
+    : { count: await reader.count(span), next: undefined };
+  const isWithinLimit = counted !== undefined && counted.count <= (args.limit || counted.count);
+  // Only a count that goes forwards can continue behind its first part.
+  if (isWithinLimit && (counted.next === undefined || !args.backwards))
+    return { count: counted.count, next: counted.next ?? NO_KEY };
   const pageKeys = isFiltered ? KV_RANGE_MAX : COUNT_PAGE;
   const limit = Math.min(args.limit || pageKeys, pageKeys);
   const { pairs } = await reader.page(span, {

@@ -6,7 +6,7 @@ import { KV_SECRET_SIZE } from "../gen/kv.ts";
 import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { areRecorded } from "./grant-records.ts";
+import { recordedGrantors } from "./grant-records.ts";
 import { NO_KEY, SECRET_KEY, sessionKey } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
@@ -62,8 +62,8 @@ export class GatewaySecrets implements SecretSource {
    */
   private async mayBeAttempt(call: EtcdCall, { value, lease }: EtcdPair): Promise<boolean> {
     if (Buffer.compare(value, OCCUPIED) === 0) return false;
-    const [isRecorded] = await areRecorded(new EtcdReader(this.parts, call), [lease]);
-    return !isRecorded;
+    const [grantor] = await recordedGrantors(new EtcdReader(this.parts, call), [lease]);
+    return grantor === undefined;
   }
 
   private createSecret(call: EtcdCall): Promise<EtcdPair> {

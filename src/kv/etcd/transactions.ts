@@ -14,7 +14,7 @@ import {
 } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
-import { amongPlaces, looksLikePlace, queuesMetBy } from "../protocol/lease.ts";
+import { looksLikePlace } from "../protocol/lease.ts";
 import { failedChecks } from "../protocol/model/checks.ts";
 import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../protocol/model/draft.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
@@ -30,7 +30,7 @@ import { withOpenLeases } from "./key-leases.ts";
 import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { LeasePermissions } from "./lease-permissions.ts";
 import { leaseIdOf } from "./leases.ts";
-import { dataPage, holderOfAny } from "./lock-entries.ts";
+import { dataPage } from "./lock-entries.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
@@ -110,8 +110,6 @@ async function planOf(
   const { reader } = store;
   const unread = isFirst ? await planWithoutReading(reader, branches) : undefined;
   if (unread !== undefined) return unread;
-  const holder = await holderOfAny(reader, queuesMetBy({ branches }));
-  if (holder !== undefined) return amongPlaces(holder);
   for (const key of blindlyPut(branches)) store.ignore(key);
   await fetchKeys(store, [...branches.flatMap(({ checks }) => checks), ...branches[0]!.ops]);
   const failed = await store.compute(() => failedChecks(store, branches));

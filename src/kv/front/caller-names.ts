@@ -41,3 +41,9 @@ export function reportIdentity(certificate: X509Certificate, naming: Naming): Kv
     uriUsers: naming.hasUriUsers,
   };
 }
+
+/** Returns the user to record as the author of a write, or an empty string if the caller has no certificate. */
+export function userOf({ tls, user = "" }: KvContext, naming: Naming): string {
+  const certificate = tls?.peerCertificate;
+  return certificate === undefined ? user : userIn(certificate, naming);
+}

@@ -3,13 +3,19 @@
  * gateway.x: what kv_server --engine=etcd keeps in etcd, under the prefix "__sundial/".
  *
  *     session/HEX     a gateway_write, bound to a lease that ends it
- *     number/XX       in decimal, the last number given to a numbered key or lock whose name has this hash
+ *     number/XX       in decimal, the last number given to a numbered key or lock whose name has this hash.
+ *                     A line feed follows if the writer keeps the records lock/PLACE
+ *     number/unindexed  empty; a counter without a line feed was replaced, so lock/PLACE may still lack
+ *     records
+ *     lock/PLACE      empty, bound to the lease of the lock entry with the key PLACE. It can outlast that
+ *     entry
  *     priority/HEX    empty, bound to a short lease; a starved write has claimed the keys with this CRC-32
  *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision. With URI
  *     users, the
  *                     unsigned int 14 follows, which gateways before release 1.1.0 could not decode
- *     lease/HEX       empty, bound to the lease with this id; a gateway granted it while the store had
- *     permissions
+ *     lease/HEX       bound to the lease with this id; a gateway granted it while the store had permissions.
+ *     The value
+ *                     is the grantor of store.x in decimal; it is 0 or empty if the user is unknown
  *     ends/HEX        empty, bound to the lease with this id, which was granted with ends_with_keys
  *     ending/HEX      empty, bound to the lease with this id, which has lost its last key and accepts no new
  *     keys

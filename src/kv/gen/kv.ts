@@ -31,7 +31,7 @@
  *     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
- *                        KV_MOVE_LEADER
+ *                        KV_CHANGE_MEMBERS_SINCE, KV_MOVE_LEADER
  *     Clients            KV_CLIENTS (who uses a server)
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
@@ -774,7 +774,7 @@ export const kvSpanCodec: Codec<KvSpan> = {
  *
  * KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that
  * contain
- * nothing else. It has to visit each key that it counts or leaves out.
+ * nothing else.
  */
 export const KvListWhat = {
   /** keys with their values */
@@ -940,7 +940,7 @@ export const kvListResCodec: Codec<KvListRes> = {
  *
  * Any client that may read a key receives the remaining time of its lease. Only administrators receive the
  * lease id,
- * because any writer that knows the id can revoke the lease.
+ * because any writer that knows the id can renew the lease.
  *
  * If a pair with a lease has expired or been replaced since the revision that is read, its times may no
  * longer be known.
@@ -965,6 +965,8 @@ export const KV_TIMES_IN_SECONDS = 32;
 export const KV_MARK_LOCKS = 64;
 /** leave out lock entries, as KV_LIST_DATA does */
 export const KV_WITHOUT_LOCKS = 128;
+/** leave out everything else. Servers of release 2.0 return KV_INVALID */
+export const KV_ONLY_LOCKS = 256;
 export const KV_TTL_UNKNOWN = 1;
 /** a bit that no real size has */
 export const KV_LOCK_MARK = 0x40000000;
@@ -973,7 +975,7 @@ export const KV_LOCK_MARK = 0x40000000;
 export interface KvEntriesArgs {
   /** as in KV_RANGE; if end equals start and is not empty: that key only */
   readonly span: KvSpan;
-  /** bitwise OR of the eight flags above */
+  /** bitwise OR of the flags above */
   readonly flags: number;
   /** for KV_BY_LEVEL: a byte, such as '/' */
   readonly separator: number;
@@ -1442,8 +1444,7 @@ export const KvOpKind = {
   KV_OP_ADD: 6,
   /**
    * creates a key that consists of key and an increasing number in 16 hex digits.
-   * This lets many callers append to one queue without conflicts. Returns
-   * KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
+   * This lets many callers append to one queue without conflicts
    */
   KV_OP_PUT_NUMBERED: 7,
   /**
@@ -2046,8 +2047,7 @@ export const kvStampsResCodec: Codec<KvStampsRes> = {
  *     KV_FUTURE_REVISION   the time is more than two seconds in the future
  *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first
  *     stamp
- *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off under a leader of release
- *     1.4
+ *     KV_NO_STAMPS         the server is a gateway
  */
 export interface KvRevisionAtArgs {
   /** UTC, in milliseconds since 1970 */
@@ -2294,6 +2294,12 @@ export const kvLogResCodec: Codec<KvLogRes> = {
  * lease
  * after a third of ttl_ms, so that one lost response does no harm.
  *
+ * In a cluster with permissions, a lease can be revoked, or get keys, only from the user who granted it, an
+ * administrator,
+ * or a user who may write all its keys. Others get AUTH_TOOWEAK. Any writer who knows the id can renew the
+ * lease. A lease
+ * that was granted below feature level 17 has no recorded user, and its id is enough.
+ *
  * Never reuse a lease id, not even to retry a KV_LEASE_GRANT whose outcome is unknown. A delayed copy of that
  * call
  * could recreate the lease after it has ended, without its keys.
@@ -2309,7 +2315,10 @@ export const KV_LEASES_MAX = 10000;
 
 /** struct kv_lease_grant_args */
 export interface KvLeaseGrantArgs {
-  /** if the lease exists, its timer restarts with the new ttl_ms */
+  /**
+   * if the lease exists, its timer restarts with the new ttl_ms. Only the user
+   * who granted it can shorten that
+   */
   readonly lease: KvLease;
   readonly ttlMs: number;
   /** revoke the lease when its last key is deleted or attached to another lease */
@@ -2774,19 +2783,18 @@ export const kvLeaseKeysResCodec: Codec<KvLeaseKeysRes> = {
  * exists (a
  * kv_check for create_revision = ticket), and a late write changes nothing.
  *
- * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16
- * hex digits;
- * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the
- * leader,
- * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs"
- * begin with
- * "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for
- * a name that
- * begins like one of its places.
+ * A place is a key, also called a lock entry. It consists of the lock's name, a slash, and a number in 16 hex
+ * digits,
+ * which begins with "00". You choose its value. The number is the ticket, except on a gateway, or if it had
+ * to skip
+ * the name of another key. A lock therefore also works as an election: the first entry of the queue belongs
+ * to the
+ * leader, its value identifies the leader, and KV_WATCH reports when that changes. Data keys can have the
+ * same form,
+ * so use KV_MARK_LOCKS or KV_ONLY_LOCKS to tell the two apart.
  *
- * The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to
- * tell the two
- * apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
+ * Below feature level 17, any key that begins with "jobs/00" blocks the lock "jobs", and KV_LOCK returns
+ * KV_INVALID.
  */
 export interface KvLockArgs {
   readonly session: KvSession;
@@ -2934,7 +2942,6 @@ export const kvLockResCodec: Codec<KvLockRes> = {
  * Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and
  * below the limit
  * of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
- * A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
  */
 export const KV_LOCK_LIMIT_MAX = 256;
 
@@ -3154,7 +3161,7 @@ export const KV_ALARM_DISK_SLOW = 65536;
 export const KV_ALARM_BACKLOG = 131072;
 /** entries that were committed an election timeout ago are not applied here yet */
 export const KV_ALARM_BEHIND = 262144;
-/** the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too */
+/** the server lacks file descriptors */
 export const KV_ALARM_OUT_OF_FILES = 524288;
 /** a majority responds to this server, but cannot connect to it */
 export const KV_ALARM_UNREACHABLE = 1048576;
@@ -3664,7 +3671,7 @@ export interface KvClientUse {
   /** the key ranges in the watch requests that are waiting now */
   readonly watches: number;
   readonly lockWaiters: number;
-  /** calls that were served; release 1.4 counts all calls */
+  /** calls that were served */
   readonly callsPerSecond: number;
   /** requests and responses */
   readonly bytesPerSecond: number;
@@ -4040,7 +4047,10 @@ export const kvChangeCodec: Codec<KvChange> = {
   },
 };
 
-/** Safe to resend: a change that has already been made returns KV_OK. */
+/**
+ * A change that has already been made returns KV_OK. However, a late copy of the call can undo a later
+ * change.
+ */
 export interface KvChangeMembersArgs {
   readonly change: KvChange;
 }
@@ -4050,6 +4060,35 @@ export const kvChangeMembersArgsCodec: Codec<KvChangeMembersArgs> = {
   },
   decode(reader) {
     return { change: kvChangeCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_CHANGE_MEMBERS_SINCE is safe from late copies. Call KV_MEMBERS first, with KV_LINEARIZABLE. If the
+ * change is still
+ * needed, but the members or the leader have changed since that call, the result is KV_CONFLICT: start again.
+ * Below
+ * feature level 17, a server that does not lead may skip this check.
+ */
+export interface KvChangeMembersSinceArgs {
+  readonly change: KvChange;
+  /** from the header of the response to KV_MEMBERS */
+  readonly term: number;
+  /** from its result */
+  readonly lastIndex: number;
+}
+export const kvChangeMembersSinceArgsCodec: Codec<KvChangeMembersSinceArgs> = {
+  encode(writer, value) {
+    kvChangeCodec.encode(writer, value.change);
+    writer.uhyperNumber(value.term, "kv_change_members_since_args.term");
+    writer.uhyperNumber(value.lastIndex, "kv_change_members_since_args.last_index");
+  },
+  decode(reader) {
+    return {
+      change: kvChangeCodec.decode(reader),
+      term: reader.uhyperNumber("kv_change_members_since_args.term"),
+      lastIndex: reader.uhyperNumber("kv_change_members_since_args.last_index"),
+    };
   },
 };
 
@@ -5610,6 +5649,15 @@ export const KV_LEASE_KEYS: Procedure<KvLeaseKeysArgs, KvLeaseKeysRes> = {
   result: kvLeaseKeysResCodec,
 };
 
+export const KV_CHANGE_MEMBERS_SINCE: Procedure<KvChangeMembersSinceArgs, KvChangeMembersRes> = {
+  name: "KV_CHANGE_MEMBERS_SINCE",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 50,
+  args: kvChangeMembersSinceArgsCodec,
+  result: kvChangeMembersResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5797,6 +5845,10 @@ export class KvV1Client {
   leaseKeys(args: KvLeaseKeysArgs, options?: CallOptions): Promise<KvLeaseKeysRes> {
     return this.#caller.call(KV_LEASE_KEYS, args, options);
   }
+
+  changeMembersSince(args: KvChangeMembersSinceArgs, options?: CallOptions): Promise<KvChangeMembersRes> {
+    return this.#caller.call(KV_CHANGE_MEMBERS_SINCE, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5867,6 +5919,10 @@ export interface KvV1Handlers {
   lockWithLimit(args: KvLockWithLimitArgs, context: CallContext): KvLockRes | Promise<KvLockRes>;
   lockHolders(args: KvLockHoldersArgs, context: CallContext): KvLockHoldersRes | Promise<KvLockHoldersRes>;
   leaseKeys(args: KvLeaseKeysArgs, context: CallContext): KvLeaseKeysRes | Promise<KvLeaseKeysRes>;
+  changeMembersSince(
+    args: KvChangeMembersSinceArgs,
+    context: CallContext,
+  ): KvChangeMembersRes | Promise<KvChangeMembersRes>;
 }
 
 /**
@@ -5931,6 +5987,9 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       ),
       dispatch(KV_LOCK_HOLDERS, "lockHolders", (args, context) => handlers.lockHolders!(args, context)),
       dispatch(KV_LEASE_KEYS, "leaseKeys", (args, context) => handlers.leaseKeys!(args, context)),
+      dispatch(KV_CHANGE_MEMBERS_SINCE, "changeMembersSince", (args, context) =>
+        handlers.changeMembersSince!(args, context),
+      ),
     ]),
   };
 }

@@ -670,60 +670,13 @@ export const raftReadIndexResCodec: Codec<RaftReadIndexRes> = {
 };
 
 /** A client's call, handed by a follower to the leader: the procedure of KV_V1, its arguments and results. */
-export interface RaftForwardArgs {
-  readonly header: RaftHeader;
-  readonly proc: number;
-  readonly args: Uint8Array;
-}
-export const raftForwardArgsCodec: Codec<RaftForwardArgs> = {
-  encode(writer, value) {
-    raftHeaderCodec.encode(writer, value.header);
-    writer.uint32(value.proc, "raft_forward_args.proc");
-    writer.varOpaque(value.args, RAFT_ENTRY_MAX, "raft_forward_args.args");
-  },
-  decode(reader) {
-    return {
-      header: raftHeaderCodec.decode(reader),
-      proc: reader.uint32("raft_forward_args.proc"),
-      args: reader.varOpaque(RAFT_ENTRY_MAX, "raft_forward_args.args"),
-    };
-  },
-};
-
-/** The same, in a cluster with rights: the caller's rights were checked against this version (KV_ACCESS). */
-export interface RaftForwardCheckedArgs {
-  readonly header: RaftHeader;
-  readonly proc: number;
-  readonly rightsVersion: number;
-  readonly args: Uint8Array;
-}
-export const raftForwardCheckedArgsCodec: Codec<RaftForwardCheckedArgs> = {
-  encode(writer, value) {
-    raftHeaderCodec.encode(writer, value.header);
-    writer.uint32(value.proc, "raft_forward_checked_args.proc");
-    writer.uhyperNumber(value.rightsVersion, "raft_forward_checked_args.rights_version");
-    writer.varOpaque(value.args, RAFT_ENTRY_MAX, "raft_forward_checked_args.args");
-  },
-  decode(reader) {
-    return {
-      header: raftHeaderCodec.decode(reader),
-      proc: reader.uint32("raft_forward_checked_args.proc"),
-      rightsVersion: reader.uhyperNumber("raft_forward_checked_args.rights_version"),
-      args: reader.varOpaque(RAFT_ENTRY_MAX, "raft_forward_checked_args.args"),
-    };
-  },
-};
-
-/**
- * The same, with the user of the client's certificate. Servers send only this form, but those of 1.4 send all
- * three.
- */
 export const RAFT_USER_MAX = 256;
 
 /** struct raft_forward_authored_args */
 export interface RaftForwardAuthoredArgs {
   readonly header: RaftHeader;
   readonly proc: number;
+  /** the caller's rights were checked against this version (KV_ACCESS) */
   readonly rightsVersion: number;
   /** as in kv_author */
   readonly user: string;
@@ -1156,7 +1109,8 @@ export const raftReadmitResCodec: Codec<RaftReadmitRes> = {
  * and each
  * includes the lower ones. The features of a level are used only after a RAFT_LEVEL entry, which the leader
  * appends
- * before its first write. A server that would raise the level beyond what a peer reports exits instead.
+ * once all members have reported that level. A server exits if a peer lacks even the lowest level at which it
+ * writes.
  */
 export interface RaftVersionArgs {
   readonly header: RaftHeader;
@@ -1600,16 +1554,7 @@ export const RAFT_TIMEOUT_NOW: Procedure<RaftTimeoutNowArgs, RaftTimeoutNowRes> 
   result: raftTimeoutNowResCodec,
 };
 
-/** 5 is retired, and must not be used again. */
-export const RAFT_FORWARD: Procedure<RaftForwardArgs, RaftForwardRes> = {
-  name: "RAFT_FORWARD",
-  prog: RAFT_PROGRAM,
-  vers: RAFT_V1,
-  proc: 6,
-  args: raftForwardArgsCodec,
-  result: raftForwardResCodec,
-};
-
+/** 5, 6 and 13 are retired, and must not be used again. */
 export const RAFT_SNAPSHOT_OPEN: Procedure<RaftSnapshotOpenArgs, RaftSnapshotOpenRes> = {
   name: "RAFT_SNAPSHOT_OPEN",
   prog: RAFT_PROGRAM,
@@ -1662,15 +1607,6 @@ export const RAFT_STORE_HASH: Procedure<RaftStoreHashArgs, RaftStoreHashRes> = {
   proc: 12,
   args: raftStoreHashArgsCodec,
   result: raftStoreHashResCodec,
-};
-
-export const RAFT_FORWARD_CHECKED: Procedure<RaftForwardCheckedArgs, RaftForwardRes> = {
-  name: "RAFT_FORWARD_CHECKED",
-  prog: RAFT_PROGRAM,
-  vers: RAFT_V1,
-  proc: 13,
-  args: raftForwardCheckedArgsCodec,
-  result: raftForwardResCodec,
 };
 
 export const RAFT_STATE_HASH: Procedure<RaftStateHashArgs, RaftHashesRes> = {
@@ -1764,11 +1700,7 @@ export class RaftV1Client {
     return this.#caller.call(RAFT_TIMEOUT_NOW, args, options);
   }
 
-  /** 5 is retired, and must not be used again. */
-  forward(args: RaftForwardArgs, options?: CallOptions): Promise<RaftForwardRes> {
-    return this.#caller.call(RAFT_FORWARD, args, options);
-  }
-
+  /** 5, 6 and 13 are retired, and must not be used again. */
   snapshotOpen(args: RaftSnapshotOpenArgs, options?: CallOptions): Promise<RaftSnapshotOpenRes> {
     return this.#caller.call(RAFT_SNAPSHOT_OPEN, args, options);
   }
@@ -1791,10 +1723,6 @@ export class RaftV1Client {
 
   storeHash(args: RaftStoreHashArgs, options?: CallOptions): Promise<RaftStoreHashRes> {
     return this.#caller.call(RAFT_STORE_HASH, args, options);
-  }
-
-  forwardChecked(args: RaftForwardCheckedArgs, options?: CallOptions): Promise<RaftForwardRes> {
-    return this.#caller.call(RAFT_FORWARD_CHECKED, args, options);
   }
 
   stateHash(args: RaftStateHashArgs, options?: CallOptions): Promise<RaftHashesRes> {
@@ -1833,8 +1761,7 @@ export interface RaftV1Handlers {
   vote(args: RaftVoteArgs, context: CallContext): RaftVoteRes | Promise<RaftVoteRes>;
   append(args: RaftAppendArgs, context: CallContext): RaftAppendRes | Promise<RaftAppendRes>;
   timeoutNow(args: RaftTimeoutNowArgs, context: CallContext): RaftTimeoutNowRes | Promise<RaftTimeoutNowRes>;
-  /** 5 is retired, and must not be used again. */
-  forward(args: RaftForwardArgs, context: CallContext): RaftForwardRes | Promise<RaftForwardRes>;
+  /** 5, 6 and 13 are retired, and must not be used again. */
   snapshotOpen(
     args: RaftSnapshotOpenArgs,
     context: CallContext,
@@ -1850,10 +1777,6 @@ export interface RaftV1Handlers {
     context: CallContext,
   ): RaftSnapshotHistoryRes | Promise<RaftSnapshotHistoryRes>;
   storeHash(args: RaftStoreHashArgs, context: CallContext): RaftStoreHashRes | Promise<RaftStoreHashRes>;
-  forwardChecked(
-    args: RaftForwardCheckedArgs,
-    context: CallContext,
-  ): RaftForwardRes | Promise<RaftForwardRes>;
   stateHash(args: RaftStateHashArgs, context: CallContext): RaftHashesRes | Promise<RaftHashesRes>;
   recordsHash(args: RaftRecordsHashArgs, context: CallContext): RaftHashesRes | Promise<RaftHashesRes>;
   readIndexInTerm(
@@ -1885,7 +1808,6 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
       dispatch(RAFT_VOTE, "vote", (args, context) => handlers.vote!(args, context)),
       dispatch(RAFT_APPEND, "append", (args, context) => handlers.append!(args, context)),
       dispatch(RAFT_TIMEOUT_NOW, "timeoutNow", (args, context) => handlers.timeoutNow!(args, context)),
-      dispatch(RAFT_FORWARD, "forward", (args, context) => handlers.forward!(args, context)),
       dispatch(RAFT_SNAPSHOT_OPEN, "snapshotOpen", (args, context) => handlers.snapshotOpen!(args, context)),
       dispatch(RAFT_SNAPSHOT_READ, "snapshotRead", (args, context) => handlers.snapshotRead!(args, context)),
       dispatch(RAFT_READMIT, "readmit", (args, context) => handlers.readmit!(args, context)),
@@ -1894,9 +1816,6 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
         handlers.snapshotHistory!(args, context),
       ),
       dispatch(RAFT_STORE_HASH, "storeHash", (args, context) => handlers.storeHash!(args, context)),
-      dispatch(RAFT_FORWARD_CHECKED, "forwardChecked", (args, context) =>
-        handlers.forwardChecked!(args, context),
-      ),
       dispatch(RAFT_STATE_HASH, "stateHash", (args, context) => handlers.stateHash!(args, context)),
       dispatch(RAFT_RECORDS_HASH, "recordsHash", (args, context) => handlers.recordsHash!(args, context)),
       dispatch(RAFT_READ_INDEX_IN_TERM, "readIndexInTerm", (args, context) =>

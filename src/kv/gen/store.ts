@@ -158,7 +158,10 @@ export interface StoreTxn {
   readonly status: number;
   /** as in kv_txn_ok */
   readonly revision: number;
-  /** the revision that the transaction read */
+  /**
+   * the revision that the transaction read; for a lock, the number in the
+   * entry's key minus 1
+   */
   readonly before: number;
   readonly branch: number;
   /** CRC-32 of its arguments: reusing a sequence with other arguments is an error */
@@ -347,6 +350,45 @@ export const storeLeasesCodec: Codec<StoreLeases> = {
     const leases: StoreLease[] = [];
     for (let left = reader.arrayLength(UNBOUNDED, 28, "store_leases.leases"); left > 0; left--)
       leases.push(storeLeaseCodec.decode(reader));
+    return { leases };
+  },
+};
+
+/**
+ * From level 17, the leases that a user has granted are in pages whose ids are "granted leases, page " and a
+ * number.
+ */
+export interface StoreGrantedLease {
+  readonly lease: StoreLease;
+  /** the first 53 bits of the SHA-256 of the user's name; 1 in place of 0 */
+  readonly grantor: number;
+}
+export const storeGrantedLeaseCodec: Codec<StoreGrantedLease> = {
+  encode(writer, value) {
+    storeLeaseCodec.encode(writer, value.lease);
+    writer.uhyperNumber(value.grantor, "store_granted_lease.grantor");
+  },
+  decode(reader) {
+    return {
+      lease: storeLeaseCodec.decode(reader),
+      grantor: reader.uhyperNumber("store_granted_lease.grantor"),
+    };
+  },
+};
+
+/** struct store_granted_leases */
+export interface StoreGrantedLeases {
+  readonly leases: readonly StoreGrantedLease[];
+}
+export const storeGrantedLeasesCodec: Codec<StoreGrantedLeases> = {
+  encode(writer, value) {
+    writer.arrayLength(value.leases, UNBOUNDED, "store_granted_leases.leases");
+    for (const item of value.leases) storeGrantedLeaseCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const leases: StoreGrantedLease[] = [];
+    for (let left = reader.arrayLength(UNBOUNDED, 36, "store_granted_leases.leases"); left > 0; left--)
+      leases.push(storeGrantedLeaseCodec.decode(reader));
     return { leases };
   },
 };

@@ -8,6 +8,7 @@ import {
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
   KV_MAY_WRITE,
+  KV_ONLY_LOCKS,
   KV_PREFERRED_LEADER,
   KV_PREFERRED_LEADERS_MAX,
   KV_QUOTA_BYTES,
@@ -18,14 +19,17 @@ import {
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
   KV_WATCH_PREVIOUS,
+  KV_WITHOUT_LOCKS,
   type KvChangeAccessArgs,
   type KvChangeSettingsArgs,
+  type KvEntriesArgs,
   type KvLogArgs,
   type KvPutArgs,
   KvStatus,
   type KvWatchArgs,
 } from "../gen/kv.ts";
 import type { KvLimits, Problem } from "./arguments.ts";
+import { ENTRY_FLAGS } from "./arguments.ts";
 import { refusal } from "./refusal.ts";
 import { isUriUsers, URI_USERS } from "./uri-users.ts";
 
@@ -103,7 +107,14 @@ export function unfitLog({ spans, flags }: KvLogArgs): Problem | undefined {
   return unknownFlags(flags & ~(KV_LOG_VALUES | KV_LOG_LOCKS | KV_LOG_COMPLETE));
 }
 
-export function unknownFlags(flags: number): Problem | undefined {
+export function unfitEntries(args: KvEntriesArgs): Problem | undefined {
+  const { flags } = args;
+  if (flags & KV_WITHOUT_LOCKS && flags & KV_ONLY_LOCKS)
+    return refusal(KvStatus.KV_INVALID, "KV_ONLY_LOCKS cannot be combined with KV_WITHOUT_LOCKS");
+  return unknownFlags(flags & ~ENTRY_FLAGS) ?? unfitList(args);
+}
+
+function unknownFlags(flags: number): Problem | undefined {
   if (flags === 0) return undefined;
   return refusal(
     KvStatus.KV_INVALID,

@@ -1,5 +1,5 @@
 /**
- * The feature level at which this release writes, and the highest that it can replay. A level is a version of everything on which a cluster's servers
+ * The highest feature level that this release can write and replay. A level is a version of everything on which a cluster's servers
  * must agree: log entries, the storage format, and messages between servers. Each level includes all lower levels.
  *
  *     1   release 0.1.0
@@ -19,11 +19,16 @@
  *    14   users can be named by a URI (`uri-users.ts`)
  *    15   a lock can have several holders (KV_LOCK_WITH_LIMIT)
  *    16   the entries of a lock can have different limits (`native/state/locks.ts`)
+ *    17   a lock's queue consists of lock entries only (`native/state/lock-queue.ts`); a lease records who granted it
+ *         (`model/lease-rights.ts`)
  *
  * The constants below mark where the meaning of stored data changes, so the code that tests them must stay. ADR 14 says
  * what a further level needs.
  */
-export const FEATURE_LEVEL = 16;
+export const FEATURE_LEVEL = 17;
+
+/** The lowest level at which this release writes. It is that of the previous release. */
+export const BASE_LEVEL = 16;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -34,3 +39,7 @@ export const STAMP_LEVEL = 12;
 export const LOCK_RESERVE_LEVEL = 13;
 export const URI_USERS_LEVEL = 14;
 export const MIXED_LIMITS_LEVEL = 16;
+export const OWN_QUEUE_LEVEL = 17;
+export const GRANTORS_LEVEL = 17;
+/** From this level on, every member serves KV_CHANGE_MEMBERS_SINCE. */
+export const GUARDED_CHANGES_LEVEL = 17;

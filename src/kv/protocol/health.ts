@@ -63,8 +63,3 @@ export function healthOf(alarms: number): Health {
   if (alarms === 0) return FIT;
   return CONDITIONS.find(([required]) => (alarms & required) === required)?.[1] ?? FIT;
 }
-
-/** Removes the alarm of a full disk if it only accompanies a lack of file descriptors, as it does in release 1.4. */
-export function withoutImpliedDiskFull(alarms: number): number {
-  return alarms & KV_ALARM_OUT_OF_FILES ? alarms & ~KV_ALARM_DISK_FULL : alarms;
-}

@@ -7,17 +7,16 @@ import {
   type KvLeaseRenewArgs,
   type KvLeaseRevokeArgs,
   type KvLockArgs,
-  KvOpKind,
   KvStatus,
-  type KvTxnArgs,
 } from "../gen/kv.ts";
 import type { KeySpan, KvLimits, Problem } from "./arguments.ts";
 import { endOfPrefix } from "./key-prefix.ts";
+import { toLatin1 } from "./model/latin1.ts";
 import { refusal } from "./refusal.ts";
 
 /* Validates the arguments of lease and lock calls without the store, and finds the keys that they touch. */
 
-/** The hex digits of the ticket (fencing token) in a place, the key `NAME/TICKET` of an entry in a lock's queue. */
+/** The hex digits of the number in a place, which is the key `NAME/NUMBER` of an entry in a lock's queue. */
 const TICKET_DIGITS = 16;
 const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
 /**
@@ -86,9 +85,24 @@ export function placesOf(name: Uint8Array): KeySpan {
   return { start: startOfPlaces(name), end: queueOf(name).end };
 }
 
-/** Returns the key of an entry (a place) in a lock's queue: `NAME/TICKET`. */
-export function placeOf(name: Uint8Array, ticket: number): Buffer {
-  return Buffer.concat([name, Buffer.from(`/${ticket.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
+/** Returns the key of an entry (a place) in a lock's queue: `NAME/NUMBER`. The number is usually the entry's ticket. */
+export function placeOf(name: Uint8Array, number: number): Buffer {
+  return Buffer.concat([name, Buffer.from(`/${number.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
+}
+
+/** Returns the number in the key of a lock entry. */
+export function numberIn(place: Uint8Array): number {
+  return Number.parseInt(toLatin1(place.subarray(-TICKET_DIGITS)), 16);
+}
+
+/** Returns the length of the keys of a lock's entries. */
+export function placeBytesOf(name: Uint8Array): number {
+  return name.length + 1 + TICKET_DIGITS;
+}
+
+/** Whether a lock entry in the range of this lock's queue belongs to it, and not to a lock with a longer name. */
+export function isPlaceOf(name: Uint8Array, place: Uint8Array): boolean {
+  return place.length === placeBytesOf(name);
 }
 
 /** Returns the lock's name from the key of one of its queue entries (`NAME/TICKET`). */
@@ -111,53 +125,4 @@ function unfitId(lease: Uint8Array): Problem | undefined {
 function unfitTtl(ttlMs: number): Problem | undefined {
   if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return undefined;
   return refusal(KvStatus.KV_INVALID, "the TTL of a lease or lock must be between 2 seconds and 30 days");
-}
-
-export function notAPlaceMessage(queue: Uint8Array, key: Uint8Array): string {
-  const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
-  // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
-  return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
-}
-
-/** Returns the key ranges of the lock queues with which a transaction's numbered keys could collide. */
-export function queuesMetBy({ branches }: Pick<KvTxnArgs, "branches">): KeySpan[] {
-  const prefixes = new Set<string>();
-  for (const { ops } of branches)
-    for (const { kind, key } of ops)
-      if (kind === KvOpKind.KV_OP_PUT_NUMBERED && key.at(-1) === SLASH)
-        prefixes.add(Buffer.from(key).toString("latin1"));
-  return [...prefixes].map((prefix) => queueOf(Buffer.from(prefix.slice(0, -1), "latin1")));
-}
-
-export function amongPlaces(place: Uint8Array): Problem {
-  const name = JSON.stringify(Buffer.from(lockOf(place).subarray(0, 100)).toString());
-  return refusal(
-    KvStatus.KV_INVALID,
-    `the numbered keys would collide with the queue of the lock ${name}; use another name for the queue or the lock`,
-  );
-}
-
-/** Whether a lock entry that lies in the key range `queue` belongs to that lock, and not to a lock with a longer name. */
-export function belongsToQueue(place: Uint8Array, queue: KeySpan): boolean {
-  return place.length === queue.start.length - FIRST_DIGITS.length + TICKET_DIGITS;
-}
-
-/** Returns the queues of other locks among whose entries the entries of the lock `name` would lie. */
-export function queuesAround(name: Uint8Array): KeySpan[] {
-  const queues: KeySpan[] = [];
-  for (let at = name.indexOf(SLASH, 1); at !== -1; at = name.indexOf(SLASH, at + 1)) {
-    const end = at + 1 + TICKET_DIGITS;
-    if (end <= name.length && looksLikePlace(name.subarray(0, end)))
-      queues.push(queueOf(name.subarray(0, at)));
-  }
-  return queues;
-}
-
-/** The refusal of a lock whose entries would lie in the queue that `place` belongs to. */
-export function insideQueue(place: Uint8Array): Problem {
-  const name = JSON.stringify(Buffer.from(lockOf(place).subarray(0, 100)).toString());
-  return refusal(
-    KvStatus.KV_INVALID,
-    `this lock's name begins like an entry of the lock ${name}, and would block its queue; use another name`,
-  );
 }

@@ -1,6 +1,6 @@
 /** Which releases can run a cluster's data, and how an operator keeps it that way (`--compatible-with`). */
 import type { KvMetric } from "../gen/kv.ts";
-import { FEATURE_LEVEL } from "./feature-level.ts";
+import { BASE_LEVEL } from "./feature-level.ts";
 
 /** The highest feature level of each release, oldest first. A patch release has the level of its minor release. */
 const RELEASE_LEVELS: ReadonlyMap<string, number> = new Map([
@@ -15,6 +15,7 @@ const RELEASE_LEVELS: ReadonlyMap<string, number> = new Map([
   ["1.3.0", 16],
   ["1.4.0", 16],
   ["2.0.0", 16],
+  ["2.1.0", 17],
 ]);
 
 /** The lowest feature level of the releases that can read split records (store format 5). */
@@ -26,9 +27,9 @@ export interface LevelHold {
   readonly level: number;
 }
 
-/** The releases that `--compatible-with` accepts, because they can run what this release writes. */
+/** The releases that `--compatible-with` accepts, because this release can write at their level. */
 export const HOLDABLE_RELEASES: readonly string[] = [...RELEASE_LEVELS.keys()].filter(
-  (release) => levelOfRelease(release) >= FEATURE_LEVEL,
+  (release) => levelOfRelease(release) >= BASE_LEVEL,
 );
 
 /** Parses a version such as `1.2`, `1.2.0` or `v1.2.1`. Returns undefined unless it belongs to a holdable release. */

@@ -1,6 +1,6 @@
-import { type KvBranch, type KvCheck, KvField, KvOpKind, KvRelation, type KvTxnArgs } from "../gen/kv.ts";
+import { type KvBranch, type KvCheck, KvField, KvOpKind, type KvTxnArgs } from "../gen/kv.ts";
 import type { KeySpan } from "./arguments.ts";
-import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "./lease.ts";
+import { lockOf, looksLikePlace, queueOf } from "./lease.ts";
 import { touchedByTransaction } from "./transaction.ts";
 
 const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
@@ -12,7 +12,7 @@ const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
 /**
  * Returns the keys that the caller of a transaction needs permissions for. A branch may check the revision of a key that
  * it puts or deletes without read permission, because a conditional KV_PUT reveals that revision to any writer.
- * Likewise, leaving a lock's queue needs only the permission to join it, because KV_LOCK reveals who is first.
+ * Likewise, leaving a lock's queue needs only the permission to join it, because KV_LOCK reveals the entry ahead.
  */
 export function rightsForTransaction(args: KvTxnArgs): { reads: KeySpan[]; writes: KeySpan[] } {
   const branches = args.branches.map(({ checks, ops }) => {
@@ -32,16 +32,15 @@ export function rightsForTransaction(args: KvTxnArgs): { reads: KeySpan[]; write
 /** Whether all that the branch does is to delete a lock's queue entry if another entry is ahead of it. */
 function leavesQueueUnlessFirst({ checks, ops }: KvBranch): boolean {
   if (checks.length !== 1 || ops.length !== 1) return false;
-  const check = checks[0]!;
+  const { field, key: ahead } = checks[0]!;
   const { kind, key: place } = ops[0]!;
   return (
     kind === KvOpKind.KV_OP_DELETE &&
+    field === KvField.KV_MOD_REVISION &&
     looksLikePlace(place) &&
-    check.field === KvField.KV_SPAN_COUNT &&
-    check.relation === KvRelation.KV_AT_LEAST &&
-    check.number === 1 &&
-    Buffer.compare(check.key, startOfPlaces(lockOf(place))) === 0 &&
-    Buffer.compare(check.end, place) === 0
+    looksLikePlace(ahead) &&
+    Buffer.compare(lockOf(ahead), lockOf(place)) === 0 &&
+    Buffer.compare(ahead, place) < 0
   );
 }
 

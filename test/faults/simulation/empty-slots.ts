@@ -1,6 +1,6 @@
 import { KV_LOCK_LIMIT_MAX } from "../../../src/kv/gen/kv.ts";
 import { LimitedQueues } from "../../../src/kv/native/handlers/limited-queues.ts";
-import { limitAt } from "../../../src/kv/native/state/locks.ts";
+import { limitAt } from "../../../src/kv/native/state/lock-queue.ts";
 import { violated } from "../../../src/kv/platform/invariant.ts";
 import { lockOf, startOfPlaces } from "../../../src/kv/protocol/lease.ts";
 

@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KeptListings } from "../../../src/kv/etcd/kept-listings.ts";
 import { KeyLeases } from "../../../src/kv/etcd/key-leases.ts";
 import { endingKey } from "../../../src/kv/etcd/keys.ts";
 import { etcdLeaseAnswers, keepAlive } from "../../../src/kv/etcd/leases.ts";
@@ -31,7 +32,7 @@ test("a large revocation sends requests only for the named leases that still exi
   const parts = scriptedEtcd();
   const revoked = serveLeases(parts, ["7", "150", "999"]);
   const leases = Array.from({ length: 200 }, (_, at) => Uint8Array.of(0, 0, 0, 0, 0, 0, 0, at + 1));
-  const { leaseRevoke } = etcdLeaseAnswers(parts);
+  const { leaseRevoke } = etcdLeaseAnswers(parts, new KeptListings(parts.etcd.clock));
   const result = await leaseRevoke({ leases, onlyLate: false }, parts.etcd.newCall(), callContext());
   assert.equal(result, { status: KvStatus.KV_OK, ok: { ended: 2, deleted: 0 } });
   assert.equal(revoked, ["7", "150"]);

@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import { etcdErrorOf, PROXY_CANNOT_RENEW } from "../../../src/kv/etcd/errors.ts";
+import { KeptListings } from "../../../src/kv/etcd/kept-listings.ts";
 import { ENDS_WITH_KEYS, endingKey, sessionKey } from "../../../src/kv/etcd/keys.ts";
 import { etcdLeaseAnswers, keepAlive, leaseIdOf, stateOf } from "../../../src/kv/etcd/leases.ts";
 import { LEASE_LEASES, LEASE_REVOKE } from "../../../src/kv/etcd/protocol.ts";
@@ -56,7 +57,7 @@ testWithEtcd("the end of a lease never deletes a key that is attached at the sam
       txn({ ...txnArgs([{ ops: [op] }]), ...firstTurn() }, etcd.newCall(), context);
     const lease = "lease-id";
     const attach = (key: string): Promise<KvTxnResult> => commit({ kind: "KV_OP_PUT", key, lease });
-    await etcdLeaseAnswers(parts).leaseGrant(
+    await etcdLeaseAnswers(parts, new KeptListings(parts.etcd.clock)).leaseGrant(
       { lease: B(lease), ttlMs, endsWithKeys: true },
       etcd.newCall(),
       context,

@@ -8,6 +8,7 @@ import { KvRelation, type KvTxnResult } from "../../../src/kv/gen/kv.ts";
 import { LeaseTable } from "../../../src/kv/native/state/leases.ts";
 import { decideTransaction } from "../../../src/kv/native/state/transactions.ts";
 import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { carryOut } from "../../../src/kv/protocol/model/decision.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
@@ -91,6 +92,7 @@ testWithEtcd(
         store: MvccStore.open(new MemoryRecordStore()),
         leases: new LeaseTable(),
         logTimeMs: 0,
+        featureLevel: FEATURE_LEVEL,
       };
       const seed = firstSeed(1);
       const onBoth = async (branches: BranchText[]) => {

@@ -53,6 +53,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   snapshotHistory: { id: 1 } as ArgsOf<"snapshotHistory">,
   members: { consistency },
   changeMembers: { change: { kind: KvChangeKind.KV_REMOVE_MEMBER, remove: 1 } },
+  changeMembersSince: { change: { kind: KvChangeKind.KV_REMOVE_MEMBER, remove: 1 }, term: 1, lastIndex: 1 },
   moveLeader: { server: 0 },
   compact: { revision: 1 },
   settings: { consistency },

@@ -4,7 +4,7 @@ import { type Item, itemCodec } from "../../../src/kv/native/state/section.ts";
 import type { ArchivedWrite } from "../../../src/kv/native/state/session-archive.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
 import { type WriteResult, writeOf } from "../../../src/kv/native/state/writes.ts";
-import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
+import { BASE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import type { ArgsOf } from "../../../src/kv/protocol/procedures.ts";
 import { type Entry, EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
@@ -18,7 +18,7 @@ import { isTransaction, keysDeletedIn, revisionIn } from "../write-results.ts";
  *  - the same entry, and the same state after it, at each index on every server and in every life of it (§5.4.3)
  *  - entries are applied in order, without gaps
  *  - a write that changes the store gives it the next revision, a transaction a later one, any other entry none
- *  - every write follows the entry that raises the cluster to the current feature level
+ *  - every write follows the entry that raises the cluster to the lowest feature level at which servers write
  *  - no write of a session is carried out twice (dissertation §6.3)
  *  - who goes on from a snapshot, or from a checkpoint of its own, has the same state as whoever applied the entries,
  *    sessions included
@@ -66,7 +66,7 @@ export class SimulatedWitness {
       const command = entry.kind === EntryKind.COMMAND ? decoder.decode(run, index) : null;
       if (entry.index !== appliedIndex + 1)
         this.violations.push(`server ${server} applied entry ${entry.index} after ${appliedIndex}`);
-      if (command !== null && machine.featureLevel !== FEATURE_LEVEL)
+      if (command !== null && machine.featureLevel < BASE_LEVEL)
         this.violations.push(`entry ${entry.index} is a write at feature level ${machine.featureLevel}`);
       if (!this.outcomes.has(entry.index) && machine.revision > revision) this.whole.follow(machine.store);
       this.compare(server, machine, entry, outcome, command);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_NULL } from "../../../src/kv/gen/kv.ts";
-import { RAFT_FORWARD, RAFT_HELLO } from "../../../src/kv/gen/raft.ts";
+import { RAFT_FORWARD_AUTHORED, RAFT_HELLO } from "../../../src/kv/gen/raft.ts";
 import { certificates, KvDeniedError } from "../../../src/kv/index.ts";
 import {
   AuthStat,
@@ -171,7 +171,13 @@ async function refusesUsersAmongServers(server: RealServer, alice: string): Prom
   const hello = rpc.call(RAFT_HELLO, { self, cluster, called: "" });
   assert.is((await failureOfClass(RpcDeniedError, hello)).authStat, AuthStat.AUTH_TOOWEAK);
   const header = { cluster: 1, from: 2, incarnation: 1, to: 1 };
-  const forward = rpc.call(RAFT_FORWARD, { header, proc: 1, args: new Uint8Array(0) });
+  const forward = rpc.call(RAFT_FORWARD_AUTHORED, {
+    header,
+    proc: 1,
+    rightsVersion: 0,
+    user: "",
+    args: new Uint8Array(0),
+  });
   assert.is((await failureOfClass(RpcDeniedError, forward)).authStat, AuthStat.AUTH_TOOWEAK);
   rpc.close();
 }

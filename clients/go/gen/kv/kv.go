@@ -26,7 +26,8 @@
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
 //     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
-//                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+//                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
+//                        KV_CHANGE_MEMBERS_SINCE, KV_MOVE_LEADER
 //     Clients            KV_CLIENTS (who uses a server)
 //     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
@@ -780,7 +781,7 @@ func WriteKvSpan(w *xdr.Writer, v KvSpan) {
 // So an entry with a separator at its end is a level, unless it is the start of the span itself.
 //
 // KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that contain
-// nothing else. It has to visit each key that it counts or leaves out.
+// nothing else.
 type KvListWhat int32
 
 const (
@@ -944,7 +945,7 @@ func WriteKvListRes(w *xdr.Writer, v KvListRes) {
 // KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
 //
 // Any client that may read a key receives the remaining time of its lease. Only administrators receive the lease id,
-// because any writer that knows the id can revoke the lease.
+// because any writer that knows the id can renew the lease.
 //
 // If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
 // Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
@@ -972,6 +973,9 @@ const KV_MARK_LOCKS = 64
 // leave out lock entries, as KV_LIST_DATA does
 const KV_WITHOUT_LOCKS = 128
 
+// leave out everything else. Servers of release 2.0 return KV_INVALID
+const KV_ONLY_LOCKS = 256
+
 const KV_TTL_UNKNOWN = 1
 
 // a bit that no real size has
@@ -980,7 +984,7 @@ const KV_LOCK_MARK = 1073741824
 type KvEntriesArgs struct {
 	// as in KV_RANGE; if end equals start and is not empty: that key only
 	Span KvSpan
-	// bitwise OR of the eight flags above
+	// bitwise OR of the flags above
 	Flags uint32
 	// for KV_BY_LEVEL: a byte, such as '/'
 	Separator uint32
@@ -1453,8 +1457,7 @@ const (
 	// adds `number` to the key's decimal value; a missing key counts as 0
 	KV_OP_ADD KvOpKind = 6
 	// creates a key that consists of key and an increasing number in 16 hex digits.
-	// This lets many callers append to one queue without conflicts. Returns
-	// KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
+	// This lets many callers append to one queue without conflicts
 	KV_OP_PUT_NUMBERED KvOpKind = 7
 	// a put that keeps the key's lease. A missing or expired key is created without a
 	// lease, so check that the key exists
@@ -1990,7 +1993,7 @@ func WriteKvStampsRes(w *xdr.Writer, v KvStampsRes) {
 //
 //	KV_FUTURE_REVISION   the time is more than two seconds in the future
 //	KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
-//	KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off under a leader of release 1.4
+//	KV_NO_STAMPS         the server is a gateway
 type KvRevisionAtArgs struct {
 	// UTC, in milliseconds since 1970
 	TimeMs      uint64
@@ -2217,6 +2220,10 @@ func WriteKvLogRes(w *xdr.Writer, v KvLogRes) {
 // is delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
 // after a third of ttl_ms, so that one lost response does no harm.
 //
+// In a cluster with permissions, a lease can be revoked, or get keys, only from the user who granted it, an administrator,
+// or a user who may write all its keys. Others get AUTH_TOOWEAK. Any writer who knows the id can renew the lease. A lease
+// that was granted below feature level 17 has no recorded user, and its id is enough.
+//
 // Never reuse a lease id, not even to retry a KV_LEASE_GRANT whose outcome is unknown. A delayed copy of that call
 // could recreate the lease after it has ended, without its keys.
 const KV_LEASE_MIN_MS = 2000
@@ -2229,7 +2236,8 @@ const KV_LEASE_MAX_MS = 2592000000
 const KV_LEASES_MAX = 10000
 
 type KvLeaseGrantArgs struct {
-	// if the lease exists, its timer restarts with the new ttl_ms
+	// if the lease exists, its timer restarts with the new ttl_ms. Only the user
+	// who granted it can shorten that
 	Lease KvLease
 	TtlMs uint32
 	// revoke the lease when its last key is deleted or attached to another lease
@@ -2676,14 +2684,13 @@ func WriteKvLeaseKeysRes(w *xdr.Writer, v KvLeaseKeysRes) {
 // Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
 // kv_check for create_revision = ticket), and a late write changes nothing.
 //
-// The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
-// you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
-// its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
-// "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for a name that
-// begins like one of its places.
+// A place is a key, also called a lock entry. It consists of the lock's name, a slash, and a number in 16 hex digits,
+// which begins with "00". You choose its value. The number is the ticket, except on a gateway, or if it had to skip
+// the name of another key. A lock therefore also works as an election: the first entry of the queue belongs to the
+// leader, its value identifies the leader, and KV_WATCH reports when that changes. Data keys can have the same form,
+// so use KV_MARK_LOCKS or KV_ONLY_LOCKS to tell the two apart.
 //
-// The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to tell the two
-// apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
+// Below feature level 17, any key that begins with "jobs/00" blocks the lock "jobs", and KV_LOCK returns KV_INVALID.
 type KvLockArgs struct {
 	Session  KvSession
 	Sequence uint64
@@ -2822,7 +2829,6 @@ func WriteKvLockRes(w *xdr.Writer, v KvLockRes) {
 //
 // Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and below the limit
 // of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
-// A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
 const KV_LOCK_LIMIT_MAX = 256
 
 type KvLockWithLimitArgs struct {
@@ -3064,7 +3070,7 @@ const KV_ALARM_BACKLOG = 131072
 // entries that were committed an election timeout ago are not applied here yet
 const KV_ALARM_BEHIND = 262144
 
-// the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too
+// the server lacks file descriptors
 const KV_ALARM_OUT_OF_FILES = 524288
 
 // a majority responds to this server, but cannot connect to it
@@ -3532,7 +3538,7 @@ type KvClientUse struct {
 	// the key ranges in the watch requests that are waiting now
 	Watches     uint32
 	LockWaiters uint32
-	// calls that were served; release 1.4 counts all calls
+	// calls that were served
 	CallsPerSecond float64
 	// requests and responses
 	BytesPerSecond float64
@@ -3921,7 +3927,7 @@ func WriteKvChange(w *xdr.Writer, v KvChange) {
 	}
 }
 
-// Safe to resend: a change that has already been made returns KV_OK.
+// A change that has already been made returns KV_OK. However, a late copy of the call can undo a later change.
 type KvChangeMembersArgs struct {
 	Change KvChange
 }
@@ -3933,6 +3939,30 @@ func ReadKvChangeMembersArgs(r *xdr.Reader) (v KvChangeMembersArgs) {
 
 func WriteKvChangeMembersArgs(w *xdr.Writer, v KvChangeMembersArgs) {
 	WriteKvChange(w, v.Change)
+}
+
+// KV_CHANGE_MEMBERS_SINCE is safe from late copies. Call KV_MEMBERS first, with KV_LINEARIZABLE. If the change is still
+// needed, but the members or the leader have changed since that call, the result is KV_CONFLICT: start again. Below
+// feature level 17, a server that does not lead may skip this check.
+type KvChangeMembersSinceArgs struct {
+	Change KvChange
+	// from the header of the response to KV_MEMBERS
+	Term uint64
+	// from its result
+	LastIndex uint64
+}
+
+func ReadKvChangeMembersSinceArgs(r *xdr.Reader) (v KvChangeMembersSinceArgs) {
+	v.Change = ReadKvChange(r)
+	v.Term = r.Uint64()
+	v.LastIndex = r.Uint64()
+	return v
+}
+
+func WriteKvChangeMembersSinceArgs(w *xdr.Writer, v KvChangeMembersSinceArgs) {
+	WriteKvChange(w, v.Change)
+	w.Uint64(v.Term)
+	w.Uint64(v.LastIndex)
 }
 
 type KvChangeMembersOk struct {
@@ -5332,4 +5362,10 @@ func (c KvV1Client) LeaseKeys(ctx context.Context, args KvLeaseKeysArgs) (KvLeas
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 49, func(w *xdr.Writer) {
 		WriteKvLeaseKeysArgs(w, args)
 	}, ReadKvLeaseKeysRes)
+}
+
+func (c KvV1Client) ChangeMembersSince(ctx context.Context, args KvChangeMembersSinceArgs) (KvChangeMembersRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 50, func(w *xdr.Writer) {
+		WriteKvChangeMembersSinceArgs(w, args)
+	}, ReadKvChangeMembersRes)
 }

@@ -25,7 +25,8 @@ PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES, KV_LEASE_KEYS
     Locks              KV_LOCK, KV_LOCK_WAIT, KV_LOCK_WITH_LIMIT (several holders), KV_LOCK_HOLDERS
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
-                       KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+                       KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
+                       KV_CHANGE_MEMBERS_SINCE, KV_MOVE_LEADER
     Clients            KV_CLIENTS (who uses a server)
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS, KV_RESOURCES (their use)
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
@@ -752,7 +753,7 @@ class KvListWhat(IntEnum):
     So an entry with a separator at its end is a level, unless it is the start of the span itself.
 
     KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that contain
-    nothing else. It has to visit each key that it counts or leaves out.
+    nothing else.
     """
     # keys with their values
     KV_LIST_PAIRS = 0
@@ -893,7 +894,7 @@ def write_kv_list_res(w: xdr.Writer, v: KvListRes) -> None:
 # KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
 #
 # Any client that may read a key receives the remaining time of its lease. Only administrators receive the lease id,
-# because any writer that knows the id can revoke the lease.
+# because any writer that knows the id can renew the lease.
 #
 # If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
 # Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
@@ -913,6 +914,8 @@ KV_TIMES_IN_SECONDS: Final = 32
 KV_MARK_LOCKS: Final = 64
 # leave out lock entries, as KV_LIST_DATA does
 KV_WITHOUT_LOCKS: Final = 128
+# leave out everything else. Servers of release 2.0 return KV_INVALID
+KV_ONLY_LOCKS: Final = 256
 KV_TTL_UNKNOWN: Final = 1
 # a bit that no real size has
 KV_LOCK_MARK: Final = 1073741824
@@ -922,7 +925,7 @@ KV_LOCK_MARK: Final = 1073741824
 class KvEntriesArgs:
     # as in KV_RANGE; if end equals start and is not empty: that key only
     span: KvSpan
-    # bitwise OR of the eight flags above
+    # bitwise OR of the flags above
     flags: int
     # for KV_BY_LEVEL: a byte, such as '/'
     separator: int
@@ -1319,8 +1322,7 @@ class KvOpKind(IntEnum):
     # adds `number` to the key's decimal value; a missing key counts as 0
     KV_OP_ADD = 6
     # creates a key that consists of key and an increasing number in 16 hex digits.
-    # This lets many callers append to one queue without conflicts. Returns
-    # KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
+    # This lets many callers append to one queue without conflicts
     KV_OP_PUT_NUMBERED = 7
     # a put that keeps the key's lease. A missing or expired key is created without a
     # lease, so check that the key exists
@@ -1830,7 +1832,7 @@ class KvRevisionAtArgs:
 
         KV_FUTURE_REVISION   the time is more than two seconds in the future
         KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
-        KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off under a leader of release 1.4
+        KV_NO_STAMPS         the server is a gateway
     """
     # UTC, in milliseconds since 1970
     time_ms: int
@@ -2052,6 +2054,10 @@ def write_kv_log_res(w: xdr.Writer, v: KvLogRes) -> None:
 # is delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
 # after a third of ttl_ms, so that one lost response does no harm.
 #
+# In a cluster with permissions, a lease can be revoked, or get keys, only from the user who granted it, an administrator,
+# or a user who may write all its keys. Others get AUTH_TOOWEAK. Any writer who knows the id can renew the lease. A lease
+# that was granted below feature level 17 has no recorded user, and its id is enough.
+#
 # Never reuse a lease id, not even to retry a KV_LEASE_GRANT whose outcome is unknown. A delayed copy of that call
 # could recreate the lease after it has ended, without its keys.
 KV_LEASE_MIN_MS: Final = 2000
@@ -2064,7 +2070,8 @@ KV_LEASES_MAX: Final = 10000
 
 @dataclass(slots=True)
 class KvLeaseGrantArgs:
-    # if the lease exists, its timer restarts with the new ttl_ms
+    # if the lease exists, its timer restarts with the new ttl_ms. Only the user
+    # who granted it can shorten that
     lease: KvLease
     ttl_ms: int
     # revoke the lease when its last key is deleted or attached to another lease
@@ -2485,14 +2492,13 @@ class KvLockArgs:
     Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
     kv_check for create_revision = ticket), and a late write changes nothing.
 
-    The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
-    you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
-    its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
-    "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for a name that
-    begins like one of its places.
+    A place is a key, also called a lock entry. It consists of the lock's name, a slash, and a number in 16 hex digits,
+    which begins with "00". You choose its value. The number is the ticket, except on a gateway, or if it had to skip
+    the name of another key. A lock therefore also works as an election: the first entry of the queue belongs to the
+    leader, its value identifies the leader, and KV_WATCH reports when that changes. Data keys can have the same form,
+    so use KV_MARK_LOCKS or KV_ONLY_LOCKS to tell the two apart.
 
-    The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to tell the two
-    apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
+    Below feature level 17, any key that begins with "jobs/00" blocks the lock "jobs", and KV_LOCK returns KV_INVALID.
     """
     session: KvSession
     sequence: int
@@ -2641,7 +2647,6 @@ def write_kv_lock_res(w: xdr.Writer, v: KvLockRes) -> None:
 #
 # Each place has its own limit. It holds the lock if the number of places ahead is below that limit, and below the limit
 # of each of them. With only_if_free, both calls return KV_INVALID if the first place has another limit.
-# A cluster of release 1.4 also returns KV_INVALID if it cannot reach the feature level that the call needs.
 KV_LOCK_LIMIT_MAX: Final = 256
 
 
@@ -2836,7 +2841,7 @@ KV_ALARM_DISK_SLOW: Final = 65536
 KV_ALARM_BACKLOG: Final = 131072
 # entries that were committed an election timeout ago are not applied here yet
 KV_ALARM_BEHIND: Final = 262144
-# the server lacks file descriptors; release 1.4 sets KV_ALARM_DISK_FULL too
+# the server lacks file descriptors
 KV_ALARM_OUT_OF_FILES: Final = 524288
 # a majority responds to this server, but cannot connect to it
 KV_ALARM_UNREACHABLE: Final = 1048576
@@ -3377,7 +3382,7 @@ class KvClientUse:
     # the key ranges in the watch requests that are waiting now
     watches: int
     lock_waiters: int
-    # calls that were served; release 1.4 counts all calls
+    # calls that were served
     calls_per_second: float
     # requests and responses
     bytes_per_second: float
@@ -3727,7 +3732,7 @@ def write_kv_change(w: xdr.Writer, v: KvChange) -> None:
 
 @dataclass(slots=True)
 class KvChangeMembersArgs:
-    """Safe to resend: a change that has already been made returns KV_OK."""
+    """A change that has already been made returns KV_OK. However, a late copy of the call can undo a later change."""
     change: KvChange
 
 
@@ -3737,6 +3742,29 @@ def read_kv_change_members_args(r: xdr.Reader) -> KvChangeMembersArgs:
 
 def write_kv_change_members_args(w: xdr.Writer, v: KvChangeMembersArgs) -> None:
     write_kv_change(w, v.change)
+
+
+@dataclass(slots=True)
+class KvChangeMembersSinceArgs:
+    """KV_CHANGE_MEMBERS_SINCE is safe from late copies. Call KV_MEMBERS first, with KV_LINEARIZABLE. If the change is still
+    needed, but the members or the leader have changed since that call, the result is KV_CONFLICT: start again. Below
+    feature level 17, a server that does not lead may skip this check.
+    """
+    change: KvChange
+    # from the header of the response to KV_MEMBERS
+    term: int
+    # from its result
+    last_index: int
+
+
+def read_kv_change_members_since_args(r: xdr.Reader) -> KvChangeMembersSinceArgs:
+    return KvChangeMembersSinceArgs(read_kv_change(r), r.uint64(), r.uint64())
+
+
+def write_kv_change_members_since_args(w: xdr.Writer, v: KvChangeMembersSinceArgs) -> None:
+    write_kv_change(w, v.change)
+    w.uint64(v.term, "kv_change_members_since_args.term")
+    w.uint64(v.last_index, "kv_change_members_since_args.last_index")
 
 
 @dataclass(slots=True)
@@ -5029,3 +5057,8 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_lease_keys_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 49, w, read_kv_lease_keys_res, timeout)
+
+    def change_members_since(self, args: KvChangeMembersSinceArgs, timeout: float | None = None) -> KvChangeMembersRes:
+        w = xdr.Writer()
+        write_kv_change_members_since_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 50, w, read_kv_change_members_res, timeout)

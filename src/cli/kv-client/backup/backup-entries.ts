@@ -40,7 +40,7 @@ export async function entriesOfBackup(
   const { about } = await verified(file, ({ stateItems, records }) => {
     for (const item of stateItems) {
       const page = leasePageIn(item);
-      if (page !== undefined) leasePages.push(new LeasedRecords(page.leases));
+      if (page !== undefined) leasePages.push(new LeasedRecords(page.leases.map(({ lease }) => lease)));
     }
     for (const item of records) {
       const change = decodeVerified(changeCodec, item, 0, item.length);

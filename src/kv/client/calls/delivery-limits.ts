@@ -37,6 +37,8 @@ export interface DeliveryLimits {
   readonly signal: AbortSignal | undefined;
   /** The call is a write: a try without an answer may have changed the store. */
   readonly isWrite: boolean;
+  /** The caller has another way for a server that lacks the procedure, so such a server ends the call at once. */
+  readonly hasFallback?: boolean;
   /** Counts the call while it is in progress, if it is a write. */
   readonly writes?: PendingWrites | undefined;
   /** The call counts towards the limits of the `CallQueue`, and may have to wait there. Default: false. */

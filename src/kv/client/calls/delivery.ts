@@ -20,7 +20,7 @@ import {
   KvCancelledError,
   type KvDeniedError,
   KvRefusedError,
-  type KvUnavailableError,
+  KvUnavailableError,
   type KvUncertainError,
 } from "../errors.ts";
 import { CLUSTER_ID_TIMEOUT_MS, FIRST_TRY_SHARE, QUEUE_SHARE, ROUND_BACKOFF } from "../policy.ts";
@@ -42,6 +42,7 @@ import {
   isFinal,
   isServerFailure,
   isTurnedAway,
+  isUnknownProcedure,
   LOOKUP_PENDING,
   OtherClusterError,
   type TryFailure,
@@ -427,6 +428,8 @@ export class Delivery implements TimeoutExtender {
   private async moveOn(link: ServerLink, failure: TryFailure): Promise<void> {
     if (this.endpoint.pendingLookup === undefined) this.failed(failure);
     else this.failedInLookup(failure);
+    if (this.limits.hasFallback === true && isUnknownProcedure(failure.error) && !this.mayBeApplied)
+      throw new KvUnavailableError(failure.reason, [], undefined, failure.error);
     if (isServerFailure(failure)) this.endpoint.leaveAddress(link);
     if (wasDenied(failure) || wasRevoked(failure)) this.endpoint.noteDenial(link);
     const { servers } = this;

@@ -26,8 +26,11 @@ import {
 
 /** Whether a call failed because the servers do not know the procedure. */
 export function areTooOld(error: unknown): boolean {
-  if (!(error instanceof KvUnavailableError)) return false;
-  return error.cause instanceof RpcAcceptedError && error.cause.code === "PROC_UNAVAIL";
+  return error instanceof KvUnavailableError && isUnknownProcedure(error.cause);
+}
+
+export function isUnknownProcedure(error: unknown): boolean {
+  return error instanceof RpcAcceptedError && error.code === "PROC_UNAVAIL";
 }
 
 /** The errors of calls that a retry cannot help, because every server would fail in the same way again. */

@@ -64,13 +64,18 @@ export const REQUEST_FIELDS: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fie
       changes.map(({ name, limit }) => [SETTING_NAMES[name] ?? name, limit || null]),
     ),
   }),
-  changeMembers: ({ change: { kind: _, ...change } }) => ({ member: change }),
+  changeMembers: memberChangeOf,
+  changeMembersSince: memberChangeOf,
   moveLeader: ({ server }) => ({ leader: server || null }),
   compact: ({ revision }) => ({ oldest: revision }),
   leaseGrant: ({ lease, ttlMs }) => ({ ...leasesOf([lease]), ttlMs }),
   leaseRenew: ({ leases }) => leasesOf(leases),
   leaseRevoke: ({ leases }) => leasesOf(leases),
 };
+
+function memberChangeOf({ change: { kind: _, ...change } }: ArgsOf<"changeMembers">): Fields {
+  return { member: change };
+}
 
 /** The audit fields that describe the effects of a successful call. */
 export interface EffectFields extends Fields {

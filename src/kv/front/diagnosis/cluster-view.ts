@@ -8,7 +8,6 @@ import {
   KV_ALARM_STALLED,
   type KvSeat,
 } from "../../gen/kv.ts";
-import { withoutImpliedDiskFull } from "../../protocol/health.ts";
 
 /** One member of a cluster, and the report of the server at its address. */
 export interface MemberView {
@@ -98,7 +97,7 @@ export function ownMemoryOf({ resources }: UpReport): number | undefined {
 
 /** Returns the server's alarms, without the general alarms that accompany more specific ones. */
 export function alarmsOf({ status }: UpReport): number {
-  const alarms = withoutImpliedDiskFull(status.alarms);
+  const { alarms } = status;
   const implied =
     (alarms & KV_ALARM_DISK_HUNG ? KV_ALARM_STALLED : 0) |
     (alarms & KV_ALARM_AUTHORITY ? KV_ALARM_CERTIFICATE : 0);

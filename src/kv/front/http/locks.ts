@@ -8,6 +8,7 @@ import { jsonData } from "../../../base/json-data.ts";
 import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvTakenError } from "../../client/errors.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
+import type { KvEntry } from "../../client/keys/entries.ts";
 import { isTaken, type LockWait } from "../../client/locks/lock-queue.ts";
 import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
@@ -17,9 +18,9 @@ import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import {
   badLimitMessage,
   isLockLimit,
+  isPlaceOf,
   lockOf,
   looksLikePlace,
-  placeOf,
   placesOf,
   queueOf,
   startOfPlaces,
@@ -72,8 +73,8 @@ export const LOCK_ROUTES: readonly Route[] = [
 ];
 
 const TIMED_OUT = "wait timed out";
-/** The most keys that one request scans, and the most locks that it returns. The store has no index of locks. */
-const SEARCH = { keys: 50_000, locks: 100 };
+/** The most locks that one request returns. */
+const LOCKS_LISTED = 100;
 /** The most waiters that a lock's description lists behind its holders. */
 const WAITERS_SHOWN = 99;
 /** The list of all locks omits values that are larger than this. */
@@ -182,7 +183,7 @@ function entryReply(kv: Store, entry: QueueEntry, startMs: number): Reply {
   };
 }
 
-/** Refuses a waiter that could not leave the queue again, because `leaveUnlessHeld` must count the entries ahead. */
+/** Refuses a waiter that could not leave the queue again, because `leaveUnlessHeld` must list the entries ahead. */
 async function requireReadableQueue({ kv, name }: ApiRequest): Promise<void> {
   try {
     await kv.count({ ...placesOf(keyBytes(name)), limit: 1, withLocks: true });
@@ -241,18 +242,42 @@ async function leaveUnlessHeld(
   limit: number,
 ): Promise<QueueEntry | "left" | undefined> {
   const { kv } = request;
-  const ahead = { start: startOfPlaces(lockOf(place)), end: place };
-  let blockers = limit;
   for (;;) {
-    const leave = () => kv.txn().if(ahead).hasAtLeast(blockers).delete(place).else().commit();
-    if ((await retryWhileBusy(request, leave)).branch === 0) return "left";
-    // Fewer entries can block the lock, such as one with a lower limit or a gateway's barrier, so ask the server.
-    // Count first: entries join only at the end, so its response stays true for as long as the count does.
-    // A plain lock needs no count, so its caller needs no read permission.
-    blockers =
-      blockers === 1 ? 0 : await retryWhileBusy(request, () => kv.count({ ...ahead, withLocks: true }));
+    // List first: entries join only at the end, so the renewal's result stays true for as long as these entries exist.
+    // A plain lock needs no listing, so its caller needs no read permission.
+    const ahead = limit === 1 ? [] : await retryWhileBusy(request, () => entriesAhead(kv, place, limit));
     const entry = await retryWhileBusy(request, () => kv.renewPlace(place));
     if (entry === undefined || entry.held) return entry;
+    const leave = (): Promise<{ readonly branch: number }> => {
+      const txn = kv.txn();
+      for (const blocker of limit === 1 ? [entry.behind] : ahead) txn.if(blocker).exists();
+      return txn.delete(place).else().commit();
+    };
+    if ((await retryWhileBusy(request, leave)).branch === 0) return "left";
+  }
+}
+
+/** Returns the keys of the first entries ahead of `place` in its queue. */
+async function entriesAhead(kv: Store, place: Uint8Array, limit: number): Promise<Uint8Array[]> {
+  const name = lockOf(place);
+  const { entries } = await readEntries(kv, name, { start: startOfPlaces(name), end: place, limit });
+  return entries.map(({ key }) => key);
+}
+
+/** Reads the first entries of a lock within a part of its queue, and tells whether more lock entries follow. */
+async function readEntries(
+  kv: Store,
+  name: Uint8Array,
+  range: KeySpan & { readonly limit: number; readonly values?: boolean },
+): Promise<{ readonly entries: readonly KvEntry[]; readonly more: boolean }> {
+  const entries: KvEntry[] = [];
+  for (let from: Uint8Array | undefined; ;) {
+    const page = await kv.lockEntries({ ...range, from, limit: range.limit - entries.length });
+    entries.push(...page.entries.filter(({ key }) => isPlaceOf(name, key)));
+    from = page.next;
+    // A page of large values ends early. Stop there, so that the response stays small.
+    const isEnough = entries.length === range.limit || (range.values === true && entries.length > 0);
+    if (from === undefined || isEnough) return { entries, more: from !== undefined };
   }
 }
 
@@ -328,20 +353,20 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
 interface Queue {
   readonly name: Buffer;
   readonly limit: number;
-  readonly places: readonly { readonly ticket: number }[];
+  readonly places: readonly { readonly key: Uint8Array; readonly ticket: number }[];
   readonly more: boolean;
 }
 
 /** Describes queues as JSON. Each entry gets the time and the user of the request that created it. */
 async function queuesJson(kv: Store, queues: readonly Queue[]): Promise<object[]> {
-  const creations = queues.flatMap(({ name, places }) =>
-    places.map(({ ticket }) => ({ key: placeOf(name, ticket), modRevision: ticket })),
+  const creations = queues.flatMap(({ places }) =>
+    places.map(({ key, ticket }) => ({ key, modRevision: ticket })),
   );
   const stamps = (await kv.stamps(creations)).values();
   return queues.map(({ name, limit, places, more }) => ({
     ...jsonData("name", name),
     ...(limit > 1 && { limit }),
-    queue: places.map((place) => {
+    queue: places.map(({ key: _, ...place }) => {
       const { time, author } = stamps.next().value!;
       return { ...place, time: time?.toISOString() ?? null, author: author ?? null };
     }),
@@ -354,15 +379,15 @@ async function readQueue(kv: Store, name: Buffer, shownBytes = Number.POSITIVE_I
   const holders = await kv.lockHolders(keyBytes(name));
   const limit = Math.max(1, holders.limit);
   const range = { ...placesOf(name), values: true, limit: limit + WAITERS_SHOWN };
-  const { entries, next } = (await kv.entries({ ...range, withLocks: true }).next()).value!;
-  const places = entries.filter((entry) => entry.isLock && name.equals(lockOf(entry.key)));
-  const queue = places.map(({ createRevision: ticket, value, lease }) => ({
+  const { entries, more } = await readEntries(kv, name, range);
+  const queue = entries.map(({ key, createRevision: ticket, value, lease }) => ({
+    key,
     ticket,
     ...(limit > 1 && { held: holders.tickets.includes(ticket) }),
     ...(value.length <= shownBytes && jsonData("value", value)),
     leftMs: lease!.leftMs,
   }));
-  return { name, limit, places: queue, more: next !== undefined };
+  return { name, limit, places: queue, more };
 }
 
 /** Returns the range to search for locks. */
@@ -382,32 +407,19 @@ function hasQueue({ start, end }: KeySpan, name: Uint8Array): boolean {
 async function list({ kv, query }: ApiRequest): Promise<Reply> {
   const span = searchedSpan(query);
   const isByPrefix = query.bytes("prefix") !== undefined;
-  const start = cursorOf(query)?.from ?? span.start;
   const names = new Map<string, Buffer>();
-  let next: Buffer | undefined;
-  for await (const { entries, more } of kv.list({
-    start,
-    end: span.end,
-    limit: SEARCH.keys,
-    withLocks: true,
-  })) {
-    for (const { key } of entries)
-      if (looksLikePlace(key) && (isByPrefix || hasQueue(span, lockOf(key))))
+  let next: Buffer | undefined = Buffer.from(cursorOf(query)?.from ?? span.start);
+  while (next !== undefined && names.size < LOCKS_LISTED) {
+    const page = await kv.lockEntries({ start: next, end: span.end, limit: LOCKS_LISTED - names.size });
+    for (const { key } of page.entries)
+      if (isByPrefix || hasQueue(span, lockOf(key)))
         names.set(toLatin1(lockOf(key)), Buffer.from(lockOf(key)));
-    const last = entries.at(-1)?.key;
-    next = more
-      ? Buffer.from(looksLikePlace(last!) ? queueOf(lockOf(last!)).end : keyAfter(last!))
-      : undefined;
-    if (names.size >= SEARCH.locks) break;
+    const last = page.entries.at(-1)?.key;
+    // Skip the remaining waiters of the last lock.
+    next = page.next && last ? Buffer.from(queueOf(lockOf(last)).end) : page.next;
   }
   const queues: Queue[] = [];
-  for (const name of names.values()) {
-    if (queues.length === SEARCH.locks) {
-      next = Buffer.from(queueOf(name).start);
-      break;
-    }
-    queues.push(await readQueue(kv, name, VALUE_SHOWN_BYTES));
-  }
+  for (const name of names.values()) queues.push(await readQueue(kv, name, VALUE_SHOWN_BYTES));
   const inUse = queues.filter(({ places }) => places.length > 0);
   const locks = await queuesJson(kv, inUse);
   return { buildJson: () => ({ locks, cursor: cursorText(0, next) }) };

@@ -11,6 +11,7 @@ import { accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
 import type { HandlerContext } from "./context.ts";
 import { historyAnswers } from "./history.ts";
+import { withLeaseGuard } from "./lease-guard.ts";
 import { leaseAnswers } from "./leases.ts";
 import { LimitedQueues } from "./limited-queues.ts";
 import { listAnswers } from "./lists.ts";
@@ -67,5 +68,9 @@ export function kvHandlers(parts: HandlerContext): KvHandlers {
     health,
     limitedQueues: new LimitedQueues({ ...parts, watcherSlots: parts.port.watcherSlots }),
   };
-  return { ...handlers, lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, turnParts) };
+  return {
+    ...handlers,
+    ...withLeaseGuard(handlers, parts),
+    lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, turnParts),
+  };
 }

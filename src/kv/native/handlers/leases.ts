@@ -38,7 +38,7 @@ function keysOfLease({ machine, limits }: HandlerContext, args: KvLeaseKeysArgs)
   if (lease === undefined) return refusal(KvStatus.KV_GONE);
   const records = leases.keysOf(lease).sort((a, b) => a - b);
   store.changes.expect(() => records);
-  const keys = records.map((record) => store.locateByRecord(record).key);
+  const keys = records.map((record) => store.locateByRecord(record).key).sort(Buffer.compare);
   const ok = leaseKeysPage(leaseState(lease, logTimeMs), keys, args, limits.rangeBytes);
   return { status: KvStatus.KV_OK, ok };
 }

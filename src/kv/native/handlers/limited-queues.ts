@@ -7,12 +7,12 @@ import type { KvContext } from "../../protocol/handlers.ts";
 import { lockOf, placesOf } from "../../protocol/lease.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { ChangeWaiters, Interest } from "../node/change-waiters.ts";
-import { holdingKeys, holdsLock, limitAt } from "../state/locks.ts";
+import { holdingKeys, holdsLock, limitAt } from "../state/lock-queue.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 export interface LimitedQueueParts {
   readonly clock: Clock;
-  readonly machine: Pick<StateMachine, "leases" | "store">;
+  readonly machine: Pick<StateMachine, "leases" | "store" | "featureLevel">;
   readonly waiters: Pick<ChangeWaiters, "wait">;
   readonly watcherSlots: Pick<WatcherSlots, "enter">;
 }

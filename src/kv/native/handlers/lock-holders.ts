@@ -1,7 +1,7 @@
 import { KvStatus } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import { holdersOf } from "../state/locks.ts";
+import { holdersOf } from "../state/lock-queue.ts";
 import { answerHeader } from "./answer-header.ts";
 import type { HandlerContext } from "./context.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";

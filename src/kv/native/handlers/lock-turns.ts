@@ -11,7 +11,7 @@ import { callHandler, type KvContext, type KvHandlers } from "../../protocol/han
 import { patienceOf } from "../../protocol/model/locks.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { TIMED_OUT_FRACTION } from "../policy.ts";
-import { holdsLock } from "../state/locks.ts";
+import { holdsLock } from "../state/lock-queue.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { HandlerContext } from "./context.ts";
 import type { LimitedQueues } from "./limited-queues.ts";
@@ -19,7 +19,7 @@ import { whyBehind } from "./routes.ts";
 
 interface LockTurnParts extends Pick<HandlerContext, "health"> {
   readonly clock: Clock;
-  readonly machine: Pick<StateMachine, "access" | "leases" | "store">;
+  readonly machine: Pick<StateMachine, "access" | "leases" | "store" | "featureLevel">;
   readonly limitedQueues: Pick<LimitedQueues, "wait">;
 }
 

@@ -1,7 +1,9 @@
 import {
   KV_CHANGE_MEMBERS,
+  KV_CHANGE_MEMBERS_SINCE,
   KV_MEMBERS,
   KV_MOVE_LEADER,
+  type KvChange,
   type KvChangeMembersRes,
   KvConsistency,
   type KvMembersOk,
@@ -9,8 +11,10 @@ import {
   type KvMoveLeaderRes,
   KvStatus,
 } from "../../gen/kv.ts";
+import { GUARDED_CHANGES_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import type { SeenLog } from "../members/changes.ts";
 import { answerHeader } from "./answer-header.ts";
 import { askLeader } from "./ask-leader.ts";
 import type { HandlerContext } from "./context.ts";
@@ -19,31 +23,45 @@ import { seats } from "./server-status.ts";
 /** Returns the membership handlers. The leader answers all of these calls, except a serializable listing. */
 export function memberAnswers(
   parts: HandlerContext,
-): Pick<KvHandlers, "members" | "changeMembers" | "moveLeader"> {
+): Pick<KvHandlers, "members" | "changeMembers" | "changeMembersSince" | "moveLeader"> {
   const { reads, changes } = parts;
   const list = (): KvMembersRes => ({
     header: answerHeader(parts),
     result: { status: KvStatus.KV_OK, ok: known(parts) },
   });
+  const changing =
+    (change: KvChange, seen?: SeenLog) =>
+    async (deadlineMs: number): Promise<KvChangeMembersRes | null> => {
+      const outcome = await changes.change(change, deadlineMs, seen);
+      if (outcome === null) return null;
+      const header = answerHeader(parts);
+      if (outcome.status !== KvStatus.KV_OK)
+        return { header, result: refusal(outcome.status, outcome.message) };
+      return {
+        header,
+        result: { status: KvStatus.KV_OK, ok: { server: outcome.server, now: known(parts) } },
+      };
+    };
+  const changeMembers = ({ change }: { readonly change: KvChange }): Promise<KvChangeMembersRes> =>
+    askLeader(parts, KV_CHANGE_MEMBERS, { change }, changing(change), KvStatus.KV_UNCERTAIN);
   return {
     members: (args) => {
       if (args.consistency === KvConsistency.KV_SERIALIZABLE) return list();
       const answer = async (): Promise<KvMembersRes | null> => ((await reads.pass()) ? list() : null);
       return askLeader(parts, KV_MEMBERS, args, answer, KvStatus.KV_UNAVAILABLE);
     },
-    changeMembers: (args) => {
-      const answer = async (deadlineMs: number): Promise<KvChangeMembersRes | null> => {
-        const outcome = await changes.change(args.change, deadlineMs);
-        if (outcome === null) return null;
-        const header = answerHeader(parts);
-        if (outcome.status !== KvStatus.KV_OK)
-          return { header, result: refusal(outcome.status, outcome.message) };
-        return {
-          header,
-          result: { status: KvStatus.KV_OK, ok: { server: outcome.server, now: known(parts) } },
-        };
-      };
-      return askLeader(parts, KV_CHANGE_MEMBERS, args, answer, KvStatus.KV_UNCERTAIN);
+    changeMembers,
+    changeMembersSince: (args) => {
+      const isLeaderCapable =
+        parts.raft.role === "leader" || parts.machine.featureLevel >= GUARDED_CHANGES_LEVEL;
+      if (!isLeaderCapable) return changeMembers(args);
+      return askLeader(
+        parts,
+        KV_CHANGE_MEMBERS_SINCE,
+        args,
+        changing(args.change, args),
+        KvStatus.KV_UNCERTAIN,
+      );
     },
     moveLeader: (args) => {
       const answer = async (deadlineMs: number): Promise<KvMoveLeaderRes | null> => {

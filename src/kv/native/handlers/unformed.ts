@@ -58,8 +58,6 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     append: refused,
     timeoutNow: refused,
     readIndexInTerm: refused,
-    forward: refused,
-    forwardChecked: refused,
     forwardAuthored: refused,
     clock: refused,
     snapshotOpen: refused,

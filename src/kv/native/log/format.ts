@@ -172,7 +172,7 @@ export function endBeforeZeros(segment: Buffer, from: number): number {
   return end;
 }
 
-function sequenceAt(segment: Buffer, at: number): number {
+export function sequenceAt(segment: Buffer, at: number): number {
   return segment.readUInt32BE(at + 8) * TWO_32 + segment.readUInt32BE(at + 12);
 }
 

@@ -44,6 +44,6 @@ export interface RecoveredLog {
   readonly lastIndex: LogIndex;
   /** Bytes of an unfinished or damaged last frame that were erased. */
   readonly tornBytes: number;
-  /** The last file is shorter than its allocated size, which a crash cannot cause. Its tail is lost. */
-  readonly isShort: boolean;
+  /** The last file is too short, or its last frame is damaged. A crash causes neither. */
+  readonly hasLostEnd: boolean;
 }

@@ -118,7 +118,7 @@ export class Log {
       firstIndex: this.firstIndex,
       lastIndex: this.lastIndex,
       tornBytes: state.tornBytes,
-      isShort: state.isShort,
+      hasLostEnd: state.hasLostEnd,
     };
     this.spare.prepare();
   }

@@ -3,8 +3,8 @@
  *
  * Each frame is written only after the one before it was durable, and a segment gets its name only after its
  * header and first frame were. So a crash can leave exactly one thing behind: a last frame, in the last
- * segment, that is not whole. That is erased. Everything else that does not check is damage, and stops the
- * server before anything on the disk is changed.
+ * segment, that is not whole. That is erased. If its sectors show that it was whole once, it counts as a lost end of
+ * the log. Everything else that does not check is damage, and stops the server before anything on the disk is changed.
  *
  * A reused file has old frames after the last one. Their sequence numbers are lower than any that can still come,
  * and their values hold nothing that resembles a later frame (ADR 61).
@@ -26,6 +26,7 @@ import {
 } from "../../../raft/types.ts";
 import { type LogFrameBody, logFrameBodyCodec } from "../../gen/log.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
+import { isDamagedFrame } from "./damaged-frame.ts";
 import { EntryTable } from "./entry-table.ts";
 import { EntryTail } from "./entry-tail.ts";
 import { LogDamagedError } from "./errors.ts";
@@ -62,8 +63,8 @@ export interface RecoveredState {
   readonly nextSequence: number;
   /** Bytes of an unfinished last frame that were erased. */
   readonly tornBytes: number;
-  /** The file of the last segment was truncated. */
-  readonly isShort: boolean;
+  /** The last segment has lost durable bytes: its file was truncated, or its last frame is damaged. */
+  readonly hasLostEnd: boolean;
 }
 
 /** The log position up to which the store has applied entries. */
@@ -92,7 +93,7 @@ export async function createFirstSegment(
     configurations: [],
     nextSequence: 1,
     tornBytes: 0,
-    isShort: false,
+    hasLostEnd: false,
   };
 }
 
@@ -159,7 +160,7 @@ class Recovery {
   /** The contents of the segment that was read last. `end` describes where its frames end. */
   private bytes: Buffer = Buffer.alloc(0);
   private end: SegmentEnd = { lastFrameAt: 0, usedBytes: 0, tornBytes: 0 };
-  private isShort = false;
+  private hasLostEnd = false;
 
   constructor(disk: Disk) {
     this.disk = disk;
@@ -191,10 +192,12 @@ class Recovery {
     const last = this.segments[this.segments.length - 1]!;
     this.requireEndOfLog(last);
     await this.markSecondLast();
-    this.isShort = this.bytes.length < last.capacityBytes;
+    this.hasLostEnd =
+      this.bytes.length < last.capacityBytes ||
+      isDamagedFrame(this.bytes, this.end.usedBytes, this.nextSequence, this.seed);
     await this.confirmLastFrame(last);
     if (reach && !this.holds(reach)) await this.restartAfter(reach, segmentBytes);
-    else if (reach !== null && (this.isShort || this.end.tornBytes > 0)) await this.clearEnd(last);
+    else if (reach !== null && (this.hasLostEnd || this.end.tornBytes > 0)) await this.clearEnd(last);
   }
 
   private async restartAfter(reach: LogReach, segmentBytes: number): Promise<void> {
@@ -223,7 +226,7 @@ class Recovery {
       configurations: this.configurations,
       nextSequence: this.nextSequence,
       tornBytes: this.end.tornBytes,
-      isShort: this.isShort,
+      hasLostEnd: this.hasLostEnd,
     };
   }
 

@@ -1,5 +1,6 @@
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
+import { END_OF_REUSED_FILE } from "./damaged-frame.ts";
 import type { DiscardedSegments } from "./discarded-segments.ts";
 import { couldMisleadRecovery } from "./frame-search.ts";
 import type { SegmentList } from "./segment-list.ts";
@@ -202,6 +203,8 @@ export class SpareSegment {
     if (isOld) {
       this.allocatedBytes = this.capacityBytes;
       const { header } = this.reuse!.segments.current;
+      await file.write(this.capacityBytes - END_OF_REUSED_FILE.length, END_OF_REUSED_FILE);
+      await file.sync();
       if (!(await couldMisleadRecovery(file, this.capacityBytes, header))) return true;
     }
     await this.fillWithZeros(file);

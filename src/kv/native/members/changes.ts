@@ -36,6 +36,12 @@ export type ChangeOutcome =
   | { readonly status: typeof KvStatus.KV_OK; readonly server: ServerId }
   | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
 
+/** The end of the leader's log when a caller read the members. */
+export interface SeenLog {
+  readonly term: Term;
+  readonly lastIndex: LogIndex;
+}
+
 export interface OtherMembers {
   isReachable(server: ServerId): boolean;
   /** Returns the incarnation (data directory id) that a member reports now, or 0 if it does not respond. */
@@ -69,6 +75,11 @@ export interface MemberChangesParts {
 /** How often the result of a step is checked. */
 const STEP_POLL_MS = 10;
 
+const OUTDATED: ChangeOutcome = {
+  status: KvStatus.KV_CONFLICT,
+  message: "the members or the leader have changed since the caller read them",
+};
+
 /**
  * Carries out membership changes on the leader, one at a time, each as a log entry. Joining servers are promoted to
  * voters automatically when they have caught up.
@@ -95,8 +106,9 @@ export class MemberChanges {
   /**
    * Carries a change out. Resolves with null when this server does not lead, or not any more: the next leader
    * goes on with it.
+   * @param seen  if it is given, the change is proposed only if the members have not changed since
    */
-  async change(change: KvChange, deadlineMs: number): Promise<ChangeOutcome | null> {
+  async change(change: KvChange, deadlineMs: number, seen?: SeenLog): Promise<ChangeOutcome | null> {
     const { raft, clock, electionTimeoutMs } = this.parts;
     const startedMs = clock.nowMs();
     const freshIndex = raft.status().lastIndex + 1;
@@ -106,6 +118,8 @@ export class MemberChanges {
       // name healthy servers too.
       const planIgnoringLag = planChange(change, this.situationIn(configuration, 0));
       if (planIgnoringLag.kind === "refuse") return planIgnoringLag;
+      const isNeeded = planIgnoringLag.kind === "propose" || planIgnoringLag.kind === "handOver";
+      if (isNeeded && seen !== undefined && !this.isUnchangedSince(seen)) return OUTDATED;
       const plan = planChange(change, this.situationIn(configuration, freshIndex));
       if (plan.kind === "refuse") {
         if (clock.nowMs() >= Math.min(deadlineMs, startedMs + LAG_WAIT_MS))
@@ -196,6 +210,12 @@ export class MemberChanges {
   /** Ends the waits of all changes in progress, because the server is stopping. */
   stop(): void {
     this.isStopped = true;
+  }
+
+  /** Indexes can be compared only within a term, because another leader may have replaced the end of the log. */
+  private isUnchangedSince({ term, lastIndex }: SeenLog): boolean {
+    const { raft } = this.parts;
+    return raft.term === term && raft.configuration.index <= lastIndex;
   }
 
   /** Returns why a server cannot be readmitted, or null if it can. A copy of its directory must not replace it. */

@@ -29,8 +29,8 @@ export interface DirectoryIdentity {
    */
   readonly cluster: RaftCommittedConfiguration | null;
   /**
-   * The other members' last reported versions, by which a release that adds a feature level judges a member
-   * that is down (ADR 14). Files of release 0.3.0 and earlier lack them.
+   * The other members' last reported versions, by which the leader judges a member that is down before it
+   * raises the feature level (ADR 14). Files of release 0.3.0 and earlier lack them.
    */
   readonly versions?: PeerVersions;
   /** The hash, in hex, of the snapshot file from which the store was restored. Absent if the store started empty. */

@@ -47,9 +47,9 @@ export function newBeginning(log: ConsistentLog, machine: ConsistentMachine): Ne
   return null;
 }
 
-/** Returns whether the log ends in an incomplete frame, or its last file is truncated. */
+/** Returns whether the log ends in an incomplete or damaged frame, or its last file is truncated. */
 export function hasIncompleteEnd({ recovered }: Pick<Log, "recovered">): boolean {
-  return recovered.tornBytes > 0 || recovered.isShort;
+  return recovered.tornBytes > 0 || recovered.hasLostEnd;
 }
 
 /**

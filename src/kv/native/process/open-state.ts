@@ -63,7 +63,7 @@ export async function openState(parts: StateParts): Promise<OpenState> {
     const opening = openingStateMachine(records, parts.limits, image);
     const machine = parts.pause === undefined ? allAtOnce(opening) : await stepByStep(opening, parts.pause);
     const beginning = newBeginning(log, machine);
-    const hasLostEnd = log.recovered.isShort || beginning?.reason === "lostTail";
+    const hasLostEnd = log.recovered.hasLostEnd || beginning?.reason === "lostTail";
     const identity = hasLostEnd ? await parts.renew() : parts.identity;
     if (beginning !== null || hasIncompleteEnd(log)) {
       const before: Log = log;

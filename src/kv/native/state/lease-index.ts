@@ -40,6 +40,13 @@ export class LeaseIndex {
     return leases;
   }
 
+  forEach(visit: (lease: Lease) => void): void {
+    this.byId.scan(0, 0, (row) => {
+      visit(new Lease(this.rows, row));
+      return true;
+    });
+  }
+
   /** Returns up to `limit` leases whose deadline has been reached, earliest first. */
   overdue(nowMs: number, limit: number): Lease[] {
     const leases: Lease[] = [];

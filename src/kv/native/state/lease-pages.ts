@@ -1,4 +1,6 @@
-import { XdrWriter } from "../../../xdr/index.ts";
+import { type Codec, XdrWriter } from "../../../xdr/index.ts";
+import { type StoreGrantedLease, storeGrantedLeasesCodec, storeLeasesCodec } from "../../gen/store.ts";
+import { NO_GRANTOR } from "../../protocol/model/lease-rights.ts";
 import { Lease, LeaseField } from "./lease.ts";
 import type { LeaseKeys } from "./lease-keys.ts";
 import { RowLists } from "./row-lists.ts";
@@ -9,7 +11,32 @@ const { PAGE, PREVIOUS_IN_PAGE, NEXT_IN_PAGE } = LeaseField;
 /** The capacity of a checkpoint item, see `Write.remembered`. */
 const PAGE_BYTES = 50_000;
 const LEASE_BYTES = 28;
+const GRANTOR_BYTES = 8;
 const KEY_BYTES = 8;
+
+/** A format of the checkpoint items that hold leases. */
+export interface LeasePageFormat {
+  /** The beginning of an item's id. The page number follows it. */
+  readonly idPrefix: string;
+  readonly codec: Codec<{ readonly leases: readonly StoreGrantedLease[] }>;
+}
+
+export const PAGES_WITHOUT_GRANTORS: LeasePageFormat = {
+  idPrefix: "leases, page ",
+  codec: {
+    encode: (writer, { leases }) =>
+      storeLeasesCodec.encode(writer, { leases: leases.map(({ lease }) => lease) }),
+    decode: (reader) => ({
+      leases: storeLeasesCodec.decode(reader).leases.map((lease) => ({ lease, grantor: NO_GRANTOR })),
+    }),
+  },
+};
+
+/** These items have ids of their own, so that an earlier release reports their feature level instead of damage. */
+export const PAGES_WITH_GRANTORS: LeasePageFormat = {
+  idPrefix: "granted leases, page ",
+  codec: storeGrantedLeasesCodec,
+};
 
 /**
  * Leases that checkpoints write together. All leases get renewed, and writing an item for each would cost
@@ -23,8 +50,9 @@ interface LeasePage {
   bytes: number;
 }
 
-/** Assigns leases to pages. The assignment is local to each server. */
+/** Assigns leases to the pages of one format. The assignment is local to each server. */
 export class LeasePages {
+  readonly format: LeasePageFormat;
   private readonly rows: Rows;
   private readonly keys: LeaseKeys;
   private readonly lists: RowLists;
@@ -35,7 +63,8 @@ export class LeasePages {
   private open: LeasePage | undefined;
   private nextNumber = 1;
 
-  constructor(rows: Rows, keys: LeaseKeys) {
+  constructor(rows: Rows, keys: LeaseKeys, format: LeasePageFormat) {
+    this.format = format;
     this.rows = rows;
     this.keys = keys;
     this.lists = new RowLists(rows, PREVIOUS_IN_PAGE, NEXT_IN_PAGE);
@@ -70,14 +99,15 @@ export class LeasePages {
     this.pages.delete(page.number);
   }
 
-  takeChanged(): number[] {
-    const changed = [...this.changes];
+  /** Returns the ids of the items that have changed since the last call. */
+  takeChanged(): string[] {
+    const changed = Array.from(this.changes, (number) => this.format.idPrefix + number);
     this.changes.clear();
     return changed;
   }
 
   /**
-   * Encodes a page as `store_leases`. The result is valid until the next call. One checkpoint can save a million
+   * Encodes a page in its format. The result is valid until the next call. One checkpoint can save a million
    * leases, so this avoids the objects and the copy that the generated codec needs.
    */
   save(number: number): Uint8Array | undefined {
@@ -95,6 +125,7 @@ export class LeasePages {
       writer.uhyperNumber(lease.deadlineMs);
       writer.uint32(lease.keyCount);
       for (const record of this.keys.of(lease)) writer.uhyperNumber(record);
+      if (lease.grantor !== NO_GRANTOR) writer.uhyperNumber(lease.grantor);
     }
     return writer.view();
   }
@@ -129,6 +160,6 @@ export class LeasePages {
   }
 }
 
-function bytesOf({ keyCount }: Lease): number {
-  return LEASE_BYTES + KEY_BYTES * keyCount;
+function bytesOf({ keyCount, grantor }: Lease): number {
+  return LEASE_BYTES + KEY_BYTES * keyCount + (grantor === NO_GRANTOR ? 0 : GRANTOR_BYTES);
 }

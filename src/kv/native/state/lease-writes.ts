@@ -10,9 +10,11 @@ import {
 } from "../../gen/kv.ts";
 import { StoreLeaseKind } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
-import { LATE_TWINS_LEVEL } from "../../protocol/feature-level.ts";
+import { GRANTORS_LEVEL, LATE_TWINS_LEVEL } from "../../protocol/feature-level.ts";
+import type { Access } from "../../protocol/model/access.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { grantorOf, isGrantor, NO_GRANTOR } from "../../protocol/model/lease-rights.ts";
 import type { KeyChange } from "../../protocol/model/pairs.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Lease } from "./lease.ts";
@@ -24,16 +26,24 @@ const { STORE_LEASE, STORE_LEASE_OF_KEYS } = StoreLeaseKind;
 // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
 export const TOO_MANY_LEASES: string = `there are ${LEASES_LIMIT} leases already; try again when some have ended`;
 
+const SHORTENED_BY_OTHER = "another user has granted this lease, and only that user can shorten its TTL";
+
+/** @param user  the caller, or an empty string if it has no certificate */
 export function grantLease(
-  { leases, logTimeMs }: LeasedState,
+  { leases, logTimeMs, featureLevel, access }: LeasedState & { readonly access: Access },
   { lease, ttlMs, endsWithKeys }: KvLeaseGrantArgs,
+  user: string,
 ): Decision<KvLeaseGrantRes["result"]> {
   const id = toLatin1(lease);
   const known = leases.get(id);
   if (known === undefined && leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
+  // A shorter TTL would end the lease as surely as a revocation.
+  if (known !== undefined && ttlMs < known.ttlMs && !access.isOpen && !isGrantor(user, known.grantor))
+    return refusal(KvStatus.KV_INVALID, SHORTENED_BY_OTHER);
+  const grantor = featureLevel >= GRANTORS_LEVEL ? grantorOf(user) : NO_GRANTOR;
   return new Effect({ status: KvStatus.KV_OK }, () => {
     if (known !== undefined) leases.renew(known, logTimeMs, ttlMs);
-    else leases.begin(id, endsWithKeys ? STORE_LEASE_OF_KEYS : STORE_LEASE, ttlMs, logTimeMs);
+    else leases.begin(id, endsWithKeys ? STORE_LEASE_OF_KEYS : STORE_LEASE, ttlMs, logTimeMs, grantor);
   });
 }
 
@@ -55,7 +65,7 @@ export function keysOfLeases({ leases }: LeasedState, { leases: ids }: KvLeaseRe
 
 /** Decides a request to revoke leases. The keys of each lease are deleted in a separate revision. */
 export function revokeLeases(
-  { store, leases, logTimeMs, featureLevel }: LeasedState & { readonly featureLevel: number },
+  { store, leases, logTimeMs, featureLevel }: LeasedState,
   { leases: ids, onlyLate }: KvLeaseRevokeArgs,
 ): Decision<KvLeaseRevokeRes["result"]> {
   const ending = new Map<number, Lease>();

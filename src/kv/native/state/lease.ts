@@ -1,7 +1,7 @@
 import type { StoreLeaseKind } from "../../gen/store.ts";
 import type { Rows } from "./rows.ts";
 
-/** The layout of a lease's row. `ID_HIGH` and `DEADLINE_MS` are doubles, because `SortedRows` sorts by them. */
+/** The layout of a lease's row. `GRANTOR` is a double, and so are `ID_HIGH` and `DEADLINE_MS`, by which `SortedRows` sorts. */
 export const LeaseField = {
   ID_HIGH: 0,
   DEADLINE_MS: 2,
@@ -15,9 +15,10 @@ export const LeaseField = {
   /** The list of attached keys. See `LeaseKeys`. */
   FIRST_KEY: 10,
   KEY_COUNT: 11,
+  GRANTOR: 12,
 } as const;
 
-export const LEASE_WORDS = 12;
+export const LEASE_WORDS = 14;
 
 /**
  * A view of a lease's row. The row is reused after the lease has ended, so do not keep a view beyond the current log
@@ -62,6 +63,11 @@ export class Lease {
   /** The log time at which the lease expires. A log entry revokes it some time later. */
   get deadlineMs(): number {
     return this.rows.double(this.row, LeaseField.DEADLINE_MS);
+  }
+
+  /** The `grantorOf` the user who granted the lease, or `NO_GRANTOR`. */
+  get grantor(): number {
+    return this.rows.double(this.row, LeaseField.GRANTOR);
   }
 
   get keyCount(): number {

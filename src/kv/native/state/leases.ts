@@ -1,20 +1,18 @@
 import { decodeXdr } from "../../../xdr/index.ts";
 import { AS_VIEWS } from "../../../xdr/reader.ts";
-import { StoreLeaseKind, storeLeasesCodec } from "../../gen/store.ts";
+import { StoreLeaseKind } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { NO_GRANTOR } from "../../protocol/model/lease-rights.ts";
 import { mixed } from "../../record-format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { highOf, LEASE_WORDS, Lease, LeaseField, lowOf } from "./lease.ts";
 import type { LeaseHistory } from "./lease-history.ts";
 import { LeaseIndex } from "./lease-index.ts";
 import { LeaseKeys } from "./lease-keys.ts";
-import { LeasePages } from "./lease-pages.ts";
+import { LeasePages, PAGES_WITH_GRANTORS, PAGES_WITHOUT_GRANTORS } from "./lease-pages.ts";
 import { Rows } from "./rows.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
-
-/** The id prefix of the checkpoint items that hold leases. The page number follows it. */
-export const LEASES_ID = "leases, page ";
 
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
 
@@ -26,6 +24,7 @@ export interface LeasedState {
   readonly leases: LeaseTable;
   /** The log time of the entry that is being applied. */
   readonly logTimeMs: number;
+  readonly featureLevel: number;
 }
 
 /**
@@ -41,7 +40,8 @@ export class LeaseTable implements Section {
   /** The leases of lock holders and waiters. Their ids are guessable, so they are kept out of reach of lease calls. */
   private readonly places = new LeaseIndex(this.rows);
   private readonly keys = new LeaseKeys(this.rows);
-  private readonly pages = new LeasePages(this.rows, this.keys);
+  private readonly plainPages = new LeasePages(this.rows, this.keys, PAGES_WITHOUT_GRANTORS);
+  private readonly grantedPages = new LeasePages(this.rows, this.keys, PAGES_WITH_GRANTORS);
   /** The rows of the leases that are about to get new keys, and so must survive the loss of their last key. */
   private kept: ReadonlySet<number> | undefined;
   private sum = 0;
@@ -57,7 +57,7 @@ export class LeaseTable implements Section {
     this.history = history;
   }
 
-  /** An order-independent hash of all leases, including their TTLs, deadlines and keys. */
+  /** An order-independent hash of all leases, including their TTLs, deadlines, grantors and keys. */
   get hash(): number {
     return this.sum >>> 0;
   }
@@ -117,9 +117,13 @@ export class LeaseTable implements Section {
     return this.keys.of(lease);
   }
 
-  /** Returns the record of each lock holder's and waiter's key. */
-  lockEntryRecords(): number[] {
-    return this.places.from(LOWEST_ID, this.places.size).flatMap((lease) => this.keys.of(lease));
+  /** The lowest record that holds the current value of a lock entry, or infinity if there is no lock entry. */
+  get oldestLockRecord(): number {
+    let oldest = Number.POSITIVE_INFINITY;
+    this.places.forEach((lease) => {
+      oldest = Math.min(oldest, ...this.keys.of(lease));
+    });
+    return oldest;
   }
 
   /** Whether `record` holds the current value of an entry in a lock's queue. */
@@ -128,29 +132,29 @@ export class LeaseTable implements Section {
   }
 
   /** Creates a lease, which must not exist yet. */
-  begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number): Lease {
+  begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number, grantor: number = NO_GRANTOR): Lease {
     if (this.indexFor(kind).get(id) !== undefined) violated("a new lease has an unused id", { kind });
-    const lease = this.enter(id, kind, ttlMs, nowMs + ttlMs);
-    this.pages.add(lease);
+    const lease = this.enter(id, kind, ttlMs, nowMs + ttlMs, grantor);
+    this.pagesOf(lease).add(lease);
     return lease;
   }
 
   renew(lease: Lease, nowMs: number, ttlMs: number = lease.ttlMs): void {
     assertExists(lease);
     const idHash = hashOfId(lease);
-    this.count(-hashOfTimes(lease, idHash));
+    this.count(-hashOfFields(lease, idHash));
     this.rows.setWord(lease.row, LeaseField.TTL_MS, ttlMs);
     this.indexFor(lease.kind).setDeadline(lease, nowMs + ttlMs);
-    this.count(hashOfTimes(lease, idHash));
-    this.pages.changed(lease);
+    this.count(hashOfFields(lease, idHash));
+    this.pagesOf(lease).changed(lease);
   }
 
   /** Removes the lease. The caller must delete its keys. */
   end(lease: Lease): void {
     assertExists(lease);
-    this.pages.remove(lease);
+    this.pagesOf(lease).remove(lease);
     for (const record of this.keysOf(lease)) this.disown(lease, record);
-    this.count(-hashOfTimes(lease));
+    this.count(-hashOfFields(lease));
     this.indexFor(lease.kind).remove(lease);
     this.rows.release(lease.row);
   }
@@ -160,7 +164,7 @@ export class LeaseTable implements Section {
     assertExists(lease);
     if (this.ownerOf(record) !== undefined) violated("a key has at most one lease", { record });
     this.own(lease, record);
-    this.pages.changed(lease, 1);
+    this.pagesOf(lease).changed(lease, 1);
   }
 
   /** While `change` runs, the leases in these rows survive the loss of their last key. */
@@ -176,36 +180,45 @@ export class LeaseTable implements Section {
     const lease = this.keys.ownerOf(record);
     if (lease === undefined) return;
     this.disown(lease, record);
-    this.pages.changed(lease, -1);
+    this.pagesOf(lease).changed(lease, -1);
     if (lease.kind === STORE_PLACE && next !== 0) this.bind(lease, next);
     else if (lease.kind !== STORE_LEASE && lease.keyCount === 0 && !this.kept?.has(lease.row))
       this.end(lease);
   }
 
   owns(id: string): boolean {
-    return id.startsWith(LEASES_ID);
+    return this.pagesWithId(id) !== undefined;
   }
 
   takeChanged(): string[] {
-    return this.pages.takeChanged().map((number) => LEASES_ID + number);
+    return [...this.plainPages.takeChanged(), ...this.grantedPages.takeChanged()];
   }
 
   save(id: string): Item | undefined {
-    const number = Number(id.slice(LEASES_ID.length));
-    const content = this.pages.save(number);
+    const pages = this.pagesWithId(id)!;
+    const number = Number(id.slice(pages.format.idPrefix.length));
+    const content = pages.save(number);
     return content && lastingItem(number, content);
   }
 
-  restore(_id: string, { number, content }: Item): void {
-    for (const { id, kind, ttlMs, deadlineMs, keys } of decodeXdr(storeLeasesCodec, content, AS_VIEWS)
-      .leases) {
-      const lease = this.enter(toLatin1(id), kind, ttlMs, deadlineMs);
-      for (const record of keys) this.own(lease, record);
-      this.pages.restore(number, lease);
+  restore(id: string, { number, content }: Item): void {
+    const pages = this.pagesWithId(id)!;
+    for (const { lease: saved, grantor } of decodeXdr(pages.format.codec, content, AS_VIEWS).leases) {
+      const lease = this.enter(toLatin1(saved.id), saved.kind, saved.ttlMs, saved.deadlineMs, grantor);
+      for (const record of saved.keys) this.own(lease, record);
+      pages.restore(number, lease);
     }
   }
 
-  private enter(id: string, kind: StoreLeaseKind, ttlMs: number, deadlineMs: number): Lease {
+  private pagesOf({ grantor }: Lease): LeasePages {
+    return grantor === NO_GRANTOR ? this.plainPages : this.grantedPages;
+  }
+
+  private pagesWithId(id: string): LeasePages | undefined {
+    return [this.plainPages, this.grantedPages].find(({ format }) => id.startsWith(format.idPrefix));
+  }
+
+  private enter(id: string, kind: StoreLeaseKind, ttlMs: number, deadlineMs: number, grantor: number): Lease {
     const { rows } = this;
     const row = rows.allocate();
     rows.setDouble(row, LeaseField.ID_HIGH, highOf(id));
@@ -213,9 +226,10 @@ export class LeaseTable implements Section {
     rows.setWord(row, LeaseField.KIND, kind);
     rows.setWord(row, LeaseField.TTL_MS, ttlMs);
     rows.setDouble(row, LeaseField.DEADLINE_MS, deadlineMs);
+    rows.setDouble(row, LeaseField.GRANTOR, grantor);
     const lease = new Lease(rows, row);
     this.indexFor(kind).add(lease);
-    this.count(hashOfTimes(lease));
+    this.count(hashOfFields(lease));
     return lease;
   }
 
@@ -250,6 +264,8 @@ function hashOfId({ idHigh, idLow, kind }: Lease): number {
   return mixed(mixed(hash, idLow >>> 16), idLow & 0xffff);
 }
 
-function hashOfTimes(lease: Lease, idHash: number = hashOfId(lease)): number {
-  return mixed(mixed(idHash, lease.ttlMs), lease.deadlineMs);
+function hashOfFields(lease: Lease, idHash: number = hashOfId(lease)): number {
+  const { ttlMs, deadlineMs, grantor } = lease;
+  const hash = mixed(mixed(idHash, ttlMs), deadlineMs);
+  return grantor === NO_GRANTOR ? hash : mixed(hash, grantor);
 }

@@ -1,22 +1,27 @@
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
-import { type StoreLease, storeLeasesCodec, storeStateItemCodec } from "../../gen/store.ts";
+import { type StoreGrantedLease, storeStateItemCodec } from "../../gen/store.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { seal, unseal } from "../../record-format/record-codec.ts";
-import { LEASES_ID } from "./leases.ts";
+import { type LeasePageFormat, PAGES_WITH_GRANTORS, PAGES_WITHOUT_GRANTORS } from "./lease-pages.ts";
 import { type Item, itemCodec } from "./section.ts";
 
 interface LeasePage {
   readonly id: Uint8Array;
   readonly page: Item;
-  readonly leases: readonly StoreLease[];
+  readonly format: LeasePageFormat;
+  readonly leases: readonly StoreGrantedLease[];
 }
 
 /** Decodes a sealed store_state_item from a backup. Returns undefined if it is not a page of leases. */
 export function leasePageIn(item: Uint8Array): LeasePage | undefined {
   const { id, state } = unseal(storeStateItemCodec, item);
-  if (!toLatin1(id).startsWith(LEASES_ID)) return undefined;
+  const name = toLatin1(id);
+  const format = [PAGES_WITHOUT_GRANTORS, PAGES_WITH_GRANTORS].find(({ idPrefix }) =>
+    name.startsWith(idPrefix),
+  );
+  if (format === undefined) return undefined;
   const page = decodeXdr(itemCodec, state);
-  return { id, page, leases: decodeXdr(storeLeasesCodec, page.content).leases };
+  return { id, page, format, leases: decodeXdr(format.codec, page.content).leases };
 }
 
 /**
@@ -27,8 +32,11 @@ export function leasePageIn(item: Uint8Array): LeasePage | undefined {
 export function restoredStateItem(item: Uint8Array, logTimeMs: number): Uint8Array {
   const found = leasePageIn(item);
   if (found === undefined) return item;
-  const { id, page } = found;
-  const leases = found.leases.map((lease) => ({ ...lease, deadlineMs: logTimeMs + lease.ttlMs }));
-  const content = encodeXdr(storeLeasesCodec, { leases });
+  const { id, page, format } = found;
+  const leases = found.leases.map(({ lease, grantor }) => ({
+    lease: { ...lease, deadlineMs: logTimeMs + lease.ttlMs },
+    grantor,
+  }));
+  const content = encodeXdr(format.codec, { leases });
   return seal(storeStateItemCodec, { id, state: encodeXdr(itemCodec, { ...page, content }) });
 }

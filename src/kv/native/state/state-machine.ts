@@ -64,9 +64,7 @@ export class StateMachine {
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
-    sections.leaseHistory.attach(store);
-    sections.lockHistory.attach(store);
-    sections.stamps.table.attach();
+    this.attachSections();
     store.follow((record, next) => this.leases.replaced(record, next));
     this.states.note(this);
   }
@@ -146,9 +144,7 @@ export class StateMachine {
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
-    sections.leaseHistory.attach(this.store);
-    sections.lockHistory.attach(this.store);
-    sections.stamps.table.attach();
+    this.attachSections();
     this.isInstalling = false;
     this.states.forget();
     this.states.note(this);
@@ -181,6 +177,17 @@ export class StateMachine {
       // Any other error is reported when the entry is applied.
       return error instanceof RecordsNeeded ? error.revisions : [];
     }
+  }
+
+  /** Connects newly loaded sections with the store that they belong to. */
+  private attachSections(): void {
+    const { store, leases, parts } = this;
+    parts.leaseHistory.attach(store);
+    parts.lockHistory.attach(store);
+    parts.stamps.table.attach();
+    store.findLockEntries(leases.lockEntryCount, leases.oldestLockRecord, (record) =>
+      leases.isLockEntry(record),
+    );
   }
 
   private applyEntry(entries: EntryRun, index: LogIndex, mayWait: boolean): WriteResult | null {
@@ -219,7 +226,7 @@ export class StateMachine {
     const { revision } = store;
     this.timeMs = Math.max(timeMs, logTimeMs);
     try {
-      const decision = store.cold.attempt(() => write.decide(this, args));
+      const decision = store.cold.attempt(() => write.decide(this, args, command.user));
       return () => decision;
     } catch (error) {
       if (error instanceof RecordsNeeded) throw error;
@@ -276,7 +283,7 @@ export class StateMachine {
 
   /** Computes a write's result and pending effect. A retry, recognised by its session, gets the original result. */
   private decide(
-    { name, args, rightsVersion }: Command,
+    { name, args, rightsVersion, user }: Command,
     entries: EntryRun,
     early: Decide | undefined,
   ): Decision<WriteResult> {
@@ -285,7 +292,7 @@ export class StateMachine {
     const write = writeOf(name);
     const decide = early ?? write.decide;
     // A write without a session is idempotent, so it needs no duplicate detection.
-    if (!("session" in args) || !hasSession(args)) return decide(this, args);
+    if (!("session" in args) || !hasSession(args)) return decide(this, args, user);
     const { sessions, logTimeMs: lastUsedMs, appliedIndex: lastUsedIndex } = this;
     const id = sessions.idOf(args.session);
     const { sequence } = args;
@@ -297,7 +304,7 @@ export class StateMachine {
       return again === undefined
         ? retriedWriteResult(name, admission)
         : again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));
-    const decision = decide(this, args);
+    const decision = decide(this, args, user);
     const result = resultOf(decision);
     const last = again?.remember(this.argBytesIn(entries), this.revision, result) ?? { name, result };
     return new Effect(result, () => {

@@ -52,15 +52,15 @@ export interface WrittenState extends LeasedState {
   readonly settings: ClusterSettings;
   readonly access: Access;
   readonly secret: ClusterSecret;
-  readonly featureLevel: number;
 }
 
 export interface Write<N extends WriteName = WriteName> {
   /**
    * Computes the outcome from the state and the arguments alone, and changes nothing. The message of a refusal
    * becomes part of the replicated session, so it must never be reworded (see `frozen-texts.ts`).
+   * @param user  see `Command`
    */
-  readonly decide: (state: WrittenState, args: ArgsOf<N>) => Decision<WriteResult<N>>;
+  readonly decide: (state: WrittenState, args: ArgsOf<N>, user: string) => Decision<WriteResult<N>>;
   /**
    * The codec with which a session saves the result for retries. The encoding starts with the kv_status, and must never
    * change, because checkpoints and snapshots contain it. It is limited to 50,000 bytes, to fit in a page of the

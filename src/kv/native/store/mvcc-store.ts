@@ -32,6 +32,7 @@ import type { RecordStore } from "./format/record-store.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
 import { type ImageWriting, writeKeyImage } from "./index/key-image.ts";
 import type { KeyIndex } from "./index/key-index.ts";
+import type { LockEntryOrder } from "./index/lock-entry-order.ts";
 import { ListSearch } from "./list-search.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
 import { PastReaders } from "./past-readers.ts";
@@ -219,6 +220,22 @@ export class MvccStore {
   /** Whether the file has store format 5. */
   get hasSplitRecords(): boolean {
     return this.records.hasSplitRecords === true;
+  }
+
+  get lockEntries(): Pick<LockEntryOrder, "size" | "count" | "withLength"> {
+    return this.index.lockEntries;
+  }
+
+  /** Rebuilds `lockEntries` after the leases have been loaded. See `KeyIndex.findLockEntries`. */
+  findLockEntries(count: number, oldest: number, isLockEntry: (record: number) => boolean): void {
+    this.index.findLockEntries(count, oldest, isLockEntry);
+  }
+
+  /** Like `putAt`, for a new key that is a lock entry. Returns its revision. */
+  putLockEntry(at: LocatedKey, value: Uint8Array): number {
+    const { revision } = this.putAt(at, value);
+    this.index.lockEntries.add(at.ref || this.index.find(at.key, at.hash), at.key);
+    return revision;
   }
 
   /** Looks up a key in the index, without reading the disk. The result is valid until the next write. */

@@ -3,10 +3,12 @@ import {
   KV_BY_LEVEL,
   KV_LEASE_MIN_MS,
   KV_LOCK_MARK,
+  KV_ONLY_LOCKS,
   KV_TIMES_IN_SECONDS,
   KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
+  KV_WITHOUT_LOCKS,
   type KvEntriesArgs,
   type KvEntry,
   type KvListArgs,
@@ -33,6 +35,14 @@ export const UNSENT_SHARE: number = 1 / 16;
 export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
   const what = flags & KV_BY_LEVEL ? KvListWhat.KV_LIST_LEVELS : KvListWhat.KV_LIST_PAIRS;
   return { ...rest, span: keyOrSpan(span), what, backwards: (flags & KV_BACKWARDS) !== 0 };
+}
+
+/** The keys that a listing has: all, only data, or only lock entries. */
+export type Selection = "all" | "data" | "locks";
+
+export function selectionOf({ flags }: KvEntriesArgs): Selection {
+  if (flags & KV_WITHOUT_LOCKS) return "data";
+  return flags & KV_ONLY_LOCKS ? "locks" : "all";
 }
 
 export function pairEntry(flags: number, pair: Pair, lease?: EntryLease): KvEntry {

@@ -20,6 +20,8 @@ export interface ListQuery {
   readonly revision: number;
   /** Existing keys of the range to skip, sorted in the direction of the search. Default: none. */
   readonly hidden?: readonly LocatedKey[];
+  /** Visit only the lock entries. The search must run in one step, at the current revision. */
+  readonly onlyLockEntries?: boolean;
   /** Selects further keys to leave out. */
   readonly isSkipped?: RecordFilter | undefined;
 }

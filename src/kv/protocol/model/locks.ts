@@ -1,6 +1,6 @@
 import { type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
+import type { Problem } from "../arguments.ts";
 import { LOCK_HELD } from "../frozen-texts.ts";
-import { type LockArgs, lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 
@@ -8,6 +8,12 @@ import { refusal } from "../refusal.ts";
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 
+// Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
+export const NAMES_TAKEN =
+  "data keys have all the names that were tried for the lock's entry; use another name for the lock";
+
+/** How many names a new lock entry tries. Only keys that were chosen for that purpose can have all of them. */
+const PLACE_NAMES_MAX = 32;
 /** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
@@ -30,38 +36,32 @@ export function holdsBehind(ahead: readonly number[], limit: number): boolean {
   return holderCount([...ahead, limit]) > ahead.length;
 }
 
-/** The first key in the range of a lock's queue. */
-export interface QueueHead {
-  readonly key: Uint8Array;
-  /** Whether the key has the lease of a lock entry. */
-  readonly isPlace: boolean;
-  /** The limit that the request must have. If it is undefined, a request with any limit may join. */
-  readonly limit?: number | undefined;
+/** Yields the numbers to try for the key of a new entry. The steps double, to pass any run of data keys quickly. */
+export function* placeNumbers(lowest: number): Generator<number> {
+  for (let tried = 0; tried < PLACE_NAMES_MAX; tried++) yield lowest + 2 ** tried - 1;
 }
 
 /**
- * Returns the error for a request to join a lock's queue, or undefined if the caller may join.
- * @param first  undefined if the queue is empty
+ * Returns the refusal of a request with `onlyIfFree` for a lock that has entries, or undefined if the caller may join.
+ * @param firstLimit  the limit of the queue's first entry, if it has one
  * @param hasRoom  whether a new entry would hold the lock beside the existing ones
  */
-export function refusalOfPlace(
-  { name, onlyIfFree, limit = 1 }: Pick<LockArgs, "name" | "onlyIfFree" | "limit">,
-  first: QueueHead | undefined,
-  hasRoom: boolean = false,
-):
-  | { readonly status: typeof KvStatus.KV_INVALID | typeof KvStatus.KV_CONFLICT; readonly message: string }
-  | undefined {
-  if (first === undefined) return undefined;
-  if (!first.isPlace || Buffer.compare(lockOf(first.key), name) !== 0)
-    return refusal(KvStatus.KV_INVALID, notAPlaceMessage(queueOf(name).start, first.key));
-  if (first.limit !== undefined && first.limit !== limit)
-    return refusal(KvStatus.KV_INVALID, otherLimitMessage(first.limit, limit));
-  return onlyIfFree && !hasRoom ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
+export function refusalUnlessFree(
+  limit: number,
+  firstLimit: number | undefined,
+  hasRoom: boolean,
+): Problem | { readonly status: typeof KvStatus.KV_CONFLICT; readonly message: string } | undefined {
+  return (
+    otherLimit(firstLimit ?? limit, limit) ?? (hasRoom ? undefined : refusal(KvStatus.KV_CONFLICT, LOCK_HELD))
+  );
 }
 
-function otherLimitMessage(current: number, requested: number): string {
+/** Returns a refusal unless the limits are equal. */
+export function otherLimit(current: number, requested: number): Problem | undefined {
+  if (current === requested) return undefined;
   // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
-  return `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; use the same limit`;
+  const message = `the lock is in use with a limit of ${current}, but this request has a limit of ${requested}; use the same limit`;
+  return refusal(KvStatus.KV_INVALID, message);
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */

@@ -140,11 +140,12 @@ export class ModelWitness {
     if (deletedVisits > 0) complain(`(${name}) visits ${deletedVisits} deleted keys`);
     if (machine.revision !== state.revision || machine.leases.size !== state.leases.size)
       complain(`(${name}) leaves another revision or other leases than in the model`);
-    for (const page of machine.leases["pages"]["pages"].values()) {
-      const saved = (machine.leases["pages"].save(page.number)?.length ?? 4) - 4;
-      if (saved !== page.bytes)
-        complain(`leaves a page of leases that has ${saved} bytes, and counts ${page.bytes}`);
-    }
+    for (const pages of [machine.leases["plainPages"], machine.leases["grantedPages"]])
+      for (const page of pages["pages"].values()) {
+        const saved = (pages.save(page.number)?.length ?? 4) - 4;
+        if (saved !== page.bytes)
+          complain(`leaves a page of leases that has ${saved} bytes, and counts ${page.bytes}`);
+      }
     if (expected === undefined || !isWhole) return;
     const answer = answerOf(machine, command, result);
     const isLost = "before" in result && (result.before as number) < machine.store.oldestRevision;

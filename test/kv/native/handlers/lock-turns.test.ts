@@ -41,11 +41,11 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
     },
   } as Pick<KvHandlers, "lockWait" | "watch">;
   const clock = new ProcessClock(new SimulatedClock(), 0);
-  const { store, leases } = new LogOfWrites().machine;
+  const { store, leases, featureLevel } = new LogOfWrites().machine;
   await waitForTurn(handlers, {
     health: { current: FIT, isBehind: false, alarms: 0 },
     clock,
-    machine: { access, store, leases },
+    machine: { access, store, leases, featureLevel },
     limitedQueues: NO_LIMITS,
   })({ place: ok.place, waitMs: 5_000 }, callContext());
   assert.equal([asked, access.version], [[1, 1], 2]);

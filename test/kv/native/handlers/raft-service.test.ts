@@ -61,7 +61,7 @@ async function forward(
   args = PUT_ARGS,
 ): Promise<RaftForwardRes> {
   const header = from.membership.headerFor(to.id);
-  return to.node.raft.forward({ header, proc, args }, CONTEXT);
+  return to.node.raft.forwardAuthored({ header, proc, rightsVersion: 0, user: "", args }, CONTEXT);
 }
 
 test("every procedure looks at who asks before anything else, and refuses strangers", async () => {
@@ -91,7 +91,10 @@ test("every procedure looks at who asks before anything else, and refuses strang
       await raft.vote({ header, term, ...vote }, CONTEXT),
       await raft.timeoutNow({ header, term }, CONTEXT),
       await raft.readIndexInTerm({ header, term }, CONTEXT),
-      await raft.forward({ header, proc: KV_PUT.proc, args: PUT_ARGS }, CONTEXT),
+      await raft.forwardAuthored(
+        { header, proc: KV_PUT.proc, rightsVersion: 0, user: "", args: PUT_ARGS },
+        CONTEXT,
+      ),
       await raft.snapshotOpen({ header }, CONTEXT),
       await raft.snapshotRead({ header, id: 1, fromRevision: 1, fromStateItem: 0 }, CONTEXT),
       await raft.storeHash({ header, revision: 0 }, CONTEXT),

@@ -153,7 +153,7 @@ test("a log that ends before what is durable elsewhere goes on behind that", asy
   const cut = disk.contentOf(FIRST).subarray(0, endOfFrames(disk.contentOf(FIRST)) - 1);
   disk.overwrite(FIRST, cut);
   const short = await openLog(disk);
-  assert.equal([short.lastIndex, short.recovered.isShort], [4, true]);
+  assert.equal([short.lastIndex, short.recovered.hasLostEnd], [4, true]);
   await short.close();
 
   const driver = await openDriver(disk, { reach: { index: 7, term: 6, inTerm: 6 } });
@@ -265,7 +265,7 @@ test("the newest segment is missed, too: the one before it says that there was a
 test("a log with shorter segments than this version makes is not taken for one that was cut short", async () => {
   const disk = await diskWithFiveFrames();
   const log = await openLog(disk, { segmentBytes: 2 * SEGMENT_BYTES });
-  assert.equal([log.lastIndex, log.recovered.isShort], [5, false]);
+  assert.equal([log.lastIndex, log.recovered.hasLostEnd], [5, false]);
   await log.close();
 });
 
@@ -282,7 +282,7 @@ test("the first segment may be smaller than the others, and than an entry", asyn
     [256, SEGMENT_BYTES, SEGMENT_BYTES],
   );
   const log = await openLog(disk);
-  assert.equal([log.firstIndex, log.lastIndex, log.recovered.isShort], [1, driver.log.lastIndex, false]);
+  assert.equal([log.firstIndex, log.lastIndex, log.recovered.hasLostEnd], [1, driver.log.lastIndex, false]);
   await log.close();
 });
 

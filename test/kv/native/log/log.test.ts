@@ -22,7 +22,7 @@ test("a new log is empty", async () => {
     firstIndex: 1,
     lastIndex: 0,
     tornBytes: 0,
-    isShort: false,
+    hasLostEnd: false,
     configurations: [],
   });
   assert.is(log.termAt(0), 0);

@@ -2,16 +2,18 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { RaftStanding } from "../../../../src/kv/gen/raft.ts";
 import { FeatureLevels } from "../../../../src/kv/native/node/feature-levels.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { BASE_LEVEL, FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { EntryKind } from "../../../../src/raft/index.ts";
 import { decodeXdr, encodeXdr, uint32Codec } from "../../../../src/xdr/index.ts";
 import { applyEntry } from "../../../support/entries.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 
 const OLD = { software: "sundial 1.1.0", level: 15 };
-const BASELINE = { software: "sundial 1.4.0", level: FEATURE_LEVEL };
+const BASELINE = { software: "sundial 2.0.0", level: BASE_LEVEL };
+const CURRENT = { software: "sundial 2.1.0", level: FEATURE_LEVEL };
 
 function report(server: number, version: typeof OLD, wasDown = false) {
   return { server, address: `s${server}:9`, version, wasDown };
@@ -35,16 +37,33 @@ class Bench {
       return { outcome: "accepted", firstIndex: 1, term: this.raft.term } as const;
     },
   };
-  readonly levels = new FeatureLevels({
-    raft: this.raft,
-    self: 1,
-    machine: this.machine,
-    health: { lackFor: () => (this.isFull ? "memory" : null) },
-    wake: () => {},
-    hold: undefined,
-    onEvent: () => {},
-    onFailure: (error) => this.failures.push(error.message),
-  });
+  /** The last reports of the members. Server 4 is a learner, and server 5 has never started. */
+  readonly versions = new Map([2, 3, 4].map((server) => [server, CURRENT]));
+  readonly levels: FeatureLevels;
+
+  constructor(hold?: { release: string; level: number }) {
+    const members = [1, 2, 3, 4, 5].map((server) => ({
+      server,
+      address: `s${server}:9`,
+      incarnation: server === 5 ? 0 : server,
+      standing: server > 3 ? RaftStanding.RAFT_LEARNER : RaftStanding.RAFT_VOTER,
+    }));
+    this.levels = new FeatureLevels({
+      membership: {
+        members,
+        incarnationOf: (server) => members[server - 1]!.incarnation,
+        versionOf: (server) => this.versions.get(server),
+      },
+      raft: this.raft,
+      self: 1,
+      machine: this.machine,
+      health: { lackFor: () => (this.isFull ? "memory" : null) },
+      wake: () => {},
+      hold,
+      onEvent: () => {},
+      onFailure: (error) => this.failures.push(error.message),
+    });
+  }
 
   apply(kind: EntryKind, data: Uint8Array = new Uint8Array(0)): void {
     applyEntry(this.machine, { index: this.machine.appliedIndex + 1, term: 1, kind, data });
@@ -71,6 +90,27 @@ test("the level is proposed once in each term, until it is applied", () => {
   assert.is(bench.proposed.length, 2);
 });
 
+test("the level stays at that of the previous release until every member that has started reports the new one", () => {
+  for (const report of [BASELINE, undefined]) {
+    const bench = new Bench();
+    if (report === undefined) bench.versions.delete(4);
+    else bench.versions.set(4, report);
+    assert.equal([bench.levels.raise(), bench.levels.raise()], [true, true]);
+    assert.equal(bench.proposed, [BASE_LEVEL]);
+    bench.versions.set(4, CURRENT);
+    bench.levels.raise();
+    assert.equal(bench.proposed, [BASE_LEVEL, FEATURE_LEVEL]);
+  }
+});
+
+test("a leader with --compatible-with reports and keeps that release's level", () => {
+  const bench = new Bench({ release: "2.0.0", level: BASE_LEVEL });
+  bench.levels.raise();
+  bench.applyLevel(BASE_LEVEL);
+  bench.levels.raise();
+  assert.equal([bench.proposed, bench.levels.ownVersion.level], [[BASE_LEVEL], BASE_LEVEL]);
+});
+
 test("without a write, only a leader with an applied entry of its term and with room for it raises the level", () => {
   const bench = new Bench();
   bench.levels.raiseWhenReady();
@@ -94,10 +134,8 @@ test("a peer that cannot run the level stops this server, which names the peer a
   levels.checkPeer(report(3, OLD));
   assert.match(
     failures[0]!,
-    /^server 3 \(s3:9\) runs sundial 1\.1\.0, .*: upgrade all servers to 1\.4 first/,
+    /^server 3 \(s3:9\) runs sundial 1\.1\.0, .*: upgrade all servers to the previous release first/,
   );
-  levels.checkPeer(report(3, { software: "sundial 1.4.0 with --compatible-with=1.1.0", level: 15 }));
-  assert.match(failures[1]!, ": restart the other servers without --compatible-with");
 });
 
 test("an old peer that returns after the level has risen does not stop this server", () => {
@@ -131,7 +169,7 @@ test("a server that finds the cluster at a level above its own does not go on", 
   bench.applyLevel(FEATURE_LEVEL + 1);
   assert.throws(
     () => bench.levels.requireKnown(),
-    /the cluster is at feature level 17, but sundial .* supports only level 16/,
+    /the cluster is at feature level 18, but sundial .* supports only level 17/,
   );
 });
 

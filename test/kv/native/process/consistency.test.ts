@@ -102,7 +102,7 @@ test("a store that ends before the log begins: the store's file is missing, or o
       firstIndex: 11,
       lastIndex: 20,
       tornBytes: 0,
-      isShort: false,
+      hasLostEnd: false,
     },
     firstIndex: 11,
     lastIndex: 20,
@@ -190,7 +190,7 @@ test("an older copy of the store, with a snapshot in it, beside a log that has c
     firstIndex: 11,
     lastIndex: 20,
     tornBytes: 0,
-    isShort: false,
+    hasLostEnd: false,
   };
   const log = { id: 5, termAt: () => 4, recovered, firstIndex: 11, lastIndex: 20, durableSequence: 90 };
   const origin = { term: 4, logSequence: 80 };
@@ -207,7 +207,7 @@ test("an older copy of the store, with a snapshot in it, beside a log that has c
 
 test("a log whose end is lost begins anew behind a store that has more", async () => {
   const log = await logWith(5);
-  const cutShort = { ...log.recovered, isShort: true };
+  const cutShort = { ...log.recovered, hasLostEnd: true };
   const short = {
     id: log.id,
     termAt: () => 1,

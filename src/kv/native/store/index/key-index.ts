@@ -10,6 +10,7 @@ import { BlockLocator, LOCATOR_SHARE } from "./block-locator.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";
 import { type BlockSummary, KeyOrder, type OrderCursor } from "./key-order.ts";
+import { LockEntryOrder } from "./lock-entry-order.ts";
 import { type IdsByRef, RefTable } from "./ref-table.ts";
 
 /**
@@ -27,6 +28,7 @@ const RECENT_CHANGES = 1 << 14;
 export class KeyIndex implements IdsByRef<Uint8Array> {
   readonly entries: KeyEntries;
   readonly chains: ChangeChains;
+  readonly lockEntries: LockEntryOrder;
   private readonly living: KeyOrder;
   private readonly deleted: KeyOrder;
   /** A hash table for single-key lookups, which take a third of the time of an ordered search. */
@@ -49,6 +51,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     this.chains = new ChangeChains(arena);
     this.living = new KeyOrder(this.entries, { locator: new BlockLocator() });
     this.deleted = new KeyOrder(this.entries, { tracksNewest: true });
+    this.lockEntries = new LockEntryOrder(this.entries);
     this.hashKey = hashKey;
   }
 
@@ -130,7 +133,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const lived = this.exists(known);
     const before = entries.recordRevision(known);
     this.uncount(known, before, lived);
-    if (lived !== lives) (lived ? this.living : this.deleted).remove(key);
+    if (lived !== lives) this.leaveOrder(key, lived);
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
@@ -139,6 +142,22 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     if (!lived && !lives) this.deleted.updateNewest(key);
     this.count(known, revision, lives);
     if (lived) this.onReplaced(before, lives ? revision : 0);
+  }
+
+  /**
+   * Fills `lockEntries` anew. Lock entries are usually recent, so the search skips most blocks of keys.
+   * @param oldest  no lock entry has an earlier record
+   */
+  findLockEntries(count: number, oldest: number, isLockEntry: (record: number) => boolean): void {
+    const { entries, lockEntries } = this;
+    lockEntries.clear();
+    if (count === 0) return;
+    const cursor = this.living.changedBlocksBackwards(new Uint8Array(0), undefined, oldest - 1);
+    for (; cursor.ref !== 0 && lockEntries.size < count; cursor.next()) {
+      const { ref } = cursor;
+      const record = entries.recordRevision(ref);
+      if (record >= oldest && isLockEntry(record)) lockEntries.add(ref, entries.key(ref));
+    }
   }
 
   /** Preallocates space for this many keys. The index must be empty. */
@@ -312,6 +331,11 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   /** See `IdsByRef`. */
   isAt(ref: number, key: Uint8Array): boolean {
     return this.entries.hasKey(ref, key);
+  }
+
+  private leaveOrder(key: Uint8Array, lived: boolean): void {
+    (lived ? this.living : this.deleted).remove(key);
+    if (lived) this.lockEntries.forget(key);
   }
 
   /** Adds the key's latest change to the size totals, the hash and the ring of recent changes. */

@@ -9,6 +9,8 @@ import { SortedRefs } from "./sorted-refs.ts";
 
 /** The maximum number of refs in a block. It limits the memory moved by an insertion to a few kilobytes. */
 const BLOCK_REFS = 512;
+/** The capacity of a block that starts small. V8 keeps arrays of this size on its heap, where they are cheap to create. */
+const SMALL_BLOCK_REFS = 8;
 /** The memory for a block, including its entry in the list of blocks. */
 const BLOCK_BYTES = BLOCK_REFS * 8 + 300;
 
@@ -120,6 +122,8 @@ export interface KeyOrderOptions {
   readonly tracksNewest?: boolean;
   /** Makes `noteRecord` fast. It must be empty. */
   readonly locator?: BlockLocator;
+  /** Whether a new block starts small. A set that is often empty would otherwise allocate a full block for each key. */
+  readonly isOftenEmpty?: boolean;
 }
 
 /** A set of keys in byte order, stored in non-empty blocks, with an index of each block's first key. */
@@ -129,6 +133,7 @@ export class KeyOrder {
   private readonly firsts: SortedRefs;
   private readonly tracksNewest: boolean;
   private readonly locator: BlockLocator | undefined;
+  private readonly newBlockRefs: number;
   private count = 0;
   /** Caches the number of keys before each block. Adding or removing a key resets it to undefined. */
   private ranks: number[] | undefined;
@@ -136,7 +141,8 @@ export class KeyOrder {
   private expectedBlock = 0;
   private expectedAt = 1;
 
-  constructor(entries: KeyEntries, { tracksNewest = false, locator }: KeyOrderOptions = {}) {
+  constructor(entries: KeyEntries, { tracksNewest = false, locator, isOftenEmpty }: KeyOrderOptions = {}) {
+    this.newBlockRefs = isOftenEmpty ? SMALL_BLOCK_REFS : BLOCK_REFS;
     this.locator = locator;
     this.entries = entries;
     this.tracksNewest = tracksNewest;
@@ -193,16 +199,16 @@ export class KeyOrder {
 
   /** Removes a key, which must be in the set. */
   remove(key: Uint8Array): void {
-    this.resize(-1);
+    const number = this.blockFor(key);
+    this.removeAt(number, this.blocks[number]!.search(key));
+  }
+
+  /** Like `remove`, for a key that may be missing. The set must not be empty. */
+  removeIfPresent(key: Uint8Array): void {
     const number = this.blockFor(key);
     const block = this.blocks[number]!;
     const at = block.search(key);
-    block.remove(at);
-    if (block.count === 0) this.dropBlock(number);
-    else {
-      if (at === 0) this.firsts.replace(number, block.at(0));
-      if (!this.joinNext(number)) this.joinNext(number - 1);
-    }
+    if (at < block.count && this.entries.hasKey(block.at(at), key)) this.removeAt(number, at);
   }
 
   /** Records a change of a key that stays in the set. */
@@ -292,8 +298,19 @@ export class KeyOrder {
     if (at === 0) this.firsts.replace(number, ref);
   }
 
+  private removeAt(number: number, at: number): void {
+    this.resize(-1);
+    const block = this.blocks[number]!;
+    block.remove(at);
+    if (block.count === 0) this.dropBlock(number);
+    else {
+      if (at === 0) this.firsts.replace(number, block.at(0));
+      if (!this.joinNext(number)) this.joinNext(number - 1);
+    }
+  }
+
   private addBlock(ref: number): void {
-    const block = new SortedRefs(this.entries, BLOCK_REFS, this.tracksNewest);
+    const block = new SortedRefs(this.entries, this.newBlockRefs, this.tracksNewest);
     block.insert(0, ref);
     this.locator?.add(block);
     this.firsts.insert(this.blocks.length, ref);

@@ -137,8 +137,9 @@ export class SortedRefs {
     this.append(next.refs.subarray(0, next.count));
   }
 
-  /** Appends sorted refs, whose keys all come after these. They must fit the capacity. */
+  /** Appends sorted refs, whose keys all come after these. */
   append(refs: ArrayLike<number>): void {
+    while (this.count + refs.length > this.refs.length) this.enlarge();
     this.refs.set(refs, this.count);
     this.count += refs.length;
     this.review();
