@@ -73,9 +73,8 @@ const STORE_TEXT_MAX = 1024;
 struct store_txn {
     unsigned int status;                /* kv_status */
     unsigned hyper revision;            /* as in kv_txn_ok */
-    unsigned hyper before;              /* the revision that the transaction read; for a lock, the number in the
-                                           entry's key minus 1 */
-    unsigned int branch;
+    unsigned hyper before;              /* the revision that the transaction read */
+    unsigned int branch;                /* for a lock, the number in the entry's key divided by 2 to the 53rd power */
     unsigned int checksum;              /* CRC-32 of its arguments: reusing a sequence with other arguments is an error */
     unsigned int failed<STORE_BRANCHES_MAX>;
     string message<STORE_TEXT_MAX>;

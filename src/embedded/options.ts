@@ -37,7 +37,7 @@ export interface CommonOptions {
    * 60% of the volume.
    */
   readonly diskReserveMib?: number | undefined;
-  /** Keeps a downgrade to this release possible, such as `"1.4.0"`. */
+  /** Keeps a downgrade to this release possible, such as `"2.0.0"`. */
   readonly compatibleWith?: string | undefined;
   /** Starts a new cluster from this backup file, or from a surviving server's data directory. */
   readonly restore?: string | undefined;

@@ -36,7 +36,8 @@ export class KeptListings<List extends { readonly length: number }> {
     for (const name of this.kept.keys()) this.drop(name);
   }
 
-  private drop(name: string): void {
+  /** Forgets a list after its last page, so that a later listing does not continue with it. */
+  drop(name: string): void {
     const kept = this.kept.get(name);
     if (kept === undefined) return;
     kept.cancelExpiry();

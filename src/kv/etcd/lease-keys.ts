@@ -34,6 +34,7 @@ export function leaseKeyAnswers(
       const keys = kept ?? found.keys.filter((key) => !isReserved(key)).sort(Buffer.compare);
       const page = leaseKeysPage(times, keys, args, limits.rangeBytes);
       if (page.next.length > 0) listings.keep(id, keys);
+      else listings.drop(id);
       return okWith(page);
     },
   };

@@ -86,15 +86,8 @@ export class LeasePermissions {
     context: KvContext,
   ): Promise<Verdict> {
     const { parts } = this;
-    const { keys } = await parts.etcd.ask(
-      call,
-      use === "renew" ? "renewal" : "repeatable",
-      LEASE_TIME_TO_LIVE,
-      {
-        id,
-        keys: true,
-      },
-    );
+    const kind = use === "renew" ? "renewal" : "repeatable";
+    const { keys } = await parts.etcd.ask(call, kind, LEASE_TIME_TO_LIVE, { id, keys: true });
     const ordinary = keys.filter((key) => !isReserved(key));
     if (ordinary.length === 0) return "empty";
     const { access } = parts.rights;

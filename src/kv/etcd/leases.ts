@@ -1,6 +1,6 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import { userOf } from "../front/caller-names.ts";
-import { type KvLeaseState, KvStatus } from "../gen/kv.ts";
+import { type KvLeaseState, type KvLeasesOk, KvStatus } from "../gen/kv.ts";
 import { cappedTime } from "../protocol/lease.ts";
 import { grantorOf } from "../protocol/model/lease-rights.ts";
 import { refusal } from "../protocol/refusal.ts";
@@ -120,20 +120,30 @@ export function etcdLeaseAnswers(
     async leases({ from, consistency }, call) {
       // A member lists leases from its local state. A linearizable read first brings that state up to date.
       await new EtcdReader(parts, call, 0, consistency).read();
-      const first = Buffer.from(from).readBigUInt64BE();
-      const all = (first === 0n ? undefined : listings.get(ALL_LEASES)) ?? (await sortedIds(etcd, call));
-      const ids = all.subarray(partitionPoint(all, (id) => id < first));
-      if (ids.length > LISTED_MAX) listings.keep(ALL_LEASES, all);
-      const states = await mapInBatches([...ids.subarray(0, LISTED_MAX)], (id) =>
-        stateOf(etcd, call, String(id)),
-      );
-      return okWith({
-        leases: states
-          .filter(({ ttlMs }) => ttlMs > 0)
-          .map((state) => ({ ...state, ttlMs: cappedTime(state.ttlMs), leftMs: cappedTime(state.leftMs) })),
-        next: leaseNameOf(ids[LISTED_MAX] ?? 0n),
-      });
+      return okWith(await pageOfLeases(etcd, call, listings, Buffer.from(from).readBigUInt64BE()));
     },
+  };
+}
+
+/** Lists the leases from the id `first` on. etcd cannot page them, so the first page fetches all ids. */
+async function pageOfLeases(
+  etcd: EtcdClient,
+  call: EtcdCall,
+  listings: KeptListings<BigInt64Array>,
+  first: bigint,
+): Promise<KvLeasesOk> {
+  const all = (first === 0n ? undefined : listings.get(ALL_LEASES)) ?? (await sortedIds(etcd, call));
+  const ids = all.subarray(partitionPoint(all, (id) => id < first));
+  if (ids.length > LISTED_MAX) listings.keep(ALL_LEASES, all);
+  else listings.drop(ALL_LEASES);
+  const states = await mapInBatches([...ids.subarray(0, LISTED_MAX)], (id) =>
+    stateOf(etcd, call, String(id)),
+  );
+  return {
+    leases: states
+      .filter(({ ttlMs }) => ttlMs > 0)
+      .map((state) => ({ ...state, ttlMs: cappedTime(state.ttlMs), leftMs: cappedTime(state.leftMs) })),
+    next: leaseNameOf(ids[LISTED_MAX] ?? 0n),
   };
 }
 

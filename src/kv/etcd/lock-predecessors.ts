@@ -21,17 +21,19 @@ export function predecessorReads(place: Uint8Array): RangeRequest[] {
   ];
 }
 
-/** Finds the entry ahead of `place`, given the responses to `predecessorReads`. */
+/** Finds the entry ahead of `place`, given the responses to `predecessorReads`. It needs the index only behind other keys. */
 export async function predecessorIn(
   [near, far]: readonly ResponseOp__Output[],
   reader: EtcdReader,
   place: Uint8Array,
 ): Promise<EtcdPair | undefined> {
   const name = lockOf(place);
-  const [nearest] = pairsIn(near);
-  const previous = nearest ?? pairsIn(far)[0];
-  const isLastKey = nearest !== undefined || !far!.range!.more;
-  if (previous === undefined || (isLastKey && isEntryOf(name, previous))) return previous;
   const ahead = { start: startOfPlaces(name), end: place };
+  let previous = pairsIn(near)[0];
+  if (previous === undefined) {
+    const lastKey = { key: ahead.start, rangeEnd: ahead.end, sortOrder: "DESCEND", limit: 1 } as const;
+    previous = pairsIn(far!.range!.more ? (await reader.read([lastKey]))[0] : far)[0];
+  }
+  if (previous === undefined || isEntryOf(name, previous)) return previous;
   return (await findLockEntries(reader, ahead, { name, limit: 1, isBackwards: true }))[0];
 }

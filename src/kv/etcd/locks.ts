@@ -17,13 +17,7 @@ import {
 import { Deadline } from "../platform/deadline.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { type LockArgs, lockOf, looksLikePlace, numberIn, placeOf, placesOf } from "../protocol/lease.ts";
-import {
-  NAMES_TAKEN,
-  PLACE_LOST,
-  patienceOf,
-  placeNumbers,
-  refusalUnlessFree,
-} from "../protocol/model/locks.ts";
+import { NAMES_TAKEN, PLACE_LOST, patienceOf, refusalUnlessFree } from "../protocol/model/locks.ts";
 import { refusal } from "../protocol/refusal.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
@@ -46,10 +40,13 @@ import {
 } from "./lock-limits.ts";
 import { predecessorIn, predecessorReads } from "./lock-predecessors.ts";
 import { isBlocked, type LockWaiters } from "./lock-waiters.ts";
-import { pairsIn } from "./pair.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
+
+/** How many names a new lock entry tries. Only keys that were chosen for that purpose can have all of them. */
+const PLACE_NAMES_MAX = 32;
 
 /** Returns the handlers that join a queue. As in the native engine, a lock is a queue of keys, each with its own lease. */
 export function lockAnswers(
@@ -116,8 +113,7 @@ function placeFor(
   args: LockArgs,
 ): EtcdWrite<KvLockResult> {
   const { name, value, ttlMs, onlyIfFree, limit = 1 } = args;
-  const queue = placesOf(name);
-  requireOrdinary(queue.start);
+  requireOrdinary(placesOf(name).start);
   const checked = parts.rights.access.all;
   const counterKeys = counterKeysOf(name);
   let lease: string | undefined;
@@ -127,14 +123,7 @@ function placeFor(
     codec: kvLockResultCodec,
     contended: counterKeys,
     async plan(reader, isFirst) {
-      const found = await reader.read([
-        { key: queue.start, rangeEnd: queue.end, limit: 1 },
-        ...counterKeys.map((key) => ({ key })),
-      ]);
-      const [firstKey, ...stored] = found.map((response) => pairsIn(response)[0]);
-      const counters = new Counters(counterKeys, stored, reader);
-      const first = await firstEntry(reader, name, firstKey);
-      const hasRoom = first === undefined || (limit > 1 && (await frontOfQueue(reader, name, limit)).hasRoom);
+      const { first, hasRoom, counters } = await readBeforeJoining(reader, args, counterKeys);
       const refused =
         onlyIfFree && first !== undefined
           ? refusalUnlessFree(limit, await limitOfQueue(reader, name, first), hasRoom)
@@ -184,6 +173,23 @@ function placeFor(
   };
 }
 
+/** Reads a queue's first entry and its counters, and whether a new entry would hold the lock. */
+async function readBeforeJoining(
+  reader: EtcdReader,
+  { name, limit = 1 }: LockArgs,
+  counterKeys: readonly Uint8Array[],
+): Promise<{ readonly first: EtcdPair | undefined; readonly hasRoom: boolean; readonly counters: Counters }> {
+  const { start, end } = placesOf(name);
+  const found = await reader.read([
+    { key: start, rangeEnd: end, limit: 1 },
+    ...counterKeys.map((key) => ({ key })),
+  ]);
+  const [firstKey, ...stored] = found.map((response) => pairsIn(response)[0]);
+  const first = await firstEntry(reader, name, firstKey);
+  const hasRoom = first === undefined || (limit > 1 && (await frontOfQueue(reader, name, limit)).hasRoom);
+  return { first, hasRoom, counters: new Counters(counterKeys, stored, reader) };
+}
+
 /**
  * Returns `count` consecutive keys for new entries, or undefined if data keys have all the names that it tries.
  * @param isFirst  false after a conflict. Only then are the keys read, because their names are nearly always free.
@@ -195,7 +201,9 @@ async function keysOfNewEntries(
   count: number,
   isFirst: boolean,
 ): Promise<Uint8Array[] | undefined> {
-  for (const number of placeNumbers(lowest)) {
+  for (let tried = 0; tried < PLACE_NAMES_MAX; tried++) {
+    // The steps double, to pass any run of data keys quickly. The counter follows, so no number is used twice.
+    const number = lowest + 2 ** tried - 1;
     const keys = Array.from({ length: count }, (_, at) => placeOf(name, number + at));
     if (isFirst) return keys;
     const responses = await reader.read(keys.map((key) => ({ key, keysOnly: true })));

@@ -158,11 +158,9 @@ export interface StoreTxn {
   readonly status: number;
   /** as in kv_txn_ok */
   readonly revision: number;
-  /**
-   * the revision that the transaction read; for a lock, the number in the
-   * entry's key minus 1
-   */
+  /** the revision that the transaction read */
   readonly before: number;
+  /** for a lock, the number in the entry's key divided by 2 to the 53rd power */
   readonly branch: number;
   /** CRC-32 of its arguments: reusing a sequence with other arguments is an error */
   readonly checksum: number;

@@ -28,8 +28,7 @@ import {
   KvStatus,
   type KvWatchArgs,
 } from "../gen/kv.ts";
-import type { KvLimits, Problem } from "./arguments.ts";
-import { ENTRY_FLAGS } from "./arguments.ts";
+import { ENTRY_FLAGS, type KvLimits, type Problem } from "./arguments.ts";
 import { refusal } from "./refusal.ts";
 import { isUriUsers, URI_USERS } from "./uri-users.ts";
 

@@ -11,7 +11,6 @@ import {
 } from "../gen/kv.ts";
 import type { KeySpan, KvLimits, Problem } from "./arguments.ts";
 import { endOfPrefix } from "./key-prefix.ts";
-import { toLatin1 } from "./model/latin1.ts";
 import { refusal } from "./refusal.ts";
 
 /* Validates the arguments of lease and lock calls without the store, and finds the keys that they touch. */
@@ -19,11 +18,11 @@ import { refusal } from "./refusal.ts";
 /** The hex digits of the number in a place, which is the key `NAME/NUMBER` of an entry in a lock's queue. */
 const TICKET_DIGITS = 16;
 const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
-/**
- * Every ticket starts with these digits, since revisions have 53 bits. This keeps the locks `a` and `a/b`
- * apart.
- */
+/** Every number starts with these digits, since it has at most 56 bits. This keeps the locks `a` and `a/b` apart. */
 const FIRST_DIGITS = "00";
+const NUMBER_BITS = 53n;
+/** The number of series that fit behind `FIRST_DIGITS`. See `placeOf`. */
+export const PLACE_SERIES = 8;
 const SLASH = 0x2f;
 
 /** The longest time that a response can carry. Only etcd's own clients can grant longer leases. */
@@ -85,14 +84,27 @@ export function placesOf(name: Uint8Array): KeySpan {
   return { start: startOfPlaces(name), end: queueOf(name).end };
 }
 
-/** Returns the key of an entry (a place) in a lock's queue: `NAME/NUMBER`. The number is usually the entry's ticket. */
-export function placeOf(name: Uint8Array, number: number): Buffer {
-  return Buffer.concat([name, Buffer.from(`/${number.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
+/**
+ * Returns the key of an entry (a place) in a lock's queue: `NAME/NUMBER`.
+ * @param series  the three bits above the number's own 53. Every key of a series sorts before those of the next one.
+ */
+export function placeOf(name: Uint8Array, number: number, series: number = 0): Buffer {
+  const whole = series === 0 ? number : (BigInt(series) << NUMBER_BITS) + BigInt(number);
+  return Buffer.concat([name, Buffer.from(`/${whole.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
 }
 
-/** Returns the number in the key of a lock entry. */
+/** Returns the number that `placeOf` has put into a key. */
 export function numberIn(place: Uint8Array): number {
-  return Number.parseInt(toLatin1(place.subarray(-TICKET_DIGITS)), 16);
+  return Number(BigInt.asUintN(Number(NUMBER_BITS), digitsOf(place)));
+}
+
+/** Returns the series that `placeOf` has put into a key. */
+export function seriesOf(place: Uint8Array): number {
+  return Number(digitsOf(place) >> NUMBER_BITS);
+}
+
+function digitsOf(place: Uint8Array): bigint {
+  return BigInt(`0x${Buffer.from(place.subarray(-TICKET_DIGITS)).toString("latin1")}`);
 }
 
 /** Returns the length of the keys of a lock's entries. */

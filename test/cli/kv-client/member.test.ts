@@ -153,7 +153,7 @@ test("what cannot be done ends with 1 for a server that is no member, else with 
 
 test("a change of which nobody knows what became: exit code 3, and what to do", async () => {
   const cluster = new FakeCluster(1);
-  cluster.servers[0]!.standingFault = answering(KvStatus.KV_UNCERTAIN);
+  cluster.servers[0]!.faultOf.set("KV_CHANGE_MEMBERS_SINCE", answering(KvStatus.KV_UNCERTAIN));
   const { exitCode, stderr } = await runKvClient(cluster, ["--timeout=200ms", "member", "remove", "1"]);
   assert.is(exitCode, 3);
   assert.match(stderr, /it may or may not have been done; kv_client --server=\S+ member list shows that/);

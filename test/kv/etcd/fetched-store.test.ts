@@ -4,9 +4,10 @@ import { FetchedStore } from "../../../src/kv/etcd/fetched-store.ts";
 import { pairOf } from "../../../src/kv/etcd/pair.ts";
 import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
 import { KV_LOOKS_MAX, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { placeOf } from "../../../src/kv/protocol/lease.ts";
 import { TransactionRefusal } from "../../../src/kv/protocol/model/draft.ts";
 import { failureOfClass } from "../../support/failure.ts";
-import { keyValue, rangeOf, scriptedEtcd } from "./scripted-etcd.ts";
+import { keyValue, LOCK_LEASE, rangeOf, scriptedEtcd } from "./scripted-etcd.ts";
 
 test("metadata that was not prefetched is read once, and without the value", async () => {
   const keysOnlyFlags: unknown[] = [];
@@ -21,12 +22,12 @@ test("metadata that was not prefetched is read once, and without the value", asy
 });
 
 test("a deletion that would have to spare too many lock entries is refused", async () => {
-  const entryOf = (lease: number): Buffer => keyValue(`lock/${lease.toString(16)}`, { lease });
-  const entries = Array.from({ length: KV_LOOKS_MAX + 2 }, (_, at) => pairOf(entryOf(2 ** 48 + at)));
-  const parts = scriptedEtcd(({ key }) => {
-    const name = Buffer.from(key as Uint8Array).toString();
-    return rangeOf([entryOf(Number.parseInt(name.slice("lock/".length), 16))]);
-  });
+  const entryOf = (key: string): Buffer => keyValue(key, { lease: LOCK_LEASE });
+  const entries = Array.from({ length: KV_LOOKS_MAX + 2 }, (_, at) =>
+    pairOf(entryOf(placeOf(Buffer.from("lock"), at).toString())),
+  );
+  // A counter without a line feed makes the gateway read each key, instead of the index.
+  const parts = scriptedEtcd(({ key }) => rangeOf([entryOf(Buffer.from(key as Uint8Array).toString())]));
   const reader = new EtcdReader(parts, parts.etcd.newCall());
   reader.page = async (_span, { limit }) => ({ pairs: entries.slice(0, limit), more: true });
   const store = new FetchedStore(reader);

@@ -5,7 +5,7 @@ import { ownedPair, RevisionCollector } from "../../../src/kv/etcd/revision-coll
 import { WatchAnswer } from "../../../src/kv/etcd/watch-answer.ts";
 import { KV_WATCH_NO_LOCKS, KV_WATCH_PREVIOUS, KvEventKind } from "../../../src/kv/gen/kv.ts";
 import { granted, under } from "../../system/behaviour/caller.ts";
-import { keyValue } from "./scripted-etcd.ts";
+import { keyValue, LOCK_LEASE } from "./scripted-etcd.ts";
 
 const MIB = 1 << 20;
 
@@ -30,7 +30,7 @@ function answerTo(prefix: string, revision: RevisionCollector, flags = 0): Watch
 
 test("a lock entry is recognised after the previous values have been left out", () => {
   const revision = deletion(20, MIB, false);
-  remove(revision, "lock/100000000000", { lease: 0x100000000000 }, false);
+  remove(revision, "lock/0000000000000001", { lease: LOCK_LEASE }, false);
   assert.ok(revision.memoryBytes < 5 * MIB);
   assert.ok(answerTo("lock/", revision).hasNews);
   assert.not(answerTo("lock/", revision, KV_WATCH_NO_LOCKS).hasNews);

@@ -37,9 +37,12 @@ export function rangeOf(kvs: Buffer[], count: number = kvs.length): ResponseOp__
   } as ResponseOp__Output;
 }
 
+/** The id of a lease that a gateway has granted for a lock entry. */
+export const LOCK_LEASE = 0x5375_6e6c_0000_0002n;
+
 interface PairFields {
   readonly modRevision?: number;
-  readonly lease?: number;
+  readonly lease?: number | bigint;
   readonly value?: Buffer;
 }
 
@@ -58,9 +61,9 @@ export function keyValue(
   ]);
 }
 
-export function field(tag: number, number: number): Buffer {
+export function field(tag: number, number: number | bigint): Buffer {
   const bytes = [tag];
-  let rest = number;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes.push(0x80 + (rest % 0x80));
-  return Buffer.from([...bytes, rest]);
+  let rest = BigInt(number);
+  for (; rest >= 0x80n; rest >>= 7n) bytes.push(0x80 + Number(rest & 0x7fn));
+  return Buffer.from([...bytes, Number(rest)]);
 }

@@ -50,6 +50,7 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
   "protocol/model/locks.ts": [
     "the place in the queue is lost: it was not renewed in time, or its key was deleted",
     "the lock is in use with a limit of …, but this request has a limit of …; use the same limit",
+    "data keys have all the names that were tried for the lock's entry; use another name for the lock",
   ],
   "protocol/model/operations.ts": [
     "an operation has no kind",
@@ -64,7 +65,7 @@ const STORED_MESSAGES: Readonly<Record<string, readonly string[]>> = {
     "there is no lease …, or it has ended",
     "a lease has … keys at most, since they are deleted at once; take another one for the rest",
   ],
-  "protocol/lease.ts": [
+  "native/state/shared-queue-range.ts": [
     "… is not a place in a queue: a lock needs all keys that begin with …, so take another name for it",
   ],
 };

@@ -6,14 +6,14 @@ import { KV_SERVER, run } from "../../support/child-programs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 
-test("a hold on 1.4.0 refuses no feature, and each tool shows the level", () =>
-  withCluster({ size: 1, flags: ["--compatible-with=1.4.0"] }, async (cluster) => {
+test("a hold on 2.0.0 refuses no feature, and each tool shows the level", () =>
+  withCluster({ size: 1, flags: ["--compatible-with=2.0.0"] }, async (cluster) => {
     assert.is((await cluster.kvClient("lock", "pool", "--limit=2", "--", "true")).code, 0);
     const [held] = JSON.parse((await cluster.kvClient("status", "-o", "json")).stdout);
-    assert.equal([held.featureLevel, held.oldestRelease, held.compatibleWith], [16, "1.2.0", "1.4.0"]);
+    assert.equal([held.featureLevel, held.oldestRelease, held.compatibleWith], [16, "1.2.0", "2.0.0"]);
     assert.is((await cluster.kvClient("status", "--check")).code, 0);
     const added = await cluster.kvClient("member", "add", "--learner", "localhost:1");
-    assert.match(added.stdout, /^ {2}kv_server --id=2 .*--compatible-with=1\.4\.0/m);
+    assert.match(added.stdout, /^ {2}kv_server --id=2 .*--compatible-with=2\.0\.0/m);
     await cluster.kvClient("member", "remove", "2");
 
     const backup = join(scratchDirectory(), "backup");

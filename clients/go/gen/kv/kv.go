@@ -2685,8 +2685,8 @@ func WriteKvLeaseKeysRes(w *xdr.Writer, v KvLeaseKeysRes) {
 // kv_check for create_revision = ticket), and a late write changes nothing.
 //
 // A place is a key, also called a lock entry. It consists of the lock's name, a slash, and a number in 16 hex digits,
-// which begins with "00". You choose its value. The number is the ticket, except on a gateway, or if it had to skip
-// the name of another key. A lock therefore also works as an election: the first entry of the queue belongs to the
+// which begins with "00". You choose its value. The number is the ticket, except on a gateway, or if the queue has had
+// to avoid a data key's name. A lock therefore also works as an election: the first entry of the queue belongs to the
 // leader, its value identifies the leader, and KV_WATCH reports when that changes. Data keys can have the same form,
 // so use KV_MARK_LOCKS or KV_ONLY_LOCKS to tell the two apart.
 //

@@ -8,21 +8,16 @@ import { jsonData } from "../../../base/json-data.ts";
 import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvTakenError } from "../../client/errors.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
-import type { KvEntry } from "../../client/keys/entries.ts";
 import { isTaken, type LockWait } from "../../client/locks/lock-queue.ts";
 import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
-import type { KeySpan } from "../../protocol/arguments.ts";
 import { LOCK_HELD } from "../../protocol/frozen-texts.ts";
-import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import {
   badLimitMessage,
   isLockLimit,
-  isPlaceOf,
   lockOf,
   looksLikePlace,
   placesOf,
-  queueOf,
   startOfPlaces,
 } from "../../protocol/lease.ts";
 import { mayRead } from "../../protocol/model/allowance.ts";
@@ -30,11 +25,12 @@ import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { JsonFields } from "./json-fields.ts";
-import { cursorOf, cursorText, deleteKey } from "./keys.ts";
+import { deleteKey } from "./keys.ts";
 import { checkedTtl } from "./leases.ts";
 import { retryWhileBusy, uncertainWith, undo } from "./leftovers.ts";
+import { listLocks, readEntries, showLock } from "./lock-queues.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
-import { percentEncoded, type Query } from "./query.ts";
+import { percentEncoded } from "./query.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
@@ -45,14 +41,14 @@ export const LOCK_ROUTES: readonly Route[] = [
     path: "locks",
     parameters: ["prefix", "start", "end", "cursor"],
     lane: "listings",
-    answer: list,
+    answer: listLocks,
   },
   {
     method: "GET",
     path: "locks/{name}",
     parameters: [],
     lane: "listings",
-    answer: show,
+    answer: showLock,
   },
   {
     method: "POST",
@@ -73,12 +69,6 @@ export const LOCK_ROUTES: readonly Route[] = [
 ];
 
 const TIMED_OUT = "wait timed out";
-/** The most locks that one request returns. */
-const LOCKS_LISTED = 100;
-/** The most waiters that a lock's description lists behind its holders. */
-const WAITERS_SHOWN = 99;
-/** The list of all locks omits values that are larger than this. */
-const VALUE_SHOWN_BYTES = 256;
 
 interface LockBody {
   readonly ttlMs: number;
@@ -264,23 +254,6 @@ async function entriesAhead(kv: Store, place: Uint8Array, limit: number): Promis
   return entries.map(({ key }) => key);
 }
 
-/** Reads the first entries of a lock within a part of its queue, and tells whether more lock entries follow. */
-async function readEntries(
-  kv: Store,
-  name: Uint8Array,
-  range: KeySpan & { readonly limit: number; readonly values?: boolean },
-): Promise<{ readonly entries: readonly KvEntry[]; readonly more: boolean }> {
-  const entries: KvEntry[] = [];
-  for (let from: Uint8Array | undefined; ;) {
-    const page = await kv.lockEntries({ ...range, from, limit: range.limit - entries.length });
-    entries.push(...page.entries.filter(({ key }) => isPlaceOf(name, key)));
-    from = page.next;
-    // A page of large values ends early. Stop there, so that the response stays small.
-    const isEnough = entries.length === range.limit || (range.values === true && entries.length > 0);
-    if (from === undefined || isEnough) return { entries, more: from !== undefined };
-  }
-}
-
 function taken({ idempotency }: ApiRequest, reason: string = LOCK_HELD): Problem {
   // Omit Retry-After if the request has an Idempotency-Key, because a retry with that key would get the same response.
   const headers = idempotency === undefined ? { "retry-after": "1" } : {};
@@ -342,85 +315,4 @@ function entryJson(kv: Store, entry: QueueEntry, startMs: number): object {
     ...jsonData("place", Buffer.from(entry.place)),
     url: urlOf(entry),
   };
-}
-
-async function show({ kv, name }: ApiRequest): Promise<Reply> {
-  const [json] = await queuesJson(kv, [await readQueue(kv, name)]);
-  return { buildJson: () => json! };
-}
-
-/** All holders of a lock, and its first waiters. A plain lock has neither `limit` nor `held`. */
-interface Queue {
-  readonly name: Buffer;
-  readonly limit: number;
-  readonly places: readonly { readonly key: Uint8Array; readonly ticket: number }[];
-  readonly more: boolean;
-}
-
-/** Describes queues as JSON. Each entry gets the time and the user of the request that created it. */
-async function queuesJson(kv: Store, queues: readonly Queue[]): Promise<object[]> {
-  const creations = queues.flatMap(({ places }) =>
-    places.map(({ key, ticket }) => ({ key, modRevision: ticket })),
-  );
-  const stamps = (await kv.stamps(creations)).values();
-  return queues.map(({ name, limit, places, more }) => ({
-    ...jsonData("name", name),
-    ...(limit > 1 && { limit }),
-    queue: places.map(({ key: _, ...place }) => {
-      const { time, author } = stamps.next().value!;
-      return { ...place, time: time?.toISOString() ?? null, author: author ?? null };
-    }),
-    more,
-  }));
-}
-
-async function readQueue(kv: Store, name: Buffer, shownBytes = Number.POSITIVE_INFINITY): Promise<Queue> {
-  // Read the holders first. An entry that moves up meanwhile is then shown as a waiter, and never as one holder too many.
-  const holders = await kv.lockHolders(keyBytes(name));
-  const limit = Math.max(1, holders.limit);
-  const range = { ...placesOf(name), values: true, limit: limit + WAITERS_SHOWN };
-  const { entries, more } = await readEntries(kv, name, range);
-  const queue = entries.map(({ key, createRevision: ticket, value, lease }) => ({
-    key,
-    ticket,
-    ...(limit > 1 && { held: holders.tickets.includes(ticket) }),
-    ...(value.length <= shownBytes && jsonData("value", value)),
-    leftMs: lease!.leftMs,
-  }));
-  return { name, limit, places: queue, more };
-}
-
-/** Returns the range to search for locks. */
-function searchedSpan(query: Query): KeySpan {
-  const [prefix, start, end] = [query.bytes("prefix"), query.bytes("start"), query.bytes("end")];
-  if (prefix === undefined) return { start: start ?? Buffer.alloc(0), end: end ?? Buffer.alloc(0) };
-  if (start !== undefined || end !== undefined) throw invalid("prefix cannot be combined with start or end");
-  return { start: prefix, end: endOfPrefix(prefix) };
-}
-
-/** Whether a range has a lock's whole queue. The caller may have no permission to read beyond the range. */
-function hasQueue({ start, end }: KeySpan, name: Uint8Array): boolean {
-  const queue = queueOf(name);
-  return Buffer.compare(start, queue.start) <= 0 && (end.length === 0 || Buffer.compare(queue.end, end) <= 0);
-}
-
-async function list({ kv, query }: ApiRequest): Promise<Reply> {
-  const span = searchedSpan(query);
-  const isByPrefix = query.bytes("prefix") !== undefined;
-  const names = new Map<string, Buffer>();
-  let next: Buffer | undefined = Buffer.from(cursorOf(query)?.from ?? span.start);
-  while (next !== undefined && names.size < LOCKS_LISTED) {
-    const page = await kv.lockEntries({ start: next, end: span.end, limit: LOCKS_LISTED - names.size });
-    for (const { key } of page.entries)
-      if (isByPrefix || hasQueue(span, lockOf(key)))
-        names.set(toLatin1(lockOf(key)), Buffer.from(lockOf(key)));
-    const last = page.entries.at(-1)?.key;
-    // Skip the remaining waiters of the last lock.
-    next = page.next && last ? Buffer.from(queueOf(lockOf(last)).end) : page.next;
-  }
-  const queues: Queue[] = [];
-  for (const name of names.values()) queues.push(await readQueue(kv, name, VALUE_SHOWN_BYTES));
-  const inUse = queues.filter(({ places }) => places.length > 0);
-  const locks = await queuesJson(kv, inUse);
-  return { buildJson: () => ({ locks, cursor: cursorText(0, next) }) };
 }

@@ -12,7 +12,6 @@ import { answerHeader } from "./answer-header.ts";
 import type { HandlerContext } from "./context.ts";
 import { readerOf } from "./late-reads.ts";
 import { whyBehind } from "./routes.ts";
-import { isApplied } from "./write-limits.ts";
 
 type GuardedName = "txn" | "leaseRevoke";
 
@@ -34,8 +33,7 @@ export function withLeaseGuard(handlers: KvHandlers, parts: HandlerContext): Pic
     ): Promise<unknown> => {
       // The permissions may change meanwhile. The write must carry the version with which its keys were checked.
       const { version: rightsVersion } = machine.access;
-      const isCurrent = await parts.reads.pass();
-      const isDecided = isCurrent && (isApplied(machine, args) || (await checkLeases(machine, context, ids)));
+      const isDecided = (await parts.reads.pass()) && (await checkLeases(machine, context, ids));
       if (!isDecided)
         return { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts)) };
       const { peer, tls, argBytes, budget } = context;

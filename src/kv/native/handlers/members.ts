@@ -42,26 +42,20 @@ export function memberAnswers(
         result: { status: KvStatus.KV_OK, ok: { server: outcome.server, now: known(parts) } },
       };
     };
-  const changeMembers = ({ change }: { readonly change: KvChange }): Promise<KvChangeMembersRes> =>
-    askLeader(parts, KV_CHANGE_MEMBERS, { change }, changing(change), KvStatus.KV_UNCERTAIN);
   return {
     members: (args) => {
       if (args.consistency === KvConsistency.KV_SERIALIZABLE) return list();
       const answer = async (): Promise<KvMembersRes | null> => ((await reads.pass()) ? list() : null);
       return askLeader(parts, KV_MEMBERS, args, answer, KvStatus.KV_UNAVAILABLE);
     },
-    changeMembers,
+    changeMembers: (args) =>
+      askLeader(parts, KV_CHANGE_MEMBERS, args, changing(args.change), KvStatus.KV_UNCERTAIN),
     changeMembersSince: (args) => {
-      const isLeaderCapable =
-        parts.raft.role === "leader" || parts.machine.featureLevel >= GUARDED_CHANGES_LEVEL;
-      if (!isLeaderCapable) return changeMembers(args);
-      return askLeader(
-        parts,
-        KV_CHANGE_MEMBERS_SINCE,
-        args,
-        changing(args.change, args),
-        KvStatus.KV_UNCERTAIN,
-      );
+      const answer = changing(args.change, args);
+      // Below this level, the leader may lack the procedure. That includes the successor of a leader that removes itself.
+      return parts.machine.featureLevel >= GUARDED_CHANGES_LEVEL
+        ? askLeader(parts, KV_CHANGE_MEMBERS_SINCE, args, answer, KvStatus.KV_UNCERTAIN)
+        : askLeader(parts, KV_CHANGE_MEMBERS, { change: args.change }, answer, KvStatus.KV_UNCERTAIN);
     },
     moveLeader: (args) => {
       const answer = async (deadlineMs: number): Promise<KvMoveLeaderRes | null> => {

@@ -5,9 +5,9 @@ import { StoreLeaseKind, storeTxnCodec } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
 import { OWN_QUEUE_LEVEL } from "../../protocol/feature-level.ts";
 import { OTHER_CALL } from "../../protocol/frozen-texts.ts";
-import { type LockArgs, numberIn, placeOf, placesOf } from "../../protocol/lease.ts";
+import { type LockArgs, PLACE_SERIES, placeOf, placesOf, seriesOf } from "../../protocol/lease.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
-import { NAMES_TAKEN, PLACE_LOST, placeNumbers, refusalUnlessFree } from "../../protocol/model/locks.ts";
+import { NAMES_TAKEN, PLACE_LOST, refusalUnlessFree } from "../../protocol/model/locks.ts";
 import type { LocatedKey } from "../../protocol/model/pairs.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { TOO_MANY_LEASES } from "./lease-writes.ts";
@@ -63,8 +63,9 @@ export function takePlace(state: LeasedState, args: LockArgs): Decision<Result> 
 }
 
 /**
- * Chooses the key of a new entry. Its number is the ticket, unless a data key has that name, or the last entry of the
- * queue has had to skip that far.
+ * Chooses the key of a new entry. It stays in the series of the queue's last entry, and moves to a later one if a data key
+ * has its name. The key always contains the ticket, so no two entries ever have the same key. A caller whose entry has
+ * expired could otherwise renew or delete that of another holder.
  */
 function keyOfNewPlace(
   { store, featureLevel }: Queues,
@@ -73,8 +74,8 @@ function keyOfNewPlace(
   last: Uint8Array | undefined,
 ): LocatedKey | undefined {
   if (featureLevel < OWN_QUEUE_LEVEL) return store.locate(placeOf(name, ticket));
-  for (const number of placeNumbers(last === undefined ? ticket : Math.max(ticket, numberIn(last) + 1))) {
-    const at = store.locate(placeOf(name, number));
+  for (let series = last === undefined ? 0 : seriesOf(last); series < PLACE_SERIES; series++) {
+    const at = store.locate(placeOf(name, ticket, series));
     if (at.modRevision === 0) return at;
   }
   return undefined;
@@ -91,15 +92,15 @@ export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decisi
 }
 
 /**
- * Encodes what a session saves of a KV_LOCK result: only the fencing token and the key's number, since a retry should
+ * Encodes what a session saves of a KV_LOCK result: only the fencing token and the key's series, since a retry should
  * get the lock's current state.
  */
 export function rememberedPlace(argBytes: Uint8Array, before: number, result: Result): Uint8Array {
   return encodeXdr(storeTxnCodec, {
     status: result.status,
     revision: "ok" in result ? result.ok.ticket : 0,
-    before: "ok" in result ? numberIn(result.ok.place) - 1 : before,
-    branch: 0,
+    before,
+    branch: "ok" in result ? seriesOf(result.ok.place) : 0,
     checksum: checksumOf(argBytes),
     failed: [],
     message: "message" in result ? result.message : "",
@@ -114,8 +115,8 @@ export function retriedLockResult(
   remembered: Uint8Array,
 ): Decision<Result> {
   if (!isSameCall(argBytes, remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
-  const { before, message, ...done } = decodeXdr(storeTxnCodec, remembered);
+  const { revision: ticket, branch: series, message, ...done } = decodeXdr(storeTxnCodec, remembered);
   const status = done.status as KvStatus;
   if (status !== KvStatus.KV_OK) return refusal(status, message);
-  return keepPlace(state, { place: placeOf(name, before + 1), waitMs: 0 });
+  return keepPlace(state, { place: placeOf(name, ticket, series), waitMs: 0 });
 }

@@ -23,7 +23,7 @@ export function refusalByFirstKey(state: Queues, { name, limit = 1 }: LockArgs):
   return state.featureLevel < MIXED_LIMITS_LEVEL ? otherLimit(firstLimit, limit) : undefined;
 }
 
-export function notAPlaceMessage(queue: Uint8Array, key: Uint8Array): string {
+function notAPlaceMessage(queue: Uint8Array, key: Uint8Array): string {
   // Sessions store this message, so it must never be reworded (see `frozen-texts.ts`).
   return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }

@@ -12,8 +12,6 @@ export const PLACE_LOST =
 export const NAMES_TAKEN =
   "data keys have all the names that were tried for the lock's entry; use another name for the lock";
 
-/** How many names a new lock entry tries. Only keys that were chosen for that purpose can have all of them. */
-const PLACE_NAMES_MAX = 32;
 /** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
@@ -34,11 +32,6 @@ export function holderCount(limits: readonly number[]): number {
 /** Whether an entry with this limit holds the lock behind entries with the limits `ahead`. */
 export function holdsBehind(ahead: readonly number[], limit: number): boolean {
   return holderCount([...ahead, limit]) > ahead.length;
-}
-
-/** Yields the numbers to try for the key of a new entry. The steps double, to pass any run of data keys quickly. */
-export function* placeNumbers(lowest: number): Generator<number> {
-  for (let tried = 0; tried < PLACE_NAMES_MAX; tried++) yield lowest + 2 ** tried - 1;
 }
 
 /**

@@ -86,22 +86,6 @@ simulated("an error of a transaction that spares locks has only the server's mes
   assert.match(message, /the value of "n" is not a whole number$/);
 });
 
-simulated("a deletion that is rejected for the feature level fails, and spares the lock", async ({ kv }) => {
-  await kv.lock("a");
-  const statuses = [KvStatus.KV_INVALID];
-  intercept(kv, KV_TXN, (send) => (statuses.length > 0 ? rejection(statuses.shift()!) : send()));
-  const { message } = await failureOfClass(KvRefusedError, kv.deleteRange({ prefix: "a/" }));
-  assert.match(message, /rejected$/);
-  assert.is(await kv.count({ withLocks: true }), 1);
-});
-
-simulated("such a rejection after an attempt that may have been applied is uncertain", async ({ kv }) => {
-  await kv.lock("a");
-  const statuses = [KvStatus.KV_UNCERTAIN, KvStatus.KV_INVALID];
-  intercept(kv, KV_TXN, (send) => (statuses.length > 0 ? rejection(statuses.shift()!) : send()));
-  await failureOfClass(KvUncertainError, kv.deleteRange({ prefix: "a/" }));
-});
-
 simulated(
   "a release renews while it waits for earlier writes, and ignores later writes",
   async ({ kv, other, sleep }) => {

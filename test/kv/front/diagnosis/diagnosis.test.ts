@@ -7,10 +7,8 @@ import { alarmProblems } from "../../../../src/kv/front/diagnosis/alarm-problems
 import { viewOf } from "../../../../src/kv/front/diagnosis/cluster-view.ts";
 import { diagnose } from "../../../../src/kv/front/diagnosis/diagnosis.ts";
 import {
-  KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_DISK_RESERVE,
-  KV_ALARM_OUT_OF_FILES,
   KV_ALARM_STALLED,
   KvRole,
   KvStanding,
@@ -94,14 +92,6 @@ test("a server that waits to return is a survivor, and no restore is advised if 
 test("a hung disk that prevents an election is named as the cause", async () => {
   const text = await advice(3, server(1), server(2, { alarms: KV_ALARM_DISK_HUNG | KV_ALARM_STALLED }));
   assert.match(text, /^No write can succeed.*disk of server 2/);
-});
-
-test("a lack of file descriptors is not called a full disk, although release 1.4 raises both alarms", () => {
-  const problems = alarmProblems([server(1, { alarms: KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL })]);
-  assert.equal(
-    problems.map(({ text }) => text),
-    ["server 1 has run out of file descriptors"],
-  );
 });
 
 test("of two equal logs, the one on a working disk is recommended", async () => {

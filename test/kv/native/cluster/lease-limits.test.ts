@@ -70,7 +70,7 @@ test("without memory only new leases are refused, until a lease is revoked or ex
   assert.equal([await bench.grant("second"), await bench.grant("third")], [KV_OK, KV_NO_SPACE]);
   await cluster.until(() => cluster.leader!.machine.leases.size === 1, "a lease expires");
   assert.is(await bench.grant("third"), KV_OK);
-  assert.equal(cluster.leader!.node.leaseCapacity.memory, { used: 220, limit: 220, refusals: 2 });
+  assert.equal(cluster.leader!.node.leaseCapacity.memory, { used: 252, limit: 252, refusals: 2 });
 });
 
 test("without memory locks are accepted until their reserve is used", async () => {
