@@ -2,6 +2,7 @@ import { KvError } from "../../src/kv/client/errors.ts";
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
 import type { KvLock } from "../../src/kv/client/locks/locks.ts";
 import type { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
+import { seriesOf } from "../../src/kv/protocol/lease.ts";
 import type { WriteEvent } from "./histories/event.ts";
 import { shortValue } from "./histories/recorder.ts";
 
@@ -19,6 +20,8 @@ export class LockWitness {
   problem: string | undefined;
   /** How often the lock was taken. */
   taken = 0;
+  /** Whether a holder's key has had to avoid the name of a data key. */
+  hasAvoidedData = false;
   /** The holders, each with the limit that it has asked for. */
   private readonly holders = new Map<KvLock, number>();
   /** Clocks of the servers run equally fast: else a lease can end before its owner thinks so. */
@@ -41,6 +44,7 @@ export class LockWitness {
 
   took(lock: KvLock, limit: number = 1): void {
     this.taken += 1;
+    this.hasAvoidedData ||= seriesOf(lock.place) > 0;
     // Tickets do not order simultaneous holders.
     const earlier = limit === 1 ? this.lastTicket : this.lastSoleTicket;
     if (lock.ticket <= earlier) this.problem ??= `the ticket ${lock.ticket} follows ${earlier}`;

@@ -28,6 +28,7 @@ export function addCostlyAssertions(machine: StateMachine): void {
   };
   store.checkpoint = (...args) => {
     assertLeasesMatchKeys(machine);
+    assertLockEntriesListed(machine);
     assertSessionsOrdered(machine);
     assertChainsCounted(store);
     return checkpoint(...args);
@@ -76,6 +77,17 @@ function assertLeasesMatchKeys({ store, leases }: StateMachine): void {
     }
   const owned = leases.keyCount;
   if (owned !== attached) violated("only the keys of existing leases have a lease", { owned, attached });
+}
+
+function assertLockEntriesListed({ store, leases }: StateMachine): void {
+  const { lockEntries, entries } = store["index"];
+  if (lockEntries.size !== leases.lockEntryCount)
+    violated("the index lists every lock entry", { listed: lockEntries.size, leases: leases.lockEntryCount });
+  lockEntries.walk(new Uint8Array(0), undefined, false, (ref) => {
+    const record = entries.recordRevision(ref);
+    if (!leases.isLockEntry(record)) violated("the index lists only lock entries", { record });
+    return true;
+  });
 }
 
 /** A restart rebuilds the order from `lastUsedIndex`, and the order decides which session expires next. */

@@ -2,6 +2,7 @@ import { KV_LOCK_LIMIT_MAX } from "../../../src/kv/gen/kv.ts";
 import { LimitedQueues } from "../../../src/kv/native/handlers/limited-queues.ts";
 import { limitAt } from "../../../src/kv/native/state/lock-queue.ts";
 import { violated } from "../../../src/kv/platform/invariant.ts";
+import { OWN_QUEUE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { lockOf, startOfPlaces } from "../../../src/kv/protocol/lease.ts";
 
 const LOOK_MS = 50;
@@ -15,6 +16,8 @@ export function watchForEmptySlots(): void {
   LimitedQueues.prototype.wait = function (waiter, ...rest) {
     const { clock, machine } = this["parts"];
     const { place } = waiter;
+    // The rise of the level frees the slots of data keys, but wakes nobody. The call then ends after its usual wait.
+    const countsData = machine.featureLevel < OWN_QUEUE_LEVEL;
     let hadRoom = false;
     let isWaiting = true;
     const look = (): void => {
@@ -28,7 +31,10 @@ export function watchForEmptySlots(): void {
         revision: store.revision,
       });
       search.advance(Number.POSITIVE_INFINITY);
-      const limits = search.keys().items.map((key) => limitAt(machine, key) ?? KV_LOCK_LIMIT_MAX);
+      const limitOf = (key: Uint8Array) => (key.length === place.length ? limitAt(machine, key) : undefined);
+      const limits = search
+        .keys()
+        .items.flatMap((key) => limitOf(key) ?? (countsData ? KV_LOCK_LIMIT_MAX : []));
       const ahead = limits.length;
       const limit = Math.min(limitAt(machine, place) ?? 0, ...limits);
       if (hadRoom && ahead < limit) violated("no slot stays empty while somebody waits", { ahead, limit });

@@ -189,6 +189,11 @@ export class Operator {
     };
   }
 
+  /** Starts the server without a pause when its process has ended. */
+  startSoon(server: SimulatedServer): void {
+    this.startsAtMs.set(server, this.parts.cluster.clock.nowMs);
+  }
+
   isStopping(server: SimulatedServer): boolean {
     return this.stopping.has(server);
   }

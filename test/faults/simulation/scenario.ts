@@ -1,4 +1,5 @@
 import { LOG_ENTRY_MAX } from "../../../src/kv/gen/log.ts";
+import { holdFor } from "../../../src/kv/protocol/releases.ts";
 import type { SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS, MEMORY_FAULTS } from "./faults/names.ts";
@@ -68,6 +69,8 @@ export interface Limits {
   readonly faults?: readonly FaultName[] | undefined;
 }
 
+const PREVIOUS_RELEASE = holdFor("2.0.0");
+
 /** The size of the disk reserve, in log segments. As on a real server, it holds two segments and a checkpoint. */
 const RESERVE_SEGMENTS = 4;
 
@@ -90,6 +93,8 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
       servers,
       ...drawCluster(dice, servers, seed),
       ...drawSessions(new Dice(seed, "sessions")),
+      // Every other cluster starts at the level of the previous release, and is upgraded during the storm.
+      hold: seed % 2 === 0 ? PREVIOUS_RELEASE : undefined,
       coldStore: drawColdStore(new Dice(seed, "cold"), limits),
       stateMemoryBytes: new Dice(seed, "memory").oneIn(3) ? SMALL_ACCOUNT_BYTES : undefined,
     },

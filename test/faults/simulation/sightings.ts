@@ -57,6 +57,7 @@ export const RARE = [
   "a session has expired",
   "a backup is complete",
   "a lock is taken",
+  "a lock entry avoids the name of a data key",
   "what was compacted gives its room back",
   "a store gives room back to the system",
   "history is compacted by itself",

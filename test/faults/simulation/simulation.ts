@@ -3,7 +3,7 @@ import type { OpenState } from "../../../src/kv/native/process/open-state.ts";
 import { openStateMachine } from "../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
 import { stopOnViolation } from "../../../src/kv/platform/invariant.ts";
-import { endOfPrefix } from "../../../src/kv/protocol/key-prefix.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { checkLinearizability } from "../../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../../support/histories/check-revisions.ts";
 import { LeadershipWatch } from "../../support/leadership-watch.ts";
@@ -31,6 +31,7 @@ import { Sightings } from "./sightings.ts";
 import { Storm } from "./storm.ts";
 import type { Trace } from "./trace.ts";
 import { Turnover } from "./turnover.ts";
+import { Upgrade } from "./upgrade.ts";
 import { Violation, Violations } from "./violations.ts";
 import { WireWitness } from "./wire-witness.ts";
 import { WorkBudget } from "./work-budget.ts";
@@ -109,13 +110,15 @@ export class Simulation {
     const { history, model, violations, budget } = this;
     const workload = scenario.isExtreme
       ? new ExtremeWorkload(cluster, scenario, model, violations, budget)
-      : new Workload(cluster, scenario, sightings, history);
+      : new Workload({ cluster, scenario, sightings, history, model: model.model, violations });
     this.workload = workload;
     const scene = { cluster, operator, turnover, consensus, sightings, history, pace };
     const storm = new Storm(scene, scenario, trace);
+    const upgrade = new Upgrade(cluster, operator, scenario);
     await cluster.clock.advance(scenario.stormMs, () => budget.isSpent);
     if (budget.isSpent) trace.say(() => "the storm ends early, because its work budget is spent");
     storm.end();
+    upgrade.finish();
     await this.recover(workload);
     violations.requireNone();
     cluster.witness.requireHarmony();
@@ -239,6 +242,10 @@ export class Simulation {
     await until(() => operator.joining.length === 0, "who was added votes");
     const areLocksFree = (): boolean => cluster.leader !== undefined && isFree(cluster.leader.machine);
     if (!this.scenario.isExtreme) await until(areLocksFree, "all locks have ended");
+    // A member that is lost for good may never have reported the level.
+    const isUpgraded = (): boolean =>
+      !operator.isComplete || cluster.leader?.machine.featureLevel === FEATURE_LEVEL;
+    await until(isUpgraded, "the cluster has the latest feature level");
     await until(isSame, "all have applied all");
     await until(() => operator.unaware.length === 0, "who was removed has ended");
     return operator.hasMajority;
@@ -281,6 +288,7 @@ export class Simulation {
     const wrong = locks.problemIn(whole.store);
     if (wrong !== undefined) throw new Violation(`of a lock, ${wrong}`);
     if (locks.taken > 0) sightings.saw("a lock is taken");
+    if (locks.hasAvoidedData) sightings.saw("a lock entry avoids the name of a data key");
     for (const watcher of watchers) {
       const problem = watcher.problem(whole.store);
       if (problem !== undefined) throw new Violation(problem);
@@ -310,14 +318,7 @@ export class Simulation {
   }
 }
 
-/** No lease is left, and no place in the queue of a lock. */
+/** No lease is left, and no lock entry. */
 function isFree({ leases, store }: StateMachine): boolean {
-  const start = Buffer.from("turn/");
-  const places = store.count({
-    start,
-    end: endOfPrefix(start),
-    from: Buffer.alloc(0),
-    isBackwards: false,
-  });
-  return leases.size === 0 && places === 0;
+  return leases.size === 0 && store.lockEntries.size === 0;
 }

@@ -5,13 +5,16 @@ import type { SimulatedHistory } from "../../support/simulated/history.ts";
 import type { WatchingProgram } from "../../support/watching-program.ts";
 import { compactNowAndThen, limitHistory } from "./compactions.ts";
 import { Dice } from "./dice.ts";
+import type { Model } from "./extremes/model.ts";
 import { endLeases } from "./lease-ends.ts";
+import { readThroughFilter, writeAmongEntries } from "./lock-filter.ts";
 import { beginLocking } from "./lockers.ts";
 import { Program } from "./program.ts";
 import { readRanges } from "./read-ranges.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Sightings } from "./sightings.ts";
 import { beginTrading } from "./traders.ts";
+import type { Violations } from "./violations.ts";
 import { beginWatching } from "./watchers.ts";
 
 const TRY_TIMEOUTS_MS = [300, 1_000, 3_000] as const;
@@ -22,6 +25,15 @@ const CALL_TIMEOUTS_MS = [400, 2_000, 10_000] as const;
 const CALL_TRY_TIMEOUTS_MS = [150, 1_000, 3_500] as const;
 /** Histories tell clients apart by numbers; those of programs begin here. */
 const PROGRAM_NUMBERS = 1_000;
+
+export interface WorkloadParts {
+  readonly cluster: SimulatedCluster;
+  readonly scenario: Scenario;
+  readonly sightings: Sightings;
+  readonly history: SimulatedHistory;
+  readonly model: Model;
+  readonly violations: Violations;
+}
 
 /** Whoever asks something of the cluster, again and again. */
 interface Asker {
@@ -45,12 +57,7 @@ export class Workload {
   private values = 0;
   private programs = 0;
 
-  constructor(
-    cluster: SimulatedCluster,
-    scenario: Scenario,
-    sightings: Sightings,
-    history: SimulatedHistory,
-  ) {
+  constructor({ cluster, scenario, sightings, history, model, violations }: WorkloadParts) {
     this.sightings = sightings;
     this.cluster = cluster;
     this.scenario = scenario;
@@ -78,6 +85,10 @@ export class Workload {
       ...lockers.ended,
       endLeases(cluster, scenario, () => this.isOver),
     );
+    if (lockers.ended.length === 0) return;
+    const { seed } = scenario;
+    const filter = { cluster, model, violations, seed, lock: this.locks.name, isOver: () => this.isOver };
+    this.clients.push(writeAmongEntries(filter), readThroughFilter(filter));
   }
 
   /** Resolves when all have an answer to what they asked last. */

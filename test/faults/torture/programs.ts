@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type KvClient, KvError } from "../../../src/kv/index.ts";
+import { holdAmongData, moveData, problemOfFilter } from "./lock-filter.ts";
 
 /** Their keys come after those of the `Workload`. */
 export const PROGRAMS_PREFIX = "~";
@@ -41,6 +42,7 @@ export class Programs {
     this.resting = new AbortController();
     const { transfer, audit, watch, workUnderLock, register, compact } = this;
     const steps = [transfer, transfer, audit, watch, workUnderLock, workUnderLock, register, compact];
+    steps.push(this.checking(holdAmongData), this.checking(problemOfFilter), moveData);
     this.running = steps.map((step) => this.repeat(step, this.resting.signal));
   }
 
@@ -72,6 +74,13 @@ export class Programs {
 
   private require(isSo: boolean, otherwise: string): void {
     if (!isSo) this.broken.push(otherwise);
+  }
+
+  private checking(problemOf: (kv: KvClient) => Promise<string | undefined>): Step {
+    return async (kv) => {
+      const problem = await problemOf(kv);
+      if (problem !== undefined) this.broken.push(problem);
+    };
   }
 
   private readonly transfer: Step = async (kv, turn) => {

@@ -4,6 +4,7 @@ import type { RaftServer } from "../../../src/kv/gen/raft.ts";
 import type { LogOptions } from "../../../src/kv/native/log/log-options.ts";
 import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
 import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
+import type { LevelHold } from "../../../src/kv/protocol/releases.ts";
 import { seededRandom } from "../seeded-random.ts";
 import { SimulatedClient } from "./client.ts";
 import { SimulatedClientWorld } from "./client-world.ts";
@@ -33,6 +34,8 @@ export interface SimulatedClusterOptions {
   /** Makes reads wait for the disk. By default, all records are in memory. */
   readonly coldStore?: SimulatedServerOptions["coldStore"];
   readonly stateMemoryBytes?: SimulatedServerOptions["stateMemoryBytes"];
+  /** The `--compatible-with` of the first servers. Default: none. */
+  readonly hold?: LevelHold | undefined;
   /** Whether `witness` checks each applied entry. Default: true. */
   readonly isWitnessed?: boolean;
   readonly onJoin?: SimulatedServerOptions["onJoin"];
@@ -111,6 +114,7 @@ export class SimulatedCluster {
         clockSpeed: options.clockSpeeds?.[id - 1] ?? 1,
       });
     for (let id = 1; id <= (options.servers ?? 3); id++) this.servers.push(this.makeServer(id));
+    for (const server of this.servers) server.hold = options.hold;
   }
 
   get running(): SimulatedServer[] {

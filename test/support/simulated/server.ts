@@ -36,6 +36,7 @@ import { type MemoryPlan, memoryPlan } from "../../../src/kv/platform/memory-pla
 import type { Clock, Disk, DiskSpace, Random } from "../../../src/kv/platform/ports.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
 import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
+import type { LevelHold } from "../../../src/kv/protocol/releases.ts";
 import type { WaitObserver } from "../../../src/kv/protocol/write-waits.ts";
 import type { RpcService } from "../../../src/oncrpc/procedure.ts";
 import type { Raft } from "../../../src/raft/index.ts";
@@ -138,6 +139,8 @@ export class SimulatedServer {
   onFinding: (message: string) => void = () => {};
   /** Members that it asks at its first start, since it was added to their cluster; none: it is one of the founders. */
   join: readonly string[] = [];
+  /** The `--compatible-with` of the next process. */
+  hold: LevelHold | undefined;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
   leaseMemoryBytes: number = Number.POSITIVE_INFINITY;
@@ -399,7 +402,7 @@ export class SimulatedServer {
       keyMemoryBytes: () => Math.min(this.keyMemoryBytes, memory.plan.commonBytes),
       logRetainBytes,
       diskReserveBytes: reserveBytes,
-      hold: undefined,
+      hold: this.hold,
       policy: this.policy,
     });
   }

@@ -162,8 +162,8 @@ const ON_A_GATEWAY: Record<string, (tenants: Tenants, etcd: RealEtcd) => Promise
     await ann.kv.put("ann/job2", "", { lease });
     await denied(bob.kv.leases.renew(lease));
     await denied(bob.kv.leases.create(bytesOf(lease), ttlMs, false));
-    assert.match((await denied(bob.kv.put("bob/job", "", { lease }))).message, "Sundial did not grant");
-    assert.match((await denied(bob.kv.leases.revoke(lease))).message, "Sundial did not grant");
+    assert.match((await denied(bob.kv.put("bob/job", "", { lease }))).message, "somebody else has granted");
+    assert.match((await denied(bob.kv.leases.revoke(lease))).message, "somebody else has granted");
     assert.is(await ann.kv.leases.revoke(lease), 2);
   },
 

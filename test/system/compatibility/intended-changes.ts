@@ -30,4 +30,19 @@ export const UPGRADE_OPTIONS: Readonly<Record<string, readonly string[]>> = {};
 
 export type IntendedChange = TextChange | NameChange;
 
-export const INTENDED_CHANGES: readonly IntendedChange[] = [];
+export const INTENDED_CHANGES: readonly IntendedChange[] = [
+  {
+    changelog: "Rolling upgrades from 1.4",
+    kind: "idl",
+    at: "raft.x",
+    released: "raft_forward_res RAFT_FORWARD(raft_forward_args) = 6;",
+    today: "",
+  },
+  {
+    changelog: "Rolling upgrades from 1.4",
+    kind: "idl",
+    at: "raft.x",
+    released: "raft_forward_res RAFT_FORWARD_CHECKED(raft_forward_checked_args) = 13;",
+    today: "",
+  },
+];

@@ -26,6 +26,7 @@ import { type RealCluster, type Seat, withServers } from "../../support/real-clu
 import { entriesOf } from "../../support/revision-log.ts";
 import { variants } from "../../support/variants.ts";
 import { certify, certsOf, clientOf } from "./certified.ts";
+import { requireGrantors } from "./grantors.ts";
 import { requireLimit } from "./limited-lock.ts";
 import { RELEASED } from "./release.ts";
 import { HTTP_FLAGS, requireSecret } from "./secret-grant.ts";
@@ -97,6 +98,8 @@ async function requireLeases(kv: KvClient, { leases }: Holdings): Promise<void> 
 
 /** The lock goes from place to place. */
 async function requireQueue(kv: KvClient, rpc: RpcClient, { queue }: Holdings): Promise<void> {
+  assert.is(await kv.count({ prefix: "lock/00", withLocks: true }), queue.length);
+  assert.is(await kv.count({ prefix: "lock/00" }), 0);
   for (const [turn, holder] of queue.entries()) {
     for (const place of queue.slice(turn)) {
       const { result } = await rpc.call(gen.KV_LOCK_WAIT, { place: toBytes(place), waitMs: 0 });
@@ -149,10 +152,12 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
   if (holdings !== undefined) {
     if (holdings.secretGrant !== undefined) await requireSecret(holdings.secretGrant);
     await requireLeaseHistory(kv, holdings);
+    await requireRights(cluster, holdings);
+    const withKeys = holdings.leases.filter(({ keys }) => keys.length > 0).map(({ id }) => id);
+    await requireGrantors(kv, cluster.addresses[0]!, withKeys, holdings.hasGrantors);
     await requireLeases(kv, holdings);
     await requireQueue(kv, leader, holdings);
     if (holdings.limitedLock !== undefined) await requireLimit(kv, holdings.limitedLock);
-    await requireRights(cluster, holdings);
     await requireSettings(kv, holdings);
   }
   leader.close();

@@ -5,7 +5,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvTakenError } from "../../../src/kv/index.ts";
+import { type KvClient, KvTakenError } from "../../../src/kv/index.ts";
+import { looksLikePlace } from "../../../src/kv/protocol/lease.ts";
 import { KV_SERVER } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
@@ -15,18 +16,28 @@ import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { Caller, granted } from "../behaviour/caller.ts";
 import { unpack } from "./archive.ts";
-import { epochRecordOf, useDataDirectory, withGateway } from "./gateway-data.ts";
+import { epochRecordOf, indexedEntries, useDataDirectory, withGateway } from "./gateway-data.ts";
+import { requireGrantors } from "./grantors.ts";
 import { requireLimit } from "./limited-lock.ts";
 import { RELEASED } from "./release.ts";
 import { requireSecret } from "./secret-grant.ts";
 import { expectedOf, unpackState } from "./states/states.ts";
 import { type GatewayTruth, pairsOf, rightsOf, toBytes } from "./truth.ts";
 
+/** The gateway adds the entries that an earlier release has left out of the index. Counts are right before and after that. */
+async function requireIndex(kv: KvClient, etcd: RealEtcd, { pairs }: GatewayTruth): Promise<void> {
+  const entries = pairs.map(([key]) => key).filter((key) => looksLikePlace(toBytes(key)));
+  assert.is(await kv.count(), pairs.length - entries.length);
+  assert.equal(await eventually("the index is complete", () => indexedEntries(etcd)), entries);
+  assert.is(await kv.count(), pairs.length - entries.length);
+}
+
 function requireSameData(etcd: RealEtcd, truth: GatewayTruth): Promise<void> {
-  return withGateway(etcd, KV_SERVER, async (kv) => {
+  return withGateway(etcd, KV_SERVER, async (kv, address) => {
+    await requireIndex(kv, etcd, truth);
     assert.equal(await pairsOf(kv), truth.pairs);
     assert.equal(await rightsOf(kv), truth.rights);
-    assert.ok((await kv.entry("expiring"))!.lease);
+    await requireGrantors(kv, address, [(await kv.entry("expiring"))!.lease!.id!], truth.hasGrantors);
     assert.ok((await kv.entry(truth.holder))!.isLock);
     await requireSecret(truth.secretGrant);
     await failureOfClass(KvTakenError, kv.lock("lock", { waitMs: 0 }));

@@ -43,7 +43,7 @@ export class Release {
     this.kept = join(RELEASES, version);
   }
 
-  /** The package as npm installs it, with the release's own dependencies. Only `BASELINE` and `OLDEST_PEER` have one. */
+  /** The package as npm installs it, with the release's own dependencies. Only `BASELINE` and 1.4.0 have one. */
   package(): Promise<string> {
     this.unpacked ??= this.install();
     return this.unpacked;
@@ -161,6 +161,3 @@ export const RELEASED: readonly Release[] = Object.keys(COMMITS).map((version) =
 
 /** The latest release, with which every change is compared. */
 export const BASELINE: Release = RELEASED.at(-1)!;
-
-/** The oldest release from which a cluster can be upgraded without downtime. */
-export const OLDEST_PEER: Release = new Release("1.4.0");

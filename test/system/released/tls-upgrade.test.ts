@@ -1,6 +1,6 @@
 // test-limit-ms: 300000
 // test-budget-s: 30
-/** A cluster with TLS serves the same users during and after its upgrade, with or without permissions. */
+/** A cluster with TLS from before the default administrators keeps its users, with or without permissions. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SERVER } from "../../support/child-programs.ts";
@@ -8,9 +8,10 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, withServers } from "../../support/real-cluster.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { certify, certsOf } from "./certified.ts";
-import { OLDEST_PEER } from "./release.ts";
+import { Release } from "./release.ts";
 
-const lack = OLDEST_PEER.enterNamespaces();
+const release = new Release("1.4.0");
+const lack = release.enterNamespaces();
 
 async function exitCodeOf(user: "admin" | "guest", address: string, line: string): Promise<number> {
   const args = [`--certs=${await certsOf(user)}`, "--timeout=60s", ...line.split(" ")];
@@ -32,16 +33,16 @@ for (const { name, setUp, expected } of [
   { name: "without permissions", setUp: "put a 1", expected: [0, 0] },
   { name: "with permissions", setUp: "access grant user:guest admin", expected: [0, 4] },
 ])
-  testThatNeeds(lack, `a cluster of ${OLDEST_PEER.version} ${name} keeps its users`, async () => {
-    await withServers({ size: 2, executable: await OLDEST_PEER.program("kv_server") }, async (cluster) => {
+  testThatNeeds(lack, `a cluster of ${release.version} ${name} keeps its users`, async () => {
+    await withServers({ size: 2, executable: await release.program("kv_server") }, async (cluster) => {
       for (const server of cluster.servers) {
         await certify(server);
         server.start();
       }
       assert.is(await exitCodeOf("guest", cluster.addresses[0]!, setUp), 0);
+      assert.equal(await readers(cluster), [expected, expected]);
+      await Promise.all(cluster.servers.map((server) => server.kill("SIGTERM")));
       for (const server of cluster.servers) {
-        assert.equal(await readers(cluster), [expected, expected]);
-        await server.kill("SIGTERM");
         server.executable = KV_SERVER;
         server.hasDefaultAdmins = true;
         server.start();

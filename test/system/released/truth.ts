@@ -52,6 +52,8 @@ export interface Holdings {
   readonly hasImage?: boolean;
   /** The name of a lock that is held with a limit of 2 (from 1.1.0). */
   readonly limitedLock?: string | undefined;
+  /** True if the leases record that the user `admin` granted them (from 2.1.0). */
+  readonly hasGrantors?: boolean;
 }
 
 /** A lease that the user `admin` was granted over HTTP. */
@@ -73,6 +75,8 @@ export interface GatewayTruth {
   readonly lockValidityMs?: number;
   /** The name of a lock that is held with a limit of 2 (from 1.1.0). */
   readonly limitedLock?: string;
+  /** True if the leases record that the user `admin` granted them (from 2.1.0). */
+  readonly hasGrantors?: boolean;
 }
 
 export interface ReplacedValue {

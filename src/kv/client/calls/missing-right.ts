@@ -6,8 +6,7 @@ import { spanText } from "../../protocol/span-text.ts";
 import { leasesAttachedBy } from "../../protocol/transaction.ts";
 
 const SPANS_SHOWN = 3;
-const FOREIGN_LEASE =
-  "; on etcd, a lease that Sundial did not grant also requires permission to write its keys";
+const FOREIGN_LEASE = "; a lease that somebody else has granted also requires permission to write its keys";
 
 export interface MissingRight {
   readonly text: string;

@@ -8,11 +8,14 @@ import {
   KV_KEY_MAX,
   KV_LEASE_MAX_MS,
   KV_LEASE_MIN_MS,
+  KV_MARK_LOCKS,
   KV_MAY_ADMINISTER,
+  KV_ONLY_LOCKS,
   KV_QUOTA_BYTES,
   KV_SESSION_MIN_MS,
   KV_SPARE_LOCKS,
   KV_VALUE_MAX,
+  KV_WITHOUT_LOCKS,
   type KvCheck,
   KvField,
   type KvOp,
@@ -118,7 +121,17 @@ export class CallDrawer {
     const kind = this.dice.weigh({ any: 1, read: 2, write: 4, basic: 4 });
     if (kind === "any") return this.dice.pick(all);
     if (kind === "read")
-      return this.dice.pick(["get", "range", "list", "watch", "watch", "log", "stamps"] as const);
+      return this.dice.pick([
+        "get",
+        "range",
+        "list",
+        "listData",
+        "entries",
+        "watch",
+        "watch",
+        "log",
+        "stamps",
+      ] as const);
     return kind === "write"
       ? this.of("write", writes)
       : this.of("basic", ["txn", "txn", "txn", "put", "leaseGrant", "lock"] as const);
@@ -262,6 +275,10 @@ export class CallDrawer {
     if (type === "kv_log_args" && !this.dice.oneIn(4)) {
       const flags = this.dice.between(0, 3);
       return { ...drawn, flags, after: 0, sinceMs: null, untilMs: null, user: "" };
+    }
+    if (type === "kv_entries_args") {
+      const selection = this.dice.pick([0, KV_MARK_LOCKS, KV_WITHOUT_LOCKS, KV_ONLY_LOCKS | KV_MARK_LOCKS]);
+      return { ...drawn, flags: (drawn["flags"] as number) | selection };
     }
     if (this.dice.oneIn(500)) return type === "kv_setting" ? { ...drawn, name: 9 } : drawn;
     if (type === "kv_setting" && name === KV_QUOTA_BYTES)

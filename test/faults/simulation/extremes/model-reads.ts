@@ -1,21 +1,30 @@
 /** Whether the answer to a read is what the model had at its revision. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  KV_BY_LEVEL,
+  KV_LOCK_MARK,
   KV_LOG_LOCKS,
   KV_LOG_VALUES,
+  KV_MARK_LOCKS,
+  KV_ONLY_LOCKS,
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
+  KV_WITHOUT_LOCKS,
+  type KvEntry,
   KvEventKind,
+  type KvListArgs,
+  type KvListResult,
   KvListWhat,
   type KvPair,
   type KvSpan,
   type KvStamp,
   KvStatus,
 } from "../../../../src/kv/gen/kv.ts";
+import { listOf } from "../../../../src/kv/protocol/model/entries.ts";
 import type { ArgsOf, KvName, ResOf } from "../../../../src/kv/protocol/procedures.ts";
 import type { Model } from "./model.ts";
-import { text, within } from "./model-state.ts";
+import { isLockEntry, type Pair, text, within } from "./model-state.ts";
 
 /** Plain, so that two can be compared. */
 export function plain({ key, value, createRevision, modRevision, keyVersion }: KvPair): unknown[] {
@@ -47,6 +56,37 @@ function isStampOf(model: Model, revision: number, { timeMs, author }: KvStamp):
   return (timeMs === null ? undefined : author.kind) === model.stamps.authorOf(revision);
 }
 
+/** Whether a page of a listing or a count has exactly the wanted keys from its beginning to its `next`. */
+function isListed(
+  model: Model,
+  { span, what, backwards, separator, from }: KvListArgs,
+  result: KvListResult,
+  isWanted: (pair: Pair) => boolean,
+): boolean {
+  if (result.status !== KvStatus.KV_OK) return true;
+  const { pairs, keys, count, revision } = result.ok;
+  const [start, first, next] = [text(span.start), text(from), text(result.ok.next)];
+  const isBefore = (key: string, other: string): boolean => (backwards ? key > other : key < other);
+  const all = within(model.upTo(revision).pairs, span.start, span.end).filter(
+    ([key, pair]) =>
+      isWanted(pair) && (first === "" || !isBefore(key, first)) && (next === "" || isBefore(key, next)),
+  );
+  if (backwards) all.reverse();
+  if (what === KvListWhat.KV_LIST_COUNT) return count === all.length;
+  if (what === KvListWhat.KV_LIST_PAIRS)
+    return samePairs(
+      pairs,
+      all.map(([, pair]) => pair),
+    );
+  const levelOf = (key: string): string => {
+    let common = 0;
+    while (common < start.length && key[common] === start[common]) common += 1;
+    return key.slice(0, key.indexOf(String.fromCharCode(separator), common) + 1 || undefined);
+  };
+  const entries = all.map(([key]) => (what === KvListWhat.KV_LIST_LEVELS ? levelOf(key) : key));
+  return isDeepStrictEqual(keys.map(text), [...new Set(entries)]);
+}
+
 /** Of other procedures it is only known that they are answered. */
 export const IS_RIGHT: {
   readonly [N in KvName]?: (model: Model, args: ArgsOf<N>, res: ResOf<N>) => boolean;
@@ -68,28 +108,27 @@ export const IS_RIGHT: {
     );
   },
 
-  list(model, { span, what, backwards, separator, from }, { result }) {
+  list: (model, args, { result }) => isListed(model, args, result, () => true),
+
+  listData: (model, args, { result }) => isListed(model, args, result, (pair) => !isLockEntry(pair)),
+
+  entries(model, args, { result }) {
     if (result.status !== KvStatus.KV_OK) return true;
-    const { pairs, keys, count, revision } = result.ok;
-    const [start, first, next] = [text(span.start), text(from), text(result.ok.next)];
-    const isBefore = (key: string, other: string): boolean => (backwards ? key > other : key < other);
-    const all = within(model.upTo(revision).pairs, span.start, span.end).filter(
-      ([key]) => (first === "" || !isBefore(key, first)) && (next === "" || isBefore(key, next)),
+    const { flags } = args;
+    const { entries, next, revision } = result.ok;
+    const isWanted = (pair: Pair): boolean =>
+      (flags & (isLockEntry(pair) ? KV_WITHOUT_LOCKS : KV_ONLY_LOCKS)) === 0;
+    const what = flags & KV_BY_LEVEL ? KvListWhat.KV_LIST_LEVELS : KvListWhat.KV_LIST_KEYS;
+    const ok = { keys: entries.map(({ pair }) => pair.key), pairs: [], count: 0, next, revision };
+    const { pairs } = model.upTo(revision);
+    const isMarkedRight = ({ pair, valueSize }: KvEntry): boolean =>
+      pair.modRevision === 0 ||
+      (valueSize & KV_LOCK_MARK) ===
+        (flags & KV_MARK_LOCKS && isLockEntry(pairs.get(text(pair.key))!) ? KV_LOCK_MARK : 0);
+    return (
+      isListed(model, { ...listOf(args), what }, { status: result.status, ok }, isWanted) &&
+      entries.every(isMarkedRight)
     );
-    if (backwards) all.reverse();
-    if (what === KvListWhat.KV_LIST_COUNT) return count === all.length;
-    if (what === KvListWhat.KV_LIST_PAIRS)
-      return samePairs(
-        pairs,
-        all.map(([, pair]) => pair),
-      );
-    const levelOf = (key: string): string => {
-      let common = 0;
-      while (common < start.length && key[common] === start[common]) common += 1;
-      return key.slice(0, key.indexOf(String.fromCharCode(separator), common) + 1 || undefined);
-    };
-    const entries = all.map(([key]) => (what === KvListWhat.KV_LIST_LEVELS ? levelOf(key) : key));
-    return isDeepStrictEqual(keys.map(text), [...new Set(entries)]);
   },
 
   history(model, { key, revision }, { header, result }) {

@@ -26,6 +26,10 @@ export function leaseName(id: Uint8Array, isPlace: boolean = false): string {
   return `${isPlace ? "p" : "l"}${text(id)}`;
 }
 
+export function isLockEntry({ lease }: Pair): boolean {
+  return lease?.startsWith("p") === true;
+}
+
 export interface State {
   revision: number;
   /** The oldest revision that can be read; 0: all can. */

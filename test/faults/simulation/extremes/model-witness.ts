@@ -16,7 +16,7 @@ import { rangeOf } from "../../../support/store-calls.ts";
 import type { Violations } from "../violations.ts";
 import { Model } from "./model.ts";
 import { plain } from "./model-reads.ts";
-import { bytes, leaseName, text } from "./model-state.ts";
+import { bytes, isLockEntry, leaseName, text } from "./model-state.ts";
 
 const NONE = new Uint8Array(0);
 const ALL = {
@@ -64,7 +64,7 @@ export class ModelWitness {
       const result = apply(run, index, mayWait);
       // That all others come to the same is seen by `SimulatedWitness`.
       if (index < this.model.states.length) return result;
-      if (result === null) this.model.pass();
+      if (result === null) this.model.pass(machine.featureLevel);
       else this.follow(machine, run, result, isWhole());
       return result;
     };
@@ -87,6 +87,19 @@ export class ModelWitness {
       "bindings",
       pairs.map(({ key }) => nameOf(leases.ownerOf(store.recordAt(store.locate(key))))),
       pairs.map(({ lease }) => lease),
+    );
+    const lockEntries: string[] = [];
+    const index = store["index"];
+    index.lockEntries.walk(
+      NONE,
+      undefined,
+      false,
+      (ref) => lockEntries.push(text(index.entries.key(ref))) > 0,
+    );
+    same(
+      "lock entries",
+      lockEntries,
+      pairs.filter(isLockEntry).map(({ key }) => text(key)),
     );
     const timeOf = this.model.stamps.timesAsOf(appliedIndex);
     same(

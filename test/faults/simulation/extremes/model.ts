@@ -14,6 +14,7 @@ import {
 import { StoreLeaseKind } from "../../../../src/kv/gen/store.ts";
 import type { Command } from "../../../../src/kv/native/state/command.ts";
 import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
+import { OWN_QUEUE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { ArgsOf, WriteName } from "../../../../src/kv/protocol/procedures.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
 import { ModelStamps } from "./model-stamps.ts";
@@ -23,6 +24,7 @@ import {
   copyOf,
   type Event,
   emptyState,
+  isLockEntry,
   leaseName,
   type Pair,
   Refused,
@@ -59,14 +61,16 @@ export class Model {
   >();
   private state = emptyState();
   private nowMs = 0;
+  private level = 0;
 
   /** The latest revision that clients see, up to a number, with its pairs. */
   upTo(number: number): { readonly revision: number; readonly pairs: Sorted<Pair> } {
     return this.revisions.findLast(({ revision }) => revision <= number)!;
   }
 
-  /** An entry that is no write. */
-  pass(): void {
+  /** Follows an entry that is no write. Only such an entry can raise the feature level. */
+  pass(level: number): void {
+    this.level = level;
     this.states.push(this.states.at(-1)!);
   }
 
@@ -152,19 +156,15 @@ export class Model {
     lock: (args) => this.writes.lockWithLimit({ ...args, limit: 1 }),
     lockWithLimit: ({ name, value, ttlMs, onlyIfFree, limit }) => {
       const { state } = this;
-      const queue = within(state.pairs, bytes(`${text(name)}/00`), bytes(`${text(name)}/01`), limit);
-      const [[key, first] = []] = queue;
-      if (
-        first !== undefined &&
-        !(first.lease?.startsWith("p") && key!.length === name.length + 1 + TICKET_DIGITS)
-      )
-        return refused(KV_INVALID);
-      const needsSameLimit = onlyIfFree;
-      if (needsSameLimit && first !== undefined && limitOf(first.lease!) !== limit)
-        return refused(KV_INVALID);
-      if (onlyIfFree && !hasRoom(queue, name.length + 1 + TICKET_DIGITS, limit)) return refused(KV_CONFLICT);
-      const ticket = (state.revision + 1).toString(16).padStart(TICKET_DIGITS, "0");
-      const place = `${text(name)}/${ticket}`;
+      const placeLength = name.length + 1 + TICKET_DIGITS;
+      const queue = this.queueIn(`${text(name)}/00`, `${text(name)}/01`, placeLength);
+      const [first] = queue;
+      if (first !== undefined && !isEntry(first, placeLength)) return refused(KV_INVALID);
+      if (onlyIfFree && first !== undefined && limitOf(first[1].lease!) !== limit) return refused(KV_INVALID);
+      if (onlyIfFree && !hasRoom(queue, placeLength, limit)) return refused(KV_CONFLICT);
+      const ticket = hexOf(BigInt(state.revision + 1));
+      const place = this.freePlace(text(name), queue.at(-1)?.[0] ?? "");
+      if (place === undefined) return refused(KV_INVALID);
       const lease = leaseName(Buffer.from(ticket, "hex").fill(limit - 1, 0, 1), true);
       state.leases.set(lease, { kind: StoreLeaseKind.STORE_PLACE, ttlMs, deadlineMs: 0 });
       this.change(new Map([[place, { value, lease }]]));
@@ -174,8 +174,8 @@ export class Model {
       const { pairs, revision } = this.state;
       const lease = pairs.get(text(place))?.lease;
       if (!lease?.startsWith("p")) return refused(KvStatus.KV_GONE);
-      const lowest = bytes(text(place).slice(0, -TICKET_DIGITS) + "0".repeat(TICKET_DIGITS - 1));
-      const ahead = within(pairs, lowest, place);
+      const lowest = text(place).slice(0, -TICKET_DIGITS) + "0".repeat(TICKET_DIGITS - 1);
+      const ahead = this.queueIn(lowest, text(place), place.length);
       const limit = limitOf(lease);
       const behind = limit === 1 ? (ahead.at(-1)?.[0] ?? "") : "";
       const ticket = Number(BigInt.asUintN(56, bytes(lease).readBigUInt64BE(1)));
@@ -192,6 +192,24 @@ export class Model {
       };
     },
   };
+
+  /** The part of a lock's queue in a key range. Below level 17, that is every key of the range. */
+  private queueIn(start: string, end: string, placeLength: number): [string, Pair][] {
+    const keys = within(this.state.pairs, bytes(start), bytes(end));
+    return this.level < OWN_QUEUE_LEVEL ? keys : keys.filter((key) => isEntry(key, placeLength));
+  }
+
+  /** The key of a new entry. From level 17 on, it is the first free one that has the ticket and follows the last entry. */
+  private freePlace(name: string, last: string): string | undefined {
+    const { pairs, revision } = this.state;
+    const places = Array.from(
+      { length: 8 },
+      (_, at) => `${name}/${hexOf(BigInt(at) * 2n ** 53n + BigInt(revision + 1))}`,
+    );
+    return this.level < OWN_QUEUE_LEVEL
+      ? places[0]
+      : places.find((place) => place > last && !pairs.has(place));
+  }
 
   private change(wishes: ReadonlyMap<string, Wish>): void {
     if (wishes.size === 0) return;
@@ -263,13 +281,18 @@ export class Model {
   }
 }
 
-/** Whether an entry holds its lock behind these keys. Among them, the lock's entries have keys of `placeLength`. */
-function hasRoom(
-  ahead: readonly [string, { readonly lease?: string | undefined }][],
-  placeLength: number,
-  limit: number,
-): boolean {
-  const entries = ahead.filter(([key, { lease }]) => key.length === placeLength && lease?.startsWith("p"));
+function hexOf(number: bigint): string {
+  return number.toString(16).padStart(TICKET_DIGITS, "0");
+}
+
+/** Whether a key in the range of a lock's queue is one of its entries, whose keys have `placeLength` bytes. */
+function isEntry([key, pair]: readonly [string, Pair], placeLength: number): boolean {
+  return key.length === placeLength && isLockEntry(pair);
+}
+
+/** Whether an entry holds its lock behind these keys. */
+function hasRoom(ahead: readonly [string, Pair][], placeLength: number, limit: number): boolean {
+  const entries = ahead.filter((key) => isEntry(key, placeLength));
   return ahead.length < limit && entries.every(([, { lease }]) => ahead.length < limitOf(lease!));
 }
 

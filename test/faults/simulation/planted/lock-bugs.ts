@@ -16,15 +16,15 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "lock: whoever waits has it",
-    file: "src/kv/native/state/locks.ts",
+    file: "src/kv/native/state/lock-queue.ts",
     find: "held: behind === undefined,",
     replace: "held: true,",
   },
   {
     name: "lock with a limit: one waiter too many holds it",
-    file: "src/kv/native/state/locks.ts",
-    find: "if (ahead >= limit) return false;",
-    replace: "if (ahead >= limit) return ahead === limit;",
+    file: "src/kv/native/state/lock-queue.ts",
+    find: "queueKeys(state, name, ahead, limit);",
+    replace: "queueKeys(state, name, ahead, limit + 1).slice(1);",
   },
   {
     name: "lock with a limit: an entry ignores the limits ahead of it",
@@ -83,7 +83,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "lock: leases are not in checkpoints",
     file: "src/kv/native/state/leases.ts",
-    find: "return this.pages.takeChanged().map((number) => LEASES_ID + number);",
+    find: "return [...this.plainPages.takeChanged(), ...this.grantedPages.takeChanged()];",
     replace: "return [];",
   },
   {
@@ -91,5 +91,29 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     file: "src/kv/native/state/locks.ts",
     find: "() => leases.renew(lease, logTimeMs)",
     replace: "() => {}",
+  },
+  {
+    name: "lock filter: a count includes the lock entries",
+    file: "src/kv/native/handlers/lists.ts",
+    find: "revision)) - skipped;",
+    replace: "revision));",
+  },
+  {
+    name: "lock filter: a start does not find the lock entries",
+    file: "src/kv/native/store/index/key-index.ts",
+    find: "if (count === 0) return;",
+    replace: "if (count >= 0) return;",
+  },
+  {
+    name: "lock filter: an entry replaces the data key that has its name",
+    file: "src/kv/native/state/locks.ts",
+    find: "if (at.modRevision === 0) return at;",
+    replace: "return at;",
+  },
+  {
+    name: "lock filter: an entry overtakes one that has avoided a data key",
+    file: "src/kv/native/state/locks.ts",
+    find: "last === undefined ? 0 : seriesOf(last)",
+    replace: "0",
   },
 ];

@@ -84,8 +84,8 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
   {
     name: "a leader writes without raising the feature level",
     file: "src/kv/native/node/feature-levels.ts",
-    find: "    if (this.isRaised) return true;\n",
-    replace: "    if (this.proposedInTerm === 0) return true;\n",
+    find: "    if (level === undefined) return true;\n",
+    replace: "    if (level === undefined || this.proposed.term === 0) return true;\n",
   },
   {
     name: "a restart forgets what the cluster uses",

@@ -8,7 +8,7 @@ import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { RealEtcd } from "../../../support/real-etcd.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
-import { epochRecordOf, useDataDirectory, withGateway } from "../gateway-data.ts";
+import { epochRecordOf, indexedEntries, useDataDirectory, withGateway } from "../gateway-data.ts";
 import { holdLimitedLock } from "../limited-lock.ts";
 import type { Release } from "../release.ts";
 import { grantWithSecret } from "../secret-grant.ts";
@@ -35,10 +35,12 @@ export async function recordGateway(release: Release): Promise<void> {
       await kv.put("permanent", "value");
       await kv.put("expiring", "value", { ttlMs: KV_LEASE_MAX_MS });
       const secretGrant = await grantWithSecret(kv);
+      await kv.put("lock/0001", "data in the range of a queue");
       const { place } = await kv.lock("lock", { ttlMs: KV_LEASE_MAX_MS });
       const limitedLock = await holdLimitedLock(kv);
       const epoch = await epochRecordOf(etcd);
       if (epoch === undefined) throw new Error("the gateway wrote no epoch record");
+      if (!(await indexedEntries(etcd))?.includes(toText(place))) throw new Error("the index lacks the lock");
       const pairs = await pairsOf(kv);
       const truth: GatewayTruth = {
         pairs,
@@ -48,6 +50,7 @@ export async function recordGateway(release: Release): Promise<void> {
         secretGrant,
         epoch,
         lockValidityMs: LOCK_VALIDITY_MS,
+        hasGrantors: true,
       };
       writeFileSync(join(into, "etcd.json"), JSON.stringify(truth));
       await etcd.kill(0);

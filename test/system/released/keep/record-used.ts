@@ -19,7 +19,8 @@ import {
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
-import { MIXED_LIMITS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { GRANTORS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { placeOf, seriesOf } from "../../../../src/kv/protocol/lease.ts";
 import { URI_USERS } from "../../../../src/kv/protocol/uri-users.ts";
 import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
@@ -93,7 +94,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     server.start();
     await saveSnapshot(cluster, release, join(into, "restored.sundial"));
   });
-  const features = { level: MIXED_LIMITS_LEVEL, hasSecret: true, hasStamps: true };
+  const features = { level: GRANTORS_LEVEL, hasSecret: true, hasStamps: true, hasGrantors: true };
   await requireStored(release, "used", { ...features, isSplit: true });
   await requireStored(release, "restored", { ...features, isSplit: false });
 }
@@ -114,7 +115,13 @@ export async function recordUpgraded(release: Release, into: string): Promise<vo
     server.start();
   };
   await withServer(release, [], record, "before-stamps");
-  const features = { level: MIXED_LIMITS_LEVEL, hasSecret: true, hasStamps: true, isSplit: false };
+  const features = {
+    level: GRANTORS_LEVEL,
+    hasSecret: true,
+    hasStamps: true,
+    hasGrantors: true,
+    isSplit: false,
+  };
   await requireStored(release, "upgraded", features);
 }
 
@@ -184,6 +191,7 @@ class User {
       preferredLeaders: PREFERRED_LEADERS,
       replaced: this.replaced.filter(({ revision }) => revision >= oldest),
       secretGrant: this.secretGrant,
+      hasGrantors: true,
     };
     return { ...truth, holdings };
   }
@@ -198,9 +206,8 @@ class User {
       { ...right(`cert:ABC${this.queue.length}`, ALL_RIGHTS, "", ""), denied: true },
     ];
     await this.kv.access.change({ granted });
-    this.queue.push(await this.chronicle.lock(this.rpc, `${name}/s4`, "lock", KV_LEASE_MAX_MS));
+    await this.joinQueue(name);
     await this.releaseLock();
-    await this.kv.put("lock/data", name);
     await this.kv.deleteRange({ prefix: "lock/", withoutLocks: true });
   }
 
@@ -216,6 +223,16 @@ class User {
       "the key expires",
       async () => (await this.kv.get("expired")) === undefined || undefined,
     );
+  }
+
+  /** Adds an entry to the queue of the lock `lock`, while a data key has the name that the entry would usually get. */
+  private async joinQueue(name: string): Promise<void> {
+    const { revision } = await this.kv.put("lock/data", name);
+    const taken = placeOf(toBytes("lock"), revision + 2);
+    await this.kv.put(taken, name);
+    const place = await this.chronicle.lock(this.rpc, `${name}/s4`, "lock", KV_LEASE_MAX_MS);
+    if (seriesOf(toBytes(place)) === 0) throw new Error(`the entry ${place} has not avoided a data key`);
+    this.queue.push(place);
   }
 
   /** Leaves a lock entry in the history. */

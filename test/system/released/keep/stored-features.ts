@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { STORE_SPLIT_FORMAT, storeStateItemCodec } from "../../../../src/kv/gen/store.ts";
+import { PAGES_WITH_GRANTORS } from "../../../../src/kv/native/state/lease-pages.ts";
 import { itemCodec } from "../../../../src/kv/native/state/section.ts";
 import { openEnvironment } from "../../../../src/kv/native/store/lmdb/lmdb-environment.ts";
 import { loadLmdb } from "../../../../src/kv/native/store/lmdb/lmdb-library.ts";
@@ -15,6 +16,7 @@ export interface StoredFeatures {
   readonly level: number;
   readonly hasSecret: boolean;
   readonly hasStamps: boolean;
+  readonly hasGrantors: boolean;
   /** Whether the file has format 5, and pieces of records. */
   readonly isSplit: boolean;
 }
@@ -40,6 +42,7 @@ export async function requireStored(
     level: decodeXdr(itemCodec, states.get("level")!).number,
     hasSecret: states.has("secret"),
     hasStamps: [...states.keys()].some((id) => id.startsWith("stamps from ")),
+    hasGrantors: [...states.keys()].some((id) => id.startsWith(PAGES_WITH_GRANTORS.idPrefix)),
     isSplit: format === STORE_SPLIT_FORMAT && hasPieces(file),
   };
   await file.root.close();

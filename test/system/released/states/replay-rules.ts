@@ -44,7 +44,35 @@ export const REPLAY_RULES: readonly ReplayRule[] = [
   {
     rule: "below level 16, a lock refuses an entry with another limit",
     log: "mixed-limits",
-    removal: { file: `${STATE}/locks.ts`, find: "state.featureLevel < MIXED_LIMITS_LEVEL", replace: "false" },
+    removal: {
+      file: `${STATE}/shared-queue-range.ts`,
+      find: "state.featureLevel < MIXED_LIMITS_LEVEL",
+      replace: "false",
+    },
+  },
+  {
+    rule: "below level 17, a lock is refused if the first key of its range is not one of its entries",
+    log: "blocked-lock",
+    removal: { file: `${STATE}/locks.ts`, find: "featureLevel < OWN_QUEUE_LEVEL ?", replace: "false ?" },
+  },
+  {
+    rule: "below level 17, a data key in a queue's range fills one of the lock's slots",
+    log: "filled-slot",
+    removal: { file: `${STATE}/lock-queue.ts`, find: "featureLevel >= OWN_QUEUE_LEVEL", replace: "true" },
+  },
+  {
+    rule: "below level 17, a lock entry replaces a data key that has its name",
+    log: "replaced-key",
+    removal: {
+      file: `${STATE}/locks.ts`,
+      find: "if (featureLevel < OWN_QUEUE_LEVEL)",
+      replace: "if (false)",
+    },
+  },
+  {
+    rule: "below level 17, a lease has no grantor, so another user can shorten its TTL",
+    log: "no-grantor",
+    removal: { file: `${STATE}/lease-writes.ts`, find: "featureLevel >= GRANTORS_LEVEL", replace: "true" },
   },
   {
     rule: "a cluster that 0.1.0 created has no default limit on its history",

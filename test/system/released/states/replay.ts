@@ -39,6 +39,8 @@ export interface Replayed {
 /** The contents of the JSON file of a recorded log. */
 export interface RecordedLog {
   readonly limits?: SmallLimits;
+  /** True if the cluster has permissions, and the user `admin` administers it. */
+  readonly isCertified?: boolean;
   readonly replayed: Replayed;
 }
 

@@ -1,9 +1,18 @@
 /** Records a killed server for each rule in `replay-rules.ts`. */
 import * as assert from "uvu/assert";
-import { KV_LEASE_MAX_MS, KV_OPS_MAX, KvStatus, KvV1Client, KvWhen } from "../../../../../src/kv/gen/kv.ts";
+import {
+  KV_LEASE_MAX_MS,
+  KV_MAY_ADMINISTER,
+  KV_MAY_WRITE,
+  KV_OPS_MAX,
+  KvStatus,
+  KvV1Client,
+  KvWhen,
+} from "../../../../../src/kv/gen/kv.ts";
 import type { KvClient } from "../../../../../src/kv/index.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import type { RealServer } from "../../../../support/real-server.ts";
+import { certify, certsOf, clientOf } from "../../certified.ts";
 import { pairsOf, toBytes } from "../../truth.ts";
 import { type RecordedLog, replay, type SmallLimits } from "../replay.ts";
 import { seatOf } from "../states.ts";
@@ -12,6 +21,8 @@ import { keepExpected, keepState, type Patch, withReleasedServer } from "./serve
 interface Scenario {
   readonly version: string;
   readonly small?: { readonly limits: SmallLimits; readonly patch: Patch };
+  /** Whether the server requires certificates. The clients are then those of the user `admin`. */
+  readonly isCertified?: boolean;
   write(kv: KvClient, stub: KvV1Client, server: RealServer): Promise<void>;
 }
 
@@ -100,6 +111,55 @@ export const LOG_SCENARIOS: Readonly<Record<string, Scenario>> = {
         assert.is((await stub.lockWithLimit({ ...LOCK, limit })).result.status, KvStatus.KV_OK);
     },
   },
+  "blocked-lock": {
+    version: "2.0.0",
+    async write(kv, stub) {
+      await kv.put("jobs/0001", "data");
+      assert.is((await stub.lock(LOCK)).result.status, KvStatus.KV_INVALID);
+      await kv.delete("jobs/0001");
+      assert.is((await stub.lock({ ...LOCK, name: toBytes("jobs/007") })).result.status, KvStatus.KV_OK);
+      assert.is((await stub.lock(LOCK)).result.status, KvStatus.KV_INVALID);
+    },
+  },
+  "filled-slot": {
+    version: "2.0.0",
+    async write(kv, stub) {
+      const request = { ...LOCK, limit: 2, onlyIfFree: true };
+      assert.is((await stub.lockWithLimit(request)).result.status, KvStatus.KV_OK);
+      await kv.put("jobs/00ff", "data");
+      assert.is((await stub.lockWithLimit(request)).result.status, KvStatus.KV_CONFLICT);
+    },
+  },
+  "replaced-key": {
+    version: "2.0.0",
+    async write(kv, stub) {
+      const key = "jobs/0000000000000003";
+      await stub.lock(LOCK);
+      await kv.put(key, "data");
+      await stub.lock(LOCK);
+      assert.ok((await kv.entry(key))!.isLock);
+    },
+  },
+  "no-grantor": {
+    version: "2.0.0",
+    isCertified: true,
+    async write(kv, stub, server) {
+      const everything = { denied: false, start: toBytes(""), end: toBytes("") };
+      const rights = [
+        { who: "user:admin", may: KV_MAY_ADMINISTER, ...everything },
+        { who: "user:guest", may: KV_MAY_WRITE, ...everything },
+      ];
+      await kv.access.change({ granted: rights });
+      const grant = { lease: toBytes("a lease!"), endsWithKeys: false, ...LONG };
+      await stub.leaseGrant(grant);
+      server.certs = await certsOf("guest");
+      const guest = server.connect(60_000);
+      const { result } = await new KvV1Client(guest).leaseGrant({ ...grant, ttlMs: LONG.ttlMs / 2 });
+      assert.is(result.status, KvStatus.KV_OK);
+      guest.close();
+      server.certs = await certsOf("admin");
+    },
+  },
   "unlimited-history": {
     version: "0.1.0",
     async write(kv) {
@@ -110,11 +170,17 @@ export const LOG_SCENARIOS: Readonly<Record<string, Scenario>> = {
 
 /** Records a scenario, and checks that its replay agrees with the last answers of the server that wrote it. */
 export function recordLog(name: string): Promise<void> {
-  const { version, small, write } = LOG_SCENARIOS[name]!;
+  const { version, small, isCertified, write } = LOG_SCENARIOS[name]!;
   return withReleasedServer(
     version,
     async (cluster, server) => {
-      const kv = cluster.client();
+      if (isCertified) {
+        await server.kill("SIGTERM");
+        await certify(server);
+        server.start();
+        await cluster.leader();
+      }
+      const kv = clientOf(cluster);
       const rpc = server.connect(60_000);
       await write(kv, new KvV1Client(rpc), server);
       rpc.close();
@@ -129,7 +195,8 @@ export function recordLog(name: string): Promise<void> {
         [replayed.revision, replayed.storeHash, replayed.keys, replayed.sessions],
         [header.revision, status.storeHash, keys, status.sessions],
       );
-      keepExpected(name, { ...(small && { limits: small.limits }), replayed } satisfies RecordedLog);
+      const needs = { ...(small && { limits: small.limits }), ...(isCertified && { isCertified }) };
+      keepExpected(name, { ...needs, replayed } satisfies RecordedLog);
     },
     small?.patch,
   );
