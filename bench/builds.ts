@@ -31,7 +31,7 @@ const TIMES = { warmUpMs: 0, measureMs: 500 };
 const WARM_UP_MS = 4_000;
 const PAUSE_MS = 100;
 const TIMED_BY_DEFAULT = "put-1000,put-1,get-64,get-1,put-64";
-const COUNTED_BY_DEFAULT = "mixed,history";
+const COUNTED_BY_DEFAULT = "mixed,history,uncontended";
 
 interface Options extends SeedOptions {
   readonly only?: string;

@@ -40,6 +40,7 @@ const SIZES: Readonly<Record<string, Size>> = {
   txn: { calls: 448 },
   watch: { calls: 240, keys: 240 },
   lock: { calls: 120 },
+  "lock-1": { calls: 120 },
   "get-large": { calls: 1_000, keys: 50 },
   "put-large": { calls: 160, keys: 50 },
   load: { calls: 24 },

@@ -106,6 +106,9 @@ export const GROUPS: Readonly<Record<string, readonly Workload[]>> = {
       ...BEYOND_CACHE,
     }),
   ],
+  uncontended: [
+    { ...workload("lock-1", "lock and unlock", { kind: "lock", clients: 1, ...SMALL }), warmUpMs: 15_000 },
+  ],
 };
 
 export const WORKLOADS: readonly Workload[] = Object.values(GROUPS).flat();

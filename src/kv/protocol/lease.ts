@@ -24,6 +24,10 @@ const NUMBER_BITS = 53n;
 /** The number of series that fit behind `FIRST_DIGITS`. See `placeOf`. */
 export const PLACE_SERIES = 8;
 const SLASH = 0x2f;
+/** What follows a lock's name in the bounds of its queue. */
+const START_OF_QUEUE = Buffer.from(`/${FIRST_DIGITS}`);
+const END_OF_QUEUE = endOfPrefix(START_OF_QUEUE);
+const START_OF_PLACES = Buffer.from("/".padEnd(TICKET_DIGITS, "0"));
 
 /** The longest time that a response can carry. Only etcd's own clients can grant longer leases. */
 export const LEASE_TIME_MAX = 0xffff_ffff;
@@ -70,18 +74,17 @@ export function badLimitMessage(limit: number): string {
 
 /** Returns the key range that contains a lock's queue. */
 export function queueOf(name: Uint8Array): KeySpan {
-  const start = Buffer.concat([name, Buffer.from(`/${FIRST_DIGITS}`)]);
-  return { start, end: endOfPrefix(start) };
+  return { start: Buffer.concat([name, START_OF_QUEUE]), end: Buffer.concat([name, END_OF_QUEUE]) };
 }
 
 /** A key just below the lowest possible place of a lock. The places of locks such as `NAME/00` sort before it. */
 export function startOfPlaces(name: Uint8Array): Buffer {
-  return placeOf(name, 0).subarray(0, -1);
+  return Buffer.concat([name, START_OF_PLACES]);
 }
 
 /** Returns the part of `queueOf` in which the lock's own places lie. */
 export function placesOf(name: Uint8Array): KeySpan {
-  return { start: startOfPlaces(name), end: queueOf(name).end };
+  return { start: startOfPlaces(name), end: Buffer.concat([name, END_OF_QUEUE]) };
 }
 
 /**
@@ -93,18 +96,14 @@ export function placeOf(name: Uint8Array, number: number, series: number = 0): B
   return Buffer.concat([name, Buffer.from(`/${whole.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
 }
 
-/** Returns the number that `placeOf` has put into a key. */
+/** Returns the number in a key of series 0. */
 export function numberIn(place: Uint8Array): number {
-  return Number(BigInt.asUintN(Number(NUMBER_BITS), digitsOf(place)));
+  return Number.parseInt(String.fromCharCode(...place.subarray(-TICKET_DIGITS)), 16);
 }
 
-/** Returns the series that `placeOf` has put into a key. */
+/** Returns the series that `placeOf` has put into a key. It is in the upper bits of the digit after `FIRST_DIGITS`. */
 export function seriesOf(place: Uint8Array): number {
-  return Number(digitsOf(place) >> NUMBER_BITS);
-}
-
-function digitsOf(place: Uint8Array): bigint {
-  return BigInt(`0x${Buffer.from(place.subarray(-TICKET_DIGITS)).toString("latin1")}`);
+  return Number.parseInt(String.fromCharCode(place.at(FIRST_DIGITS.length - TICKET_DIGITS)!), 16) >> 1;
 }
 
 /** Returns the length of the keys of a lock's entries. */

@@ -18,11 +18,14 @@ const KEY_BYTES = 8;
 export interface LeasePageFormat {
   /** The beginning of an item's id. The page number follows it. */
   readonly idPrefix: string;
+  /** The size of a lease without its keys. */
+  readonly leaseBytes: number;
   readonly codec: Codec<{ readonly leases: readonly StoreGrantedLease[] }>;
 }
 
 export const PAGES_WITHOUT_GRANTORS: LeasePageFormat = {
   idPrefix: "leases, page ",
+  leaseBytes: LEASE_BYTES,
   codec: {
     encode: (writer, { leases }) =>
       storeLeasesCodec.encode(writer, { leases: leases.map(({ lease }) => lease) }),
@@ -35,6 +38,7 @@ export const PAGES_WITHOUT_GRANTORS: LeasePageFormat = {
 /** These items have ids of their own, so that an earlier release reports their feature level instead of damage. */
 export const PAGES_WITH_GRANTORS: LeasePageFormat = {
   idPrefix: "granted leases, page ",
+  leaseBytes: LEASE_BYTES + GRANTOR_BYTES,
   codec: storeGrantedLeasesCodec,
 };
 
@@ -71,7 +75,7 @@ export class LeasePages {
   }
 
   add(lease: Lease): void {
-    const bytes = bytesOf(lease);
+    const bytes = this.bytesOf(lease);
     if (this.open === undefined || this.open.bytes + bytes > PAGE_BYTES) this.open = this.findRoom();
     this.put(this.open, lease);
   }
@@ -93,7 +97,7 @@ export class LeasePages {
     const page = this.pageOf(lease);
     page.first = this.lists.remove(page.first, lease.row);
     page.count -= 1;
-    page.bytes -= bytesOf(lease);
+    page.bytes -= this.bytesOf(lease);
     this.changes.add(page.number);
     if (page.count > 0 || page === this.open) return;
     this.pages.delete(page.number);
@@ -142,7 +146,7 @@ export class LeasePages {
   private put(page: LeasePage, lease: Lease): void {
     page.first = this.lists.append(page.first, lease.row);
     page.count += 1;
-    page.bytes += bytesOf(lease);
+    page.bytes += this.bytesOf(lease);
     this.rows.setWord(lease.row, PAGE, page.number);
     this.changes.add(page.number);
   }
@@ -158,8 +162,8 @@ export class LeasePages {
     this.nextNumber = Math.max(this.nextNumber, number + 1);
     return page;
   }
-}
 
-function bytesOf({ keyCount, grantor }: Lease): number {
-  return LEASE_BYTES + KEY_BYTES * keyCount + (grantor === NO_GRANTOR ? 0 : GRANTOR_BYTES);
+  private bytesOf({ keyCount }: Lease): number {
+    return this.format.leaseBytes + KEY_BYTES * keyCount;
+  }
 }

@@ -135,7 +135,7 @@ export class LeaseTable implements Section {
   begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number, grantor: number = NO_GRANTOR): Lease {
     if (this.indexFor(kind).get(id) !== undefined) violated("a new lease has an unused id", { kind });
     const lease = this.enter(id, kind, ttlMs, nowMs + ttlMs, grantor);
-    this.pagesOf(lease).add(lease);
+    this.pagesOf({ grantor }).add(lease);
     return lease;
   }
 
@@ -150,11 +150,11 @@ export class LeaseTable implements Section {
   }
 
   /** Removes the lease. The caller must delete its keys. */
-  end(lease: Lease): void {
+  end(lease: Lease, idHash: number = hashOfId(lease)): void {
     assertExists(lease);
     this.pagesOf(lease).remove(lease);
-    for (const record of this.keysOf(lease)) this.disown(lease, record);
-    this.count(-hashOfFields(lease));
+    for (const record of this.keysOf(lease)) this.disown(lease, record, idHash);
+    this.count(-hashOfFields(lease, idHash));
     this.indexFor(lease.kind).remove(lease);
     this.rows.release(lease.row);
   }
@@ -179,11 +179,13 @@ export class LeaseTable implements Section {
     if (this.keys.size === 0) return;
     const lease = this.keys.ownerOf(record);
     if (lease === undefined) return;
-    this.disown(lease, record);
+    const idHash = hashOfId(lease);
+    this.disown(lease, record, idHash);
     this.pagesOf(lease).changed(lease, -1);
-    if (lease.kind === STORE_PLACE && next !== 0) this.bind(lease, next);
-    else if (lease.kind !== STORE_LEASE && lease.keyCount === 0 && !this.kept?.has(lease.row))
-      this.end(lease);
+    const { kind } = lease;
+    if (kind === STORE_PLACE && next !== 0) this.bind(lease, next);
+    else if (kind !== STORE_LEASE && lease.keyCount === 0 && !this.kept?.has(lease.row))
+      this.end(lease, idHash);
   }
 
   owns(id: string): boolean {
@@ -210,7 +212,7 @@ export class LeaseTable implements Section {
     }
   }
 
-  private pagesOf({ grantor }: Lease): LeasePages {
+  private pagesOf({ grantor }: Pick<Lease, "grantor">): LeasePages {
     return grantor === NO_GRANTOR ? this.plainPages : this.grantedPages;
   }
 
@@ -238,11 +240,11 @@ export class LeaseTable implements Section {
     this.count(mixed(hashOfId(lease), record));
   }
 
-  private disown(lease: Lease, record: number): void {
+  private disown(lease: Lease, record: number, idHash: number): void {
     this.history?.add(record);
     if (lease.kind === STORE_PLACE) this.lockHistory?.add(record);
     this.keys.detach(lease, record);
-    this.count(-mixed(hashOfId(lease), record));
+    this.count(-mixed(idHash, record));
   }
 
   private count(hash: number): void {

@@ -22,6 +22,7 @@ import {
   placeAt,
   type Queues,
   queueKeys,
+  type Standing,
   standing,
   ticketOf,
 } from "./lock-queue.ts";
@@ -51,7 +52,7 @@ export function takePlace(state: LeasedState, args: LockArgs): Decision<Result> 
   const at = keyOfNewPlace(state, name, ticket, last);
   if (at === undefined) return refusal(KvStatus.KV_INVALID, NAMES_TAKEN);
   const place = at.key;
-  const position = last === undefined ? { place, held: true, behind: FIRST } : standing(state, place, limit);
+  const position = positionOfNewPlace(state, place, limit, last);
   const ok = { ...position, ticket, validMs: args.ttlMs, revision: ticket };
   return new Effect({ status: KvStatus.KV_OK, ok }, () => {
     const revision = store.putLockEntry(at, args.value);
@@ -79,6 +80,19 @@ function keyOfNewPlace(
     if (at.modRevision === 0) return at;
   }
   return undefined;
+}
+
+/** @param last  the last key of the queue so far */
+function positionOfNewPlace(
+  state: Queues,
+  place: Uint8Array,
+  limit: number,
+  last: Uint8Array | undefined,
+): Standing {
+  if (last === undefined) return { place, held: true, behind: FIRST };
+  // Below this level, the last key can be data that sorts after the new entry.
+  if (limit > 1 || state.featureLevel < OWN_QUEUE_LEVEL) return standing(state, place, limit);
+  return { place, held: false, behind: Uint8Array.from(last) };
 }
 
 /** Renews the caller's entry in a lock's queue, and reports whether it holds the lock. */

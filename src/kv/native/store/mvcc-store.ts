@@ -234,7 +234,7 @@ export class MvccStore {
   /** Like `putAt`, for a new key that is a lock entry. Returns its revision. */
   putLockEntry(at: LocatedKey, value: Uint8Array): number {
     const { revision } = this.putAt(at, value);
-    this.index.lockEntries.add(at.ref || this.index.find(at.key, at.hash), at.key);
+    this.index.markLatestAsLockEntry();
     return revision;
   }
 

@@ -133,7 +133,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const lived = this.exists(known);
     const before = entries.recordRevision(known);
     this.uncount(known, before, lived);
-    if (lived !== lives) this.leaveOrder(key, lived);
+    if (lived !== lives) this.leaveOrder(known, key, lived);
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
@@ -142,6 +142,11 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     if (!lived && !lives) this.deleted.updateNewest(key);
     this.count(known, revision, lives);
     if (lived) this.onReplaced(before, lives ? revision : 0);
+  }
+
+  /** Adds the key that the latest change has created to `lockEntries`. */
+  markLatestAsLockEntry(): void {
+    this.lockEntries.add(this.recentRefs[this.latest & (RECENT_CHANGES - 1)]!);
   }
 
   /**
@@ -156,7 +161,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     for (; cursor.ref !== 0 && lockEntries.size < count; cursor.next()) {
       const { ref } = cursor;
       const record = entries.recordRevision(ref);
-      if (record >= oldest && isLockEntry(record)) lockEntries.add(ref, entries.key(ref));
+      if (record >= oldest && isLockEntry(record)) lockEntries.add(ref);
     }
   }
 
@@ -333,9 +338,9 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return this.entries.hasKey(ref, key);
   }
 
-  private leaveOrder(key: Uint8Array, lived: boolean): void {
+  private leaveOrder(ref: number, key: Uint8Array, lived: boolean): void {
     (lived ? this.living : this.deleted).remove(key);
-    if (lived) this.lockEntries.forget(key);
+    if (lived) this.lockEntries.forget(ref, key);
   }
 
   /** Adds the key's latest change to the size totals, the hash and the ring of recent changes. */

@@ -204,11 +204,10 @@ export class KeyOrder {
   }
 
   /** Like `remove`, for a key that may be missing. The set must not be empty. */
-  removeIfPresent(key: Uint8Array): void {
-    const number = this.blockFor(key);
-    const block = this.blocks[number]!;
-    const at = block.search(key);
-    if (at < block.count && this.entries.hasKey(block.at(at), key)) this.removeAt(number, at);
+  removeIfPresent(ref: number, key: Uint8Array): void {
+    const number = this.blocks.length === 1 ? 0 : this.blockFor(key);
+    const at = this.blocks[number]!.indexOf(ref);
+    if (at !== -1) this.removeAt(number, at);
   }
 
   /** Records a change of a key that stays in the set. */

@@ -8,6 +8,8 @@ import { KeyOrder } from "./key-order.ts";
 export class LockEntryOrder {
   private readonly entries: KeyEntries;
   private order: KeyOrder;
+  /** The ref of the latest entry if it is not in `order` yet, or 0. That of a lone lock is usually deleted before any read. */
+  private unsorted = 0;
 
   constructor(entries: KeyEntries) {
     this.entries = entries;
@@ -15,24 +17,28 @@ export class LockEntryOrder {
   }
 
   get size(): number {
-    return this.order.size;
+    return this.order.size + (this.unsorted === 0 ? 0 : 1);
   }
 
-  add(ref: number, key: Uint8Array): void {
-    this.order.add(ref, key);
+  add(ref: number): void {
+    this.sort();
+    this.unsorted = ref;
   }
 
   /** Call it for every key that is deleted. */
-  forget(key: Uint8Array): void {
-    if (this.order.size > 0) this.order.removeIfPresent(key);
+  forget(ref: number, key: Uint8Array): void {
+    if (ref === this.unsorted) this.unsorted = 0;
+    else if (this.order.size > 0) this.order.removeIfPresent(ref, key);
   }
 
   clear(): void {
     this.order = this.emptyOrder();
+    this.unsorted = 0;
   }
 
   /** Returns the number of lock entries in a key range, without visiting them. */
   count(start: Uint8Array, end: Uint8Array | undefined): number {
+    this.sort();
     return this.order.size === 0 ? 0 : this.order.countBetween(start, end);
   }
 
@@ -43,6 +49,7 @@ export class LockEntryOrder {
     isBackwards: boolean,
     visit: (ref: number) => boolean,
   ): void {
+    this.sort();
     const { order } = this;
     if (order.size === 0) return;
     const cursor = isBackwards ? order.backwards(start, end) : order.between(start, end);
@@ -67,6 +74,12 @@ export class LockEntryOrder {
       return keys.length < limit;
     });
     return keys;
+  }
+
+  private sort(): void {
+    if (this.unsorted === 0) return;
+    this.order.add(this.unsorted, this.entries.key(this.unsorted));
+    this.unsorted = 0;
   }
 
   private emptyOrder(): KeyOrder {

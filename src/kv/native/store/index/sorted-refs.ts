@@ -35,6 +35,11 @@ export class SortedRefs {
     return this.refs[index]!;
   }
 
+  /** Returns the index of a ref, or -1. Unlike `search`, it compares no keys. */
+  indexOf(ref: number): number {
+    return this.refs.lastIndexOf(ref, this.count - 1);
+  }
+
   /** Returns the index of the first key that is >= `key`. */
   search(key: Uint8Array): number {
     const { entries, refs, heads, shared, count, inserted } = this;
