@@ -1,4 +1,7 @@
-/** Users who share a cluster: `root` administers, `ann` has the prefix `ann/`, and `bob` has `bob/` and may read `ann/`. */
+/**
+ * Users who share a cluster: `root` administers, `ann` has the prefix `ann/`, and `bob` has `bob/` and may read `ann/`.
+ * He is in the group `helpers`, which has no permissions.
+ */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -32,7 +35,7 @@ async function makeCertificates(): Promise<string> {
   for (const args of [
     ["ca"],
     ["server", "localhost", "127.0.0.1"],
-    ...USERS.map((user) => ["client", user]),
+    ...USERS.map((user) => ["client", user, ...(user === "bob" ? ["--group=helpers"] : [])]),
   ]) {
     const { code, stderr } = await run([
       process.execPath,

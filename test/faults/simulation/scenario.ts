@@ -231,7 +231,7 @@ function drawProgramMix(dice: Dice): ProgramMix {
 /** What takes thousands of sessions and keys elsewhere comes with a few of them in most runs. */
 function drawSessions(dice: Dice): SimulatedClusterOptions {
   if (dice.oneIn(4)) return {};
-  const archive = { pages: 1_000, pageBytes: dice.pick([200, 400, 1_000]) };
+  const archive = { pages: 1_000, pageBytes: dice.pick([280, 400, 1_000]) };
   return {
     sessionLimits: { sessions: 131_072, active: dice.between(1, 3), archive },
     searchedKeys: dice.between(1, 3),

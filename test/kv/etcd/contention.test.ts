@@ -13,7 +13,7 @@ import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
-import { assertStatus, B, firstTurn, granted, T } from "../../system/behaviour/caller.ts";
+import { assertStatus, B, firstTurn, granted, T, under } from "../../system/behaviour/caller.ts";
 import { inProcess, numbered } from "./support.ts";
 
 testWithEtcd("a write finishes although another gateway tries to overtake every commit", {}, ({ urls }) =>
@@ -79,36 +79,40 @@ testWithEtcd("a waiter notices its turn while its watch is waiting for a stream"
   }),
 );
 
-testWithEtcd("a lock and a numbered put of the same name cannot overtake each other", {}, ({ urls }) =>
-  inProcess(urls, async (parts) => {
-    const { etcd, writer: gateway } = parts;
-    const context = { argBytes: B("") } as unknown as CallContext;
-    const lock = async (name: string) => {
-      const args = { name: B(name), value: B(""), ttlMs: 600_000, onlyIfFree: false, ...firstTurn() };
-      return lockAnswers(gateway(), new LockWaiters(parts)).lock(args, etcd.newCall(), context);
-    };
-    const put = async (name: string) => {
-      const args = {
-        ...txnArgs([{ ops: [{ kind: "KV_OP_PUT_NUMBERED", key: `${name}/` }] }]),
-        ...firstTurn(),
+testWithEtcd(
+  "a lock and a numbered put of the same name get different keys, whichever overtakes the other",
+  {},
+  ({ urls }) =>
+    inProcess(urls, async (parts) => {
+      const { etcd, writer: gateway } = parts;
+      const context = { argBytes: B("") } as unknown as CallContext;
+      const lock = async (name: string) => {
+        const args = { name: B(name), value: B(""), ttlMs: 600_000, onlyIfFree: false, ...firstTurn() };
+        return lockAnswers(gateway(), new LockWaiters(parts)).lock(args, etcd.newCall(), context);
       };
-      return transactionAnswers(gateway()).txn(args, etcd.newCall(), context);
-    };
-    const ask = etcd.ask.bind(etcd);
-    for (const [name, slow, fast] of [
-      ["a", lock, put],
-      ["b", put, lock],
-    ] as const) {
-      etcd.ask = async (call, requestKind, method, request) => {
-        if (requestKind === "conditional") {
-          etcd.ask = ask;
-          assertStatus(await fast(name), "KV_OK");
-        }
-        return ask(call, requestKind, method, request);
+      const put = async (name: string) => {
+        const args = {
+          ...txnArgs([{ ops: [{ kind: "KV_OP_PUT_NUMBERED", key: `${name}/` }] }]),
+          ...firstTurn(),
+        };
+        return transactionAnswers(gateway()).txn(args, etcd.newCall(), context);
       };
-      assertStatus(await slow(name), "KV_INVALID");
-    }
-  }),
+      const ask = etcd.ask.bind(etcd);
+      for (const [name, slow, fast] of [
+        ["a", lock, put],
+        ["b", put, lock],
+      ] as const) {
+        etcd.ask = async (call, requestKind, method, request) => {
+          if (requestKind === "conditional") {
+            etcd.ask = ask;
+            assertStatus(await fast(name), "KV_OK");
+          }
+          return ask(call, requestKind, method, request);
+        };
+        assertStatus(await slow(name), "KV_OK");
+        assert.is(await parts.reader().count(under(`${name}/`)), 2);
+      }
+    }),
 );
 
 test.run();

@@ -11,6 +11,7 @@ import { OF_COMPACTED_HISTORY, OF_ENTRIES } from "./entries.ts";
 import { OF_EXTREMES } from "./extremes.ts";
 import { OF_LEASES } from "./leases.ts";
 import { OF_LOCK_ENTRIES } from "./lock-entries.ts";
+import { OF_LOCK_QUEUES } from "./lock-queues.ts";
 import { OF_PAIRS } from "./pairs.ts";
 import { isSelected } from "./selected-engine.ts";
 import { OF_TRANSACTIONS } from "./transactions.ts";
@@ -35,6 +36,7 @@ function behaves(engine: string, lack: string | undefined, begin: () => Promise<
     ...OF_TRANSACTIONS,
     ...OF_LEASES,
     ...OF_LOCK_ENTRIES,
+    ...OF_LOCK_QUEUES,
     ...OF_COMPACTED_HISTORY,
     ...OF_EXTREMES,
   });

@@ -2,15 +2,9 @@ import { randomBytes } from "node:crypto";
 import * as assert from "uvu/assert";
 import { KV_KEY_MAX, KV_VALUE_MAX, KV_WATCH_PREVIOUS } from "../../../src/kv/gen/kv.ts";
 import { op } from "../../support/transactions.ts";
-import { assertStatus, type Behaviours, firstTurn, granted } from "./caller.ts";
+import { type Behaviours, firstTurn, granted } from "./caller.ts";
 
 export const OF_EXTREMES: Behaviours = {
-  async "a lock with a binary name, whose queue has another key, is refused with advice"(a, b) {
-    const name = "binary".padEnd(100, "\0");
-    await a.put(`${name}/00job`, "");
-    for (const caller of [a, b]) assertStatus(await caller.lock(name), "KV_INVALID", /take another name/);
-  },
-
   async "a transaction reads a value of 1 MiB twice, at any server, and again when it is sent again"(a, b) {
     granted(await a.put("large", "v".repeat(KV_VALUE_MAX)));
     const ops = [

@@ -93,8 +93,5 @@ export const OF_LEASES: Behaviours = {
     granted(await a.put(T(first.place), "alice, at another address"));
     await b.fill(T(first.place));
     assert.ok(granted(await a.lockWait(first.place)).held);
-    await a.put("taken/00", "");
-    assertStatus(await a.lock("taken"), "KV_INVALID", /not a place in a queue/);
-    assertStatus(await a.lockWait(B("taken/00")), "KV_GONE");
   },
 };

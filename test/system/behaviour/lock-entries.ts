@@ -152,14 +152,4 @@ export const OF_LOCK_ENTRIES: Behaviours = {
     assert.ok(granted(await b.lock(next)).held);
     assert.equal((await listData(a, "todo/", "KV_LIST_KEYS")).keys.map(T), [next]);
   },
-
-  async "a lock that is named like an entry of another lock cannot enter that lock's queue"(a, b) {
-    const holder = T(granted(await a.lock("outer")).place);
-    for (const name of [holder, `${holder}/part`, `${holder}.x`])
-      assertStatus(await b.lock(name), "KV_INVALID", /an entry of the lock "outer"/);
-    assert.ok(granted(await b.lock("outer/007")).held);
-    const waiter = granted(await b.lock("outer"));
-    await a.delete(holder);
-    assert.ok(granted(await b.lockWait(waiter.place)).held);
-  },
 };

@@ -13,6 +13,7 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
 import { assertStatus, B, Caller, firstTurn, granted, T } from "./caller.ts";
 import { holdersOf, join, joinMany, waitingCalls, whoHolds } from "./limited-locks.ts";
+import { putAllForms } from "./lock-queues.ts";
 import { isSelected } from "./selected-engine.ts";
 
 /** `a` and `b` call two servers of one store. */
@@ -225,6 +226,41 @@ const BEHAVIOURS: Record<string, (servers: Servers) => Promise<void>> = {
     assert.ok((await http.ask(`POST ${second.url.slice("/v1/".length)}`)).json.held);
     await http.ask(`DELETE ${second.url.slice("/v1/".length)}`);
     assert.ok((await third).json.held);
+  },
+
+  async "HTTP shows, waits for and leaves a queue among data keys"({ a, http }) {
+    for (const limit of [1, 2]) {
+      const name = `among${limit}`;
+      await putAllForms(a, name);
+      const holders = await joinMany(a, name, limit, limit);
+      await a.fill(`${T(holders[0]!.place)}-note`);
+      await join(a, `${name}/007`, 1);
+      const body = { limit, ttlMs: 600_000, waitMs: 50 };
+      const headers = { "idempotency-key": name };
+      assert.is(await http.outcome(`POST locks/${name}`, { body, headers }), "409 CONFLICT");
+      const { queue, more } = (await http.ask(`GET locks/${name}`)).json;
+      assert.equal(
+        [queue.map(({ ticket }: Json) => ticket), more],
+        [holders.map(({ ticket }) => ticket), false],
+      );
+      const turn = http.ask(`POST locks/${name}`, { body: { ...body, waitMs: WAIT_MS } });
+      await a.delete(T(holders[0]!.place));
+      assert.ok((await turn).json.held);
+    }
+  },
+
+  async "HTTP lists each lock once, also behind a long queue and in its range"({ a, http }) {
+    await putAllForms(a, "listed/busy");
+    const names = ["busy", "busy/007", ...Array.from({ length: 101 }, (_, at) => `idle${1_000 + at}`)];
+    await Promise.all([...names, ...Array(110).fill("busy")].map((name) => join(a, `listed/${name}`, 1)));
+    const first = (await http.ask("GET locks?prefix=listed/")).json;
+    const second = (await http.ask(`GET locks?prefix=listed/&cursor=${first.cursor}`)).json;
+    assert.equal([first.locks.length, second.cursor], [100, undefined]);
+    assert.equal(
+      [...first.locks, ...second.locks].map(({ name }: Json) => name),
+      names.map((name) => `listed/${name}`),
+    );
+    assert.equal([first.locks[0].queue.length, first.locks[0].more], [100, true]);
   },
 
   async "the command shares a lock, and bulk commands treat its places like any other"(servers) {

@@ -8,6 +8,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { SessionPool } from "../../../src/kv/client/calls/session-pool.ts";
 import { Idempotency } from "../../../src/kv/front/http/idempotency.ts";
+import { KV_MAY_WRITE } from "../../../src/kv/gen/kv.ts";
 import { KvDeniedError } from "../../../src/kv/index.ts";
 import { ROOT } from "../../support/child-programs.ts";
 import { failureOfClass } from "../../support/failure.ts";
@@ -32,6 +33,26 @@ const ttlMs = 600_000;
 
 const denied = (call: Promise<unknown>): Promise<KvDeniedError> => failureOfClass(KvDeniedError, call);
 const bytesOf = (lease: string): Buffer => Buffer.from(lease, "hex");
+
+/** Lets a user grant a lease, and attach keys to it. */
+async function leaseOf({ kv }: Tenant, ...keys: string[]): Promise<string> {
+  const lease = await kv.leases.create(kv.randomLeaseId(), ttlMs, false);
+  for (const key of keys) await kv.put(key, "", { lease });
+  return lease;
+}
+
+/** A group's permission for the keys of another user's lease counts, but only if it covers all of them. */
+async function useThroughGroup({ root, ann, bob }: Tenants): Promise<void> {
+  const span = { start: Buffer.from("ann/team/"), end: Buffer.from("ann/team0") };
+  const rights = [{ who: "group:helpers", denied: false, may: KV_MAY_WRITE, ...span }];
+  const ofTeam = await leaseOf(ann, "ann/team/a", "ann/team/b");
+  const mixed = await leaseOf(ann, "ann/team/c", "ann/private");
+  await denied(bob.kv.leases.revoke(ofTeam));
+  await root.kv.access.change({ granted: rights });
+  await denied(bob.kv.leases.revoke(mixed));
+  assert.is(await bob.kv.leases.revoke(ofTeam), 2);
+  await root.kv.access.change({ revoked: rights });
+}
 
 const ON_BOTH_ENGINES: Record<string, (tenants: Tenants) => Promise<void>> = {
   async "Change or delete ann's keys"({ ann, bob }) {
@@ -69,13 +90,42 @@ const ON_BOTH_ENGINES: Record<string, (tenants: Tenants) => Promise<void>> = {
     await denied(bob.kv.leases.page(undefined));
   },
 
-  async "Renew, revoke or attach keys to a lease whose id ann gave him"({ root, ann, bob }) {
-    const lease = await ann.kv.leases.create(ann.kv.randomLeaseId(), ttlMs, false);
-    await ann.kv.put("ann/shared", "", { lease });
+  async "Renew ann's lease, if he knows its id"({ ann, bob }) {
+    const lease = await leaseOf(ann, "ann/renewed-by-bob");
     assert.is(await bob.kv.leases.renew(lease), ttlMs);
+    assert.is(await bob.http.outcome(`POST leases/${lease}`), "200");
     await bob.kv.leases.create(bytesOf(lease), ttlMs, false);
-    await bob.kv.put("bob/shared", "", { lease });
-    assert.is((await root.kv.leases.page(undefined)).leases.find(({ id }) => id === lease)!.keys, 2);
+  },
+
+  async "Revoke, shorten or attach keys to ann's lease that has one of her keys"({ root, ann, bob }) {
+    const lease = await leaseOf(ann, "ann/primary");
+    assert.match((await denied(bob.kv.leases.revoke(lease))).message, "somebody else has granted");
+    await denied(bob.kv.put("bob/attached", "", { lease }));
+    assert.is(await bob.http.outcome(`DELETE leases/${lease}`), "403 DENIED");
+    assert.is(await bob.http.outcome(`PUT keys/bob/attached?lease=${lease}`), "403 DENIED");
+    // A Sundial cluster refuses this grant, and a gateway keeps the longer TTL.
+    await bob.kv.leases
+      .create(bytesOf(lease), 2_000, false)
+      .catch((error) => assert.is(error.code, "INVALID"));
+    await denied(bob.kv.leases.revoke(lease));
+    assert.is((await ann.kv.entry("ann/primary"))?.lease?.ttlMs, ttlMs);
+    assert.is(await root.kv.get("bob/attached"), undefined);
+    assert.is(await root.kv.leases.revoke(lease), 1);
+  },
+
+  async "Revoke or attach keys to ann's lease that has only his keys, or none"({ ann, bob }) {
+    const lease = await leaseOf(ann);
+    await bob.kv.put("bob/first", "", { lease });
+    assert.is(await bob.http.outcome(`PUT keys/bob/second?lease=${lease}`), "201");
+    assert.is(await bob.kv.leases.revoke(lease), 2);
+    assert.is(await bob.kv.leases.revoke(await leaseOf(ann)), 0);
+  },
+
+  async "Revoke or attach keys to his own lease, to which ann has attached a key"({ ann, bob }) {
+    const { id: lease } = (await bob.http.ask("POST leases", { body: { ttlMs } })).json;
+    await ann.kv.put("ann/lent", "", { lease });
+    await bob.kv.put("bob/own", "", { lease });
+    await denied(ann.kv.leases.revoke(lease));
     assert.is(await bob.kv.leases.revoke(lease), 2);
   },
 
@@ -224,11 +274,16 @@ test("every row of the table in security.md has a test", () => {
   assert.equal(rows, Object.keys({ ...ON_BOTH_ENGINES, ...ON_A_GATEWAY }));
 });
 
+const BEYOND_THE_TABLE: typeof ON_BOTH_ENGINES = {
+  "a group's permissions for a lease's keys count": useThroughGroup,
+};
+
 if (isSelected("sundial"))
-  for (const [row, body] of Object.entries(ON_BOTH_ENGINES)) test(`sundial: ${row}`, () => body(atMember!));
+  for (const [row, body] of Object.entries({ ...ON_BOTH_ENGINES, ...BEYOND_THE_TABLE }))
+    test(`sundial: ${row}`, () => body(atMember!));
 
 if (isSelected("etcd")) {
-  for (const [row, body] of Object.entries({ ...ON_BOTH_ENGINES, ...ON_A_GATEWAY }))
+  for (const [row, body] of Object.entries({ ...ON_BOTH_ENGINES, ...ON_A_GATEWAY, ...BEYOND_THE_TABLE }))
     testThatNeeds(ETCD_LACK, `etcd: ${row}`, () => body(atGateway!, etcd!));
 
   testThatNeeds(

@@ -173,13 +173,19 @@ onBothEngines({
     assert.equal(await holders.next(), { value: undefined, done: false });
   },
 
-  async "a queue and a lock of the same name do not mix"(site) {
+  async "a queue and a lock can have the same name"(site) {
     const kv = site.client();
-    const enqueue = () => kv.txn().putNumbered("jobs/", "mail Ann").commit();
-    await kv.withLock("jobs", async () => assert.is(await codeOf(enqueue()), "INVALID"));
-    await enqueue();
-    assert.is(await codeOf(kv.lock("jobs")), "INVALID");
-    assert.is(await codeOf(kv.holders("jobs").next()), "INVALID");
+    const enqueue = async () => (await kv.txn().putNumbered("jobs/", "mail Ann").commit()).results[0];
+    const jobs = [await enqueue()];
+    await kv.withLock("jobs", async ({ ticket }) => {
+      jobs.push(await enqueue());
+      assert.equal(
+        (await kv.range({ prefix: "jobs/" })).pairs.map(({ key }) => key),
+        jobs,
+      );
+      assert.is((await kv.holders("jobs").next()).value?.ticket, ticket);
+    });
+    assert.is((await kv.holders("jobs").next()).value, undefined);
   },
 
   async "a lock whose place has run out before the answer came is asked for again"(site) {

@@ -42,16 +42,16 @@ test("a write-only HTTP waiter with an Idempotency-Key leaves the queue when its
   assert.is((await root.ask("GET locks/drop/l")).json.queue.length, 1);
 });
 
-test("leaving a queue does not let a write-only user count other keys", async () => {
+test("leaving a queue does not let a write-only user test other keys", async () => {
   const kv = secure.cluster.client({ transport: certificates(join(secure.home, "ann")) });
+  const ahead = "drop/m/0000000000000008";
   const place = "drop/m/0000000000000009";
-  const lowest = place.slice(0, -1);
-  const leave = (start: string, end: string, count: number): Promise<unknown> =>
-    kv.txn().if({ start, end }).hasAtLeast(count).delete(place).else().commit();
-  await leave(lowest, place, 1);
-  await failureOfClass(KvDeniedError, leave("b", place, 1));
-  await failureOfClass(KvDeniedError, leave(lowest, "z", 1));
-  await failureOfClass(KvDeniedError, leave(lowest, place, 2));
+  const leaveIfExists = (key: string): Promise<unknown> =>
+    kv.txn().if(key).exists().delete(place).else().commit();
+  await leaveIfExists(ahead);
+  for (const other of ["b", "b/0000000000000008", "drop/m/000000000000000a"])
+    await failureOfClass(KvDeniedError, leaveIfExists(other));
+  await failureOfClass(KvDeniedError, kv.txn().if(ahead).is("a guess").delete(place).else().commit());
 });
 
 test("a write-only user's range deletion keeps a lock, unless --with-locks is given", async () => {

@@ -5,7 +5,7 @@
  * nothing until a leader has readmitted it, which takes a majority of the others.
  */
 
-import { rmSync, truncateSync } from "node:fs";
+import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { eventually } from "../../support/eventually.ts";
@@ -79,6 +79,23 @@ test("where the others are no majority it is for the operator to say that the lo
     const again = await careless.ended();
     assert.is(again.code, 2);
     assert.match(again.stderr, /nothing is lost; start the server without --accept-loss/);
+  }));
+
+test("a damaged last record is a lost end too, so its acknowledged write is not dropped silently", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const server = cluster.server(1);
+    await cluster.client().put("key", "acknowledged");
+    await server.kill("SIGKILL");
+    const { path, records } = readSegments(server).at(-1)!;
+    const bytes = readFileSync(path);
+    const valueAt = bytes.lastIndexOf("acknowledged");
+    bytes[valueAt]! ^= 1;
+    // A later record may have been written for the commit index.
+    writeFileSync(path, bytes.fill(0, records.find((at) => at > valueAt) ?? bytes.length));
+    server.start();
+    const { code, stderr } = await server.ended();
+    assert.is(code, 6, stderr);
+    assert.match(stderr, /the end of the log is lost.*--accept-loss to continue/s);
   }));
 
 /** Takes all records but `kept` off the log of each of these servers, which have ended, and starts them with --accept-loss. */

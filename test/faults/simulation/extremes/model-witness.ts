@@ -201,9 +201,9 @@ function ownCopy(run: EntryRun, index: number): EntryRun {
   return EntryRun.of([run.entryAt(index)]);
 }
 
-/** A retried lock request that is within its own limit reads the limits of the entries ahead. */
+/** A retried lock request reads the entries ahead, up to its limit. Below level 17, that search visits one more key. */
 function retryStepsMax({ args }: Command): number {
-  return "limit" in args ? Math.max(AGAIN_STEPS_MAX, Number(args.limit)) : AGAIN_STEPS_MAX;
+  return "limit" in args ? Math.max(AGAIN_STEPS_MAX, Number(args.limit) + 1) : AGAIN_STEPS_MAX;
 }
 
 /** Each may pass over the keys that earlier ones have deleted. */

@@ -91,7 +91,7 @@ export const LOST_DIRECTORY: FaultKind = {
 };
 
 /**
- * A byte of the log or of the store. Not of the log's last frame: damaged, that one looks like a write that was cut
+ * A byte of the log or of the store. Not of the log's last frame: damaged, that one can look like a write that was cut
  * short by the end of the process, and is cut off.
  */
 function somewhereIn(server: RealServer, random: () => number): { path: string; offset: number } {

@@ -1,11 +1,21 @@
 /** Servers come and go, without the cluster losing its majority or its data (dissertation §4; checklist 21 to 25). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvChangeKind, type KvMembersRes, KvStanding, KvStatus } from "../../../../src/kv/gen/kv.ts";
+import {
+  KV_CHANGE_MEMBERS_SINCE,
+  KvChangeKind,
+  KvConsistency,
+  type KvMembersRes,
+  KvStanding,
+  KvStatus,
+} from "../../../../src/kv/gen/kv.ts";
+import type { SeenLog } from "../../../../src/kv/native/members/changes.ts";
 import { callHandler } from "../../../../src/kv/protocol/handlers.ts";
+import type { ArgsOf } from "../../../../src/kv/protocol/procedures.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
+import { granted } from "../../../system/behaviour/caller.ts";
 
 const CONTEXT = callContext();
 
@@ -275,6 +285,70 @@ test("a refused removal names only the server that has failed", async () => {
     String(await cluster.complete(removal, "remove").catch(String)),
     `because ${failed!.id} cannot`,
   );
+});
+
+test("a late copy of a change has no effect, at the leader or at a follower, also in a later term", async () => {
+  const cluster = await start();
+  const call = async <Name extends "members" | "changeMembersSince">(
+    at: SimulatedServer,
+    name: Name,
+    args: ArgsOf<Name>,
+  ) => cluster.complete(callHandler(at.node.kv, name, args), name);
+  const read = async () => {
+    const { header, result } = await call(cluster.followers()[0]!, "members", {
+      consistency: KvConsistency.KV_LINEARIZABLE,
+    });
+    return { term: header.term, ...granted(result) };
+  };
+  const send = async (at: SimulatedServer, address: string, { term, lastIndex }: SeenLog) => {
+    const change = { kind: KvChangeKind.KV_UPDATE_MEMBER, update: { server: 4, address } } as const;
+    return (await call(at, "changeMembersSince", { change, term, lastIndex })).result.status;
+  };
+  const add = { address: "s4:9000", learner: true };
+  await cluster.complete(cluster.client().changeMembers({ kind: KvChangeKind.KV_ADD_MEMBER, add }), "add");
+
+  const beforeTypo = await read();
+  await cluster.complete(cluster.client().put("key", "a write is no change of the members"), "put");
+  for (const server of cluster.servers)
+    assert.is(await send(server, "typo:9000", beforeTypo), KvStatus.KV_OK);
+  assert.is(await send(cluster.leader!, "right:9000", await read()), KvStatus.KV_OK);
+  for (const server of cluster.servers)
+    assert.is(await send(server, "typo:9000", beforeTypo), KvStatus.KV_CONFLICT);
+
+  const inEarlierTerm = await read();
+  const successor = cluster.followers()[0]!;
+  await cluster.complete(cluster.client().moveLeader(successor.id), "the leader moves");
+  await cluster.until(() => successor.isLeader, "the successor leads");
+  await cluster.converge();
+  assert.is(await send(successor, "typo:9000", inEarlierTerm), KvStatus.KV_CONFLICT);
+  assert.is((await read()).members.at(-1)!.address, "right:9000");
+});
+
+test("the client repeats a change that meets another, and a paused server does not undo a correction", async () => {
+  const cluster = await start();
+  const paused = cluster.followers()[0]!;
+  const servers = [paused, cluster.leader!].map(({ address }) => address);
+  const kv = cluster.kvClient(cluster.random, { servers, timeoutMs: 15_000, tryTimeoutMs: 500 });
+  const adding = ["s4:9000", "s5:9000"].map((address) => kv.cluster.addMember(address, { learner: true }));
+  const [added] = await cluster.complete(Promise.all(adding), "two servers are added at once");
+
+  // The server is paused after it has answered the read of the members, so the change itself waits there.
+  cluster.network.observer = {
+    called(_from, to, { procedure }) {
+      if (to === paused.address && procedure.proc === KV_CHANGE_MEMBERS_SINCE.proc) paused.pause();
+    },
+    answered() {},
+    replayed() {},
+  };
+  await cluster.complete(kv.cluster.updateMember(added!.server, "typo:9000"), "the address is changed");
+  assert.ok(paused.isPaused);
+  cluster.network.observer = undefined;
+  await cluster.complete(kv.cluster.updateMember(added!.server, "right:9000"), "the address is corrected");
+  paused.resume();
+  await cluster.advance(5_000);
+  const now = await cluster.complete(kv.cluster.members(), "the members are read");
+  assert.is(now.members.find(({ server }) => server === added!.server)!.address, "right:9000");
+  kv.close();
 });
 
 test.run();

@@ -81,7 +81,9 @@ export const CP_AND_MV: CommandTests = {
     assert.is.not((await kv.entry("m7/b/1"))!.lease!.id, (await kv.entry("m7/a/1"))!.lease!.id);
   },
 
-  async "only a gateway has the lock keys and the transaction limit of etcd"(site) {
+  async "a key that is named after its lease is data, and only a gateway has the transaction limit of etcd"(
+    site,
+  ) {
     const kv = site.client();
     const isGateway = site.engine.addresses.length === 1;
     await kv.put("m8/owner", "", EXPIRING);
@@ -91,8 +93,8 @@ export const CP_AND_MV: CommandTests = {
     await kv.put(`m8/a/lock/${name}`, "", { lease });
     await fill(kv, "m8/a/", numbered(70));
     const { stderr } = await exitsWith(0, site, "mv --prefix m8/a/ m8/b/ --dry-run");
-    assert.equal([stderr.includes("--max-txn-ops"), stderr.includes(name)], [isGateway, isGateway]);
+    assert.equal([stderr.includes("--max-txn-ops"), stderr.includes(name)], [isGateway, false]);
     await output(site, "del --prefix m8/a/");
-    assert.is(await kv.count({ prefix: "m8/a/", withLocks: true }), isGateway ? 1 : 0);
+    assert.is(await kv.count({ prefix: "m8/a/", withLocks: true }), 0);
   },
 };

@@ -132,7 +132,7 @@ export const LEASE_SCENARIOS: Scenarios = {
   },
 
   async "6.7: a job in a queue is not taken for the holder of a lock"({ drive }) {
-    await drive().says("put queue/0000000000000001 job → #", "observe queue → -", "holder → error INVALID");
+    await drive().says("put queue/0000000000000001 job → #", "observe queue → -", "holder → -");
   },
 
   async "6.7: the holder of a lock with a longer name is not reported, not even as a successor"({
@@ -144,7 +144,7 @@ export const LEASE_SCENARIOS: Scenarios = {
     const observer = drive();
     await observer.says("observe shard → -", "holder → Ann");
     await leader.release();
-    await observer.says("holder → error INVALID", "observe shard → -", "holder → error INVALID");
+    await observer.says("holder → -", "observe shard → -", "holder → -");
     await worker.release();
   },
 

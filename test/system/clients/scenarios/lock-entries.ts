@@ -19,8 +19,38 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
       "with-locks → -",
       `entries marked/ → ${job}=3 ${place}=2`,
       "observe marked/jobs → -",
-      "holder → error INVALID",
+      "holder → -",
     );
+  },
+
+  async "6.7: an observer sees each holder among data keys and the entries of locks with longer names"({
+    drive,
+    kv,
+  }) {
+    const tails = [
+      "0000000000000000",
+      "00000000000000000042",
+      "0001",
+      "00:15",
+      "00c1f7e2-uuid",
+      "00ffffffffffffff",
+    ];
+    for (const tail of tails) await kv.put(`among/${tail}`, "data");
+    for (const name of ["among/0000000000000000", "among/007"])
+      await kv.lock(name, { ttlMs: LONG, value: "nested" });
+    const observer = drive();
+    await observer.says("observe among → -", "holder → -");
+    const leader = await kv.lock("among", { ttlMs: LONG, value: "Ann" });
+    await observer.says("holder → Ann");
+    await kv.put(`${leader.place}-note`, "data");
+    const successor = drive();
+    const locked = successor.ask(`lock among ${LONG} Bob`);
+    await queueLength(kv, "among", tails.length + 5);
+    await leader.release();
+    await locked;
+    await observer.says("holder → Bob");
+    await successor.says("held → true", "release → -");
+    await observer.says("holder → -");
   },
 
   async "6.9: reads, watches and range deletions leave out lock entries"({ drive, kv }) {

@@ -360,6 +360,13 @@ kv_change_members_res *kv_change_members_1_svc(kv_change_members_args *args, str
     return &res;
 }
 
+kv_change_members_res *kv_change_members_since_1_svc(kv_change_members_since_args *args, struct svc_req *request)
+{
+    kv_change_members_args plain = { .change = args->change };
+
+    return kv_change_members_1_svc(&plain, request);
+}
+
 kv_move_leader_res *kv_move_leader_1_svc(kv_move_leader_args *args, struct svc_req *request)
 {
     static kv_move_leader_res res;
