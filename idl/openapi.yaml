@@ -474,6 +474,7 @@ paths:
     delete:
       operationId: revokeLease
       summary: Revoke a lease and delete its keys
+      description: If another user has granted the lease, this needs permission to write all its keys.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       responses:

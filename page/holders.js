@@ -9,7 +9,7 @@ import { span } from "./words.js";
 
 /** @typedef {import("./api.js").Rights} Rights */
 
-/** The limit for one range. The server looks through 50,000 keys for each. */
+/** The most requests for one range. Each returns up to 100 locks. */
 const SEARCHES_MAX = 20;
 const STUCK_ADVICE =
   'To free a lock, stop its holder, or see "A lock is stuck" in docs/operations/troubleshooting.md.';
@@ -44,7 +44,7 @@ export async function drawLocks(rights, signal) {
   let note = rows.length === 0 ? "No lock is held." : "";
   if (!seesAll)
     note = `Only the locks that you may read are listed.${rows.length === 0 ? " None of them is held." : ""}`;
-  if (!isWhole) note = "There may be more locks, because not all keys were searched.";
+  if (!isWhole) note = "There are more locks than this list shows.";
   const advice = rows.length === 0 ? "" : ` ${STUCK_ADVICE}`;
   drawTable(FRAME, rows, [note, advice]);
 }

@@ -121,7 +121,7 @@ const ON_BOTH_ENGINES: Record<string, (tenants: Tenants) => Promise<void>> = {
     assert.is(await bob.kv.leases.revoke(await leaseOf(ann)), 0);
   },
 
-  async "Revoke or attach keys to his own lease, to which ann has attached a key"({ ann, bob }) {
+  async "Revoke his own lease that has one of ann's keys"({ ann, bob }) {
     const { id: lease } = (await bob.http.ask("POST leases", { body: { ttlMs } })).json;
     await ann.kv.put("ann/lent", "", { lease });
     await bob.kv.put("bob/own", "", { lease });

@@ -54,7 +54,7 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
   ],
   possibleLock: ["keys are either lock keys or numbered keys", "add --assume-no-locks, or use --exclude"],
   unmarkedLock: [
-    "expiring keys are either numbered keys or lock keys, which would block their locks",
+    "expiring keys are either numbered keys or lock keys, which would become permanent data",
     "add --assume-no-locks, or use --exclude",
   ],
   unrecordedExpiry: [
