@@ -8,7 +8,7 @@ import { KeyOrder } from "./key-order.ts";
 export class LockEntryOrder {
   private readonly entries: KeyEntries;
   private order: KeyOrder;
-  /** The ref of the latest entry if it is not in `order` yet, or 0. That of a lone lock is usually deleted before any read. */
+  /** The ref of the latest entry if it is not in `order` yet, or 0. A lone entry is usually deleted before any read. */
   private unsorted = 0;
 
   constructor(entries: KeyEntries) {
