@@ -32,6 +32,13 @@ export type IntendedChange = TextChange | NameChange;
 
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
+    changelog: "new feature level 17",
+    kind: "command",
+    at: "snapshot status backup.sundial --output=json",
+    released: '"featureLevel":16,"oldestRelease":"1.2.0"',
+    today: '"featureLevel":17',
+  },
+  {
     changelog: "Rolling upgrades from 1.4",
     kind: "idl",
     at: "raft.x",

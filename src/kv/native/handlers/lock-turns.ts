@@ -19,7 +19,7 @@ import { whyBehind } from "./routes.ts";
 
 interface LockTurnParts extends Pick<HandlerContext, "health"> {
   readonly clock: Clock;
-  readonly machine: Pick<StateMachine, "access" | "leases" | "store" | "featureLevel">;
+  readonly machine: Pick<StateMachine, "access" | "leases" | "store" | "featureLevel" | "isInstalling">;
   readonly limitedQueues: Pick<LimitedQueues, "wait">;
 }
 
@@ -64,11 +64,7 @@ export function waitForTurn(
     // After a timeout, return the lock's state from before the wait. It has not changed, and
     // rechecking would cost a write.
     if (waitedMs >= patienceMs * TIMED_OUT_FRACTION) return before;
-    if (
-      machine.access.version === version &&
-      !machine.store.isBetweenHistories &&
-      holdsLock(machine, place)
-    ) {
+    if (machine.access.version === version && !machine.isInstalling && holdsLock(machine, place)) {
       // The caller now holds the lock. Reuse `validMs` from the result before the wait, because the client counts it
       // from the start of its call.
       const { revision } = machine.store;

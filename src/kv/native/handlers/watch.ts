@@ -140,7 +140,10 @@ async function changesFrom(
   // Build the key matcher lazily, because it copies the watched ranges and most watchers have no
   // past changes to search.
   let hasKey: ((key: Uint8Array) => boolean) | undefined;
+  // A snapshot's records are installed before its leases, and in between a lock entry would pass for data.
+  let hasMissedLeases = false;
   const isSought = (change: Change): boolean => {
+    hasMissedLeases ||= machine.isInstalling && (args.flags & KV_WATCH_NO_LOCKS) !== 0;
     hasKey ??= spanMatcher(args.spans);
     return hasKey(change.key) && interest.wants(change) && !isLeap(change);
   };
@@ -173,6 +176,7 @@ async function changesFrom(
     // a snapshot is being installed, the store may lack the transaction's end.
     while (!isWhole && search.next === from && !machine.isInstalling)
       isWhole = await searches.complete(search, reader);
+    if (hasMissedLeases) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
     const { revisions, next } = search;
     if (revisions.length > 0) return finds.keep(interest, from, { revisions, next });
     const obstacle = obstacleTo(store, next);

@@ -4,7 +4,9 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
   KV_ONLY_LOCKS,
+  KV_WATCH_NO_LOCKS,
   KvConsistency,
+  KvListWhat,
   type KvLockArgs,
   type KvLockResult,
 } from "../../../../src/kv/gen/kv.ts";
@@ -197,6 +199,33 @@ test("a count visits no keys, and a listing only its own, however many locks the
   );
   assert.is(granted(result).entries.length, 2);
   assert.ok(lockSteps < 30, `${lockSteps} steps`);
+});
+
+test("a server that has a snapshot's records but not its leases takes no lock entry for data", async () => {
+  const bench = await Bench.start();
+  const { machine, node } = bench.cluster.leader!;
+  const { ticket } = granted(await bench.lock("job"));
+  const span = { start: B("job/"), end: B("job0") };
+  const query = { span, separator: 0, limit: 0, from: B(""), consistency: KvConsistency.KV_SERIALIZABLE };
+  const list = (procedure: "list" | "listData", what: KvListWhat, revision: number = 0) =>
+    callHandler(node.kv, procedure, { ...query, what, revision, backwards: false });
+  const watch = (flags: number) =>
+    callHandler(node.kv, "watch", { cluster: 0, from: ticket, spans: [span], flags, waitMs: 0, gatherMs: 0 });
+  const readsOfLeases = () => [
+    list("listData", KvListWhat.KV_LIST_COUNT),
+    list("listData", KvListWhat.KV_LIST_KEYS),
+    list("listData", KvListWhat.KV_LIST_KEYS, ticket),
+    callHandler(node.kv, "entries", { ...query, flags: 0, revision: 0 }),
+    watch(KV_WATCH_NO_LOCKS),
+  ];
+
+  machine.isInstalling = true;
+  for (const { result } of await bench.done(Promise.all(readsOfLeases())))
+    assertStatus(result, "KV_UNAVAILABLE", /snapshot/);
+  assertStatus((await bench.done(list("list", KvListWhat.KV_LIST_KEYS))).result, "KV_OK");
+  assertStatus((await bench.done(watch(0))).result, "KV_OK");
+  machine.isInstalling = false;
+  for (const { result } of await bench.done(Promise.all(readsOfLeases()))) assertStatus(result, "KV_OK");
 });
 
 test("a held cluster refuses what would block a queue, until its level rises", async () => {

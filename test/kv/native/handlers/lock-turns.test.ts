@@ -45,7 +45,7 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
   await waitForTurn(handlers, {
     health: { current: FIT, isBehind: false, alarms: 0 },
     clock,
-    machine: { access, store, leases, featureLevel },
+    machine: { access, store, leases, isInstalling: false, featureLevel },
     limitedQueues: NO_LIMITS,
   })({ place: ok.place, waitMs: 5_000 }, callContext());
   assert.equal([asked, access.version], [[1, 1], 2]);
