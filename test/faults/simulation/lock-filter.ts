@@ -26,7 +26,7 @@ import type { Violations } from "./violations.ts";
 const TAILS = ["0001", "00:15", "00c1f7e2-uuid", "0".repeat(20), "00000000000000000042"];
 const PAUSE_MS_MAX = 300;
 const TIMEOUT_MS = 3_000;
-const NESTED_TTL_MS = 2_000;
+const TTL_MS = 2_000;
 
 export interface LockFilterParts {
   readonly cluster: SimulatedCluster;
@@ -58,7 +58,7 @@ export async function writeAmongEntries(parts: LockFilterParts): Promise<void> {
       if (way === "put") await kv.put(`${lock}/${dice.pick(TAILS)}`, "data");
       else if (way === "takeNames") await takeNextNames(kv, parts, dice);
       else if (way === "clear") await kv.deleteRange({ prefix: `${lock}/` });
-      else await kv.withLock(`${lock}/007`, () => pause(parts, dice), { ttlMs: NESTED_TTL_MS, waitMs: 0 });
+      else await kv.withLock(`${lock}/007`, () => pause(parts, dice), { ttlMs: TTL_MS, waitMs: 0 });
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
     }
@@ -66,10 +66,14 @@ export async function writeAmongEntries(parts: LockFilterParts): Promise<void> {
   kv.close();
 }
 
-/** Puts data keys with the names that the next entries would get. It never uses a name that an entry has had. */
-async function takeNextNames(kv: KvClient, { model, lock }: LockFilterParts, dice: Dice): Promise<void> {
+/**
+ * Puts data keys with the names that the next entries would get, and joins the queue before other writes use up their
+ * tickets. It never uses a name that an entry has had.
+ */
+async function takeNextNames(kv: KvClient, parts: LockFilterParts, dice: Dice): Promise<void> {
+  const { model, lock } = parts;
   const { revision } = model.states.at(-1)!;
-  const count = dice.between(1, 8);
+  const count = dice.between(1, 16);
   const series = dice.pick([0, 0, 0, 1]);
   const names = Array.from({ length: count }, (_, at) =>
     placeOf(bytes(lock), revision + count + 1 + at, series),
@@ -78,6 +82,7 @@ async function takeNextNames(kv: KvClient, { model, lock }: LockFilterParts, dic
   txn.if({ start: names[0]!, end: keyAfter(names.at(-1)!) }).isUnchangedSince(revision);
   for (const name of names) txn.put(name, "data");
   await txn.commit();
+  await kv.withLock(lock, () => pause(parts, dice), { ttlMs: TTL_MS, waitMs: PAUSE_MS_MAX });
 }
 
 /** Counts and lists keys with and without lock entries, at any server, and compares each result with the model. */
