@@ -25,11 +25,15 @@ type kept struct {
 	giveBack func(context.Context) error
 	// caller has the values of the context with which the application has acquired the lock or lease.
 	caller context.Context
-	// interruptible is set only for a lock of WithLock. It ends with ctx, or earlier when Shutdown calls interrupt.
+	// interruptible is set for a lock of Lock or WithLock. It ends with ctx, or earlier when Shutdown calls interrupt.
 	interruptible context.Context
 	interrupt     context.CancelCauseFunc
-	// stopping is set for all other locks. It ends with ctx, or when Shutdown starts.
+	// stopping is set for a lock of Lock or Lead. It ends with ctx, or when Shutdown starts.
 	stopping context.Context
+	// isManual is true for a lock of Lock, which the application releases itself.
+	isManual bool
+	// releasing is held for reading by each release in progress, so that Shutdown can wait for them.
+	releasing sync.RWMutex
 	// isReleased is true once a server has confirmed the release, or the lease was detached.
 	isReleased atomic.Bool
 	// deletions counts the client's requests in flight that may delete the lock's entry by its key.
@@ -68,7 +72,7 @@ func (c *Client) keep(
 	return k
 }
 
-// releaseOnShutdown registers a lock or lease for as long as it is held.
+// releaseOnShutdown registers a lease for as long as it is held.
 func (c *Client) releaseOnShutdown(k *kept) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -177,6 +181,8 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 	if k.isReleased.Load() {
 		return nil
 	}
+	k.releasing.RLock()
+	defer k.releasing.RUnlock()
 	// Admission comes first, because the application may close the client as soon as the context is canceled.
 	ctx, end, err := k.client.beginRelease(ctx)
 	if err != nil {
@@ -204,6 +210,13 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 		k.client.noteFailedRelease(k)
 	}
 	return err
+}
+
+// awaitEnd waits until the lock or lease is lost, or its release has finished.
+func (k *kept) awaitEnd() {
+	<-k.ctx.Done()
+	k.releasing.Lock()
+	defer k.releasing.Unlock()
 }
 
 func (c *Client) noteFailedRelease(k *kept) {

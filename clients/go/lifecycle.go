@@ -25,10 +25,12 @@ type lifecycle struct {
 	// admission prevents an operation from starting while a context above is being canceled.
 	admission  sync.RWMutex
 	operations sync.WaitGroup
-	// lateCalls counts the calls that were admitted during Shutdown, because a callback was running.
+	// lateCalls counts the calls that were admitted during Shutdown, because a lock was in use.
 	lateCalls sync.WaitGroup
 	releases  sync.WaitGroup
 	callbacks callbacks
+	// manualLocks has the locks of Client.Lock that are neither released nor lost.
+	manualLocks manualLocks
 
 	// Overlapping calls of Shutdown share one drain and its result.
 	drainOnce sync.Once
@@ -51,8 +53,8 @@ func newLifecycle() *lifecycle {
 
 // Close cancels all calls and watches. It waits for lock waiters to leave their queues and for releases in progress,
 // which takes a few seconds if no server responds. Held locks and leases are reported as lost and expire after their
-// TTL, because the code that they protect may still be running. Use Shutdown to release them. Both methods end the
-// client's caches and registrations.
+// TTL, because the code that they protect may still be running. Shutdown instead waits for that code. Both methods end
+// the client's caches and registrations.
 func (c *Client) Close() error {
 	c.admission.Lock()
 	c.cancelAll()
@@ -64,14 +66,15 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Shutdown closes the client gracefully. It cancels watches, lock waits, registrations and the contexts of the functions
-// that run under WithLock and Lead. It waits for those functions and for the calls in flight. It then releases the
-// client's locks, and revokes the leases that Lease created. Stop any other work that relies on them first. It also
-// repeats the releases that have failed earlier, such as that of Lead, and returns an error if they fail again.
+// Shutdown closes the client gracefully. It cancels watches, lock waits, registrations and the contexts of all locks. It
+// waits for the functions of WithLock and Lead, for the Release of every other lock, and for the calls in flight. The
+// client accepts calls and renews all its locks and leases meanwhile. It then revokes the leases that Lease created. It
+// also repeats the releases that have failed earlier, such as that of Lead, and returns an error if they fail again.
 //
-// While such a function runs, the client accepts calls and renews all its locks and leases. That continues after
-// Shutdown has returned, which it does when ctx ends, or when a function of WithLock has run for its lock's TTL. If ctx
-// ends while no such function runs, Shutdown continues like Close. It returns an error if ctx has ended.
+// Shutdown returns when ctx ends, or when a function of WithLock has run for its lock's TTL. If a function is still
+// running then, the shutdown continues in the background. Otherwise, it continues like Close. If ctx has no deadline, it
+// waits Config.Timeout for a Release. A lock that is not released in time expires. Shutdown then returns an error, as it
+// does if ctx has ended.
 //
 // If ctx has already ended at the call, as after a signal, Shutdown has 2 seconds. During an outage, it closes the
 // client within 5 seconds, and returns ErrUnavailable.
@@ -106,8 +109,15 @@ func (c *Client) shutDown(ctx context.Context) error {
 		go c.closeAfterCallbacks()
 		return ctx.Err()
 	}
-	stop := context.AfterFunc(ctx, func() { c.Close() })
+	stop := context.AfterFunc(ctx, func() {
+		c.manualLocks.abandon()
+		c.Close()
+	})
 	defer stop()
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+		limit := time.AfterFunc(c.config.Timeout, c.manualLocks.abandon)
+		defer limit.Stop()
+	}
 	<-c.drained
 	if c.drainErr != nil {
 		return withContextError(ctx, c.drainErr)
@@ -133,17 +143,19 @@ func (c *Client) closeAfterCallbacks() {
 		sleep(c.open, look)
 	}
 	sleep(c.open, c.config.Timeout)
+	c.manualLocks.abandon()
 	c.Close()
 }
 
-// drain waits for the calls in flight and for the callbacks, and then releases the client's locks and leases.
+// drain waits for the calls in flight and for the holders of locks, and then revokes the client's leases.
 func (c *Client) drain() error {
 	// No callback begins after this, because acquiring its lock is an operation.
 	c.operations.Wait()
 	c.callbacks.awaited.Wait()
 	close(c.overdue)
 	c.callbacks.all.Wait()
-	// A call that has seen the last callback running is counted by the time that the lock is free.
+	failures := []error{c.manualLocks.awaitReleases()}
+	// A call that has seen the last lock in use is counted by the time that the mutex is free.
 	c.admission.Lock()
 	c.admission.Unlock()
 	c.lateCalls.Wait()
@@ -163,11 +175,21 @@ func (c *Client) drain() error {
 	for _, held := range owned {
 		go func() { results <- held.release(c.open, held.shutdownCause()) }()
 	}
-	var failures []error
 	for range owned {
 		failures = append(failures, <-results)
 	}
 	return errors.Join(failures...)
+}
+
+func (l *lifecycle) hasLockInUse() bool {
+	return l.callbacks.running.Load() > 0 || len(l.manualLocks.held()) > 0
+}
+
+// letShutdownFinish lets Shutdown revoke the leases after the last lock's release, because the program may exit next.
+func (l *lifecycle) letShutdownFinish() {
+	if l.accepting.Err() != nil && !l.hasLockInUse() {
+		sleep(l.open, cleanupGrace)
+	}
 }
 
 // operation is the context of an admitted operation, which may consist of several requests.
@@ -211,13 +233,13 @@ func (l *lifecycle) admit(ctx, gate context.Context, group *sync.WaitGroup) erro
 	return nil
 }
 
-// admitCall admits a call until Shutdown starts, and after that while a callback is running (rule 8.5).
+// admitCall admits a call until Shutdown starts, and after that while a lock is in use (rule 8.5).
 func (l *lifecycle) admitCall(ctx context.Context) (end func(), _ error) {
 	l.admission.RLock()
 	defer l.admission.RUnlock()
 	group := &l.operations
 	if l.accepting.Err() != nil {
-		if l.open.Err() != nil || l.callbacks.running.Load() == 0 {
+		if l.open.Err() != nil || !l.hasLockInUse() {
 			return nil, withContextError(ctx, ErrClosed)
 		}
 		group = &l.lateCalls

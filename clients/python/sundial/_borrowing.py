@@ -12,9 +12,11 @@ from typing import Any
 from ._blocking import Cancellation, Job, raise_if_cancelled, run
 from ._core.cluster import checked_timeout
 from ._core.engine import Engine, Operation
+from ._core.locks import LockHold
 
 # This module may be loaded while a test has replaced `sundial.aio.Client` with a mock.
 from .aio._client import Client as AsyncClient
+from .aio._leases import Lock
 
 
 class BorrowingClient(AsyncClient):
@@ -67,6 +69,10 @@ class BorrowingClient(AsyncClient):
             self._lender = engine
             engine.servers.lend()
         return result
+
+    def _new_lock(self, hold: LockHold) -> Lock:
+        """The holder is the calling thread, and not the task that has acquired the lock for it."""
+        return Lock(hold)
 
     def _operation(self, timeout: float | None, kind: type[Operation] = Operation) -> Operation:
         engine = self._lender

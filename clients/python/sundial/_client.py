@@ -1,9 +1,10 @@
 import os
+import threading
 from collections.abc import Callable
 from typing import Any, overload
 
 from ._base_client import BaseClient
-from ._blocking import Cancellation
+from ._blocking import Cancellation, run_cleanup
 from ._jobs import Cache, Registration, Update
 from ._keys import EVERYTHING, Bytes, Span, to_bytes
 from ._leases import Lock
@@ -45,7 +46,11 @@ class Client(BaseClient):
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.shutdown()
+        """Shuts the client down, and releases the locks that this thread or a thread that has ended has left behind.
+
+        It waits only briefly for the locks of daemon threads.
+        """
+        run_cleanup(self._client._shut_down(None, [threading.current_thread()], is_leaving=True))
 
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...

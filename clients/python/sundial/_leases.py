@@ -2,6 +2,7 @@
 
 import math
 import threading
+import weakref
 
 from ._blocking import Cancellation, run, run_cleanup
 from ._handles import Handle, LeaseHandle, LockHandle
@@ -57,6 +58,10 @@ class Lock(_BlockingHandle, LockHandle):
     """A held lock, which is renewed automatically until it is released. The outermost `with` block releases it."""
 
     _inner: AsyncLock
+
+    def __init__(self, inner: AsyncLock) -> None:
+        super().__init__(inner)
+        self._hold.holder = weakref.ref(threading.current_thread())
 
     def wait_stopping(self, timeout: float = math.inf, *, cancel: Cancellation | None = None) -> bool:
         """Waits up to `timeout` seconds for `stopping` to become True, and returns it."""

@@ -266,6 +266,35 @@ func TestShutdownReleasesALockOnlyAfterItsWorkHasReturned(t *testing.T) {
 	is(t, err, nil)
 }
 
+func TestShutdownEndsTheContextOfALockAndWaitsForItsRelease(t *testing.T) {
+	client, rival := connect(t, os.Getenv("SUNDIAL_SERVERS")), connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	options := kv.LockOptions{TTL: time.Hour, NoWait: true}
+	lock, err := client.Lock(ctx, "manual", options)
+	is(t, err, nil)
+	stopped := make(chan error, 1)
+	go func() { stopped <- client.Shutdown(ctx) }()
+	<-lock.Context().Done()
+	_, err = rival.Lock(ctx, "manual", options)
+	is(t, err, kv.ErrConflict)
+	is(t, lock.Release(ctx), nil)
+	_, err = rival.Lock(ctx, "manual", options)
+	is(t, err, nil)
+	is(t, <-stopped, nil)
+}
+
+func TestShutdownWithoutADeadlineGivesUpALockAfterTheTimeout(t *testing.T) {
+	client, err := kv.New(kv.Config{Timeout: 2 * time.Second})
+	is(t, err, nil)
+	options := kv.LockOptions{TTL: time.Hour}
+	lock, err := client.Lock(ctx, "forgotten", options)
+	is(t, err, nil)
+	is(t, client.Shutdown(ctx), kv.ErrLost)
+	is(t, lock.Release(ctx), kv.ErrLost)
+	options.NoWait = true
+	_, err = connect(t, os.Getenv("SUNDIAL_SERVERS")).Lock(ctx, "forgotten", options)
+	is(t, err, kv.ErrConflict)
+}
+
 func TestACancelledIteratorYieldsNoBufferedItems(t *testing.T) {
 	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
 	span := kv.Prefix("buffered/")

@@ -18,7 +18,7 @@ from .._core.job import Job
 from .._core.keeper import Keeper
 from .._core.kept_leases import transact_requiring_kept_keys
 from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version
-from .._core.locks import LockWaiter
+from .._core.locks import LockHold, LockWaiter
 from .._core.log import Log, LogChange, LogEntry, LogPage
 from .._core.outages import OnOutage
 from .._core.own_locks import OwnLocks
@@ -83,7 +83,7 @@ class BaseClient:
         await self._close_with(Keeper.close)
 
     async def shutdown(self, *, timeout: float | None = None) -> None:
-        """Cancels the work under locks, waits for it and for calls, releases the locks and leases, and closes."""
+        """Signals the holders of locks, waits for their releases and for calls, revokes the leases, and closes."""
         await self._shut_down(timeout, calling_tasks())
 
     async def get(
@@ -341,7 +341,12 @@ class BaseClient:
         keeper = self._keeper()
         hold = await LockWaiter(keeper.engine, name, value, ttl, wait, job, limit).acquire(timeout)
         keeper.add(hold)
-        return Lock(hold)
+        return self._new_lock(hold)
+
+    def _new_lock(self, hold: LockHold) -> Lock:
+        lock = Lock(hold)
+        lock._give_to_current_task()
+        return lock
 
     def _operation(self, timeout: float | None, kind: type[Operation] = Operation) -> Operation:
         return kind(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
@@ -352,7 +357,7 @@ class BaseClient:
     def _keeper(self) -> Keeper:
         loop = asyncio.get_running_loop()
         # Code under a lock can still make calls during a shutdown, so that it can save its work (rule 8.5).
-        if self._is_closed and not (loop in self._keepers and self._keepers[loop].engine.serves_blocks):
+        if self._is_closed and not (loop in self._keepers and self._keepers[loop].engine.serves_holders):
             raise ClosedError("the client is closed")
         if loop not in self._keepers:
             self._forget_closed_loops()
@@ -367,12 +372,12 @@ class BaseClient:
                 if not keeper.valid_holds():
                     self._keepers.pop(loop, None)
 
-    async def _shut_down(self, timeout: float | None, callers: list[object]) -> None:
+    async def _shut_down(self, timeout: float | None, callers: list[object], *, is_leaving: bool = False) -> None:
         limit = self._cluster.timeout if timeout is None else checked_timeout(timeout)
         for loop, keeper in list(self._keepers.items()):
             if not self._is_closed and not loop.is_running():
                 self._keeper().stranded.extend(keeper.valid_holds())
-        await self._close_with(lambda keeper: keeper.shut_down(limit, callers))
+        await self._close_with(lambda keeper: keeper.shut_down(limit, callers, is_leaving=is_leaving))
 
     async def _close_with(self, close: Callable[[Keeper], Coroutine[Any, Any, None]]) -> None:
         self._is_closed = True

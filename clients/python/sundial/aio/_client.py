@@ -1,3 +1,4 @@
+import asyncio
 import os
 from collections.abc import Awaitable, Callable
 from typing import Any, overload
@@ -9,9 +10,10 @@ from .._recipes.scope import WHOLE_STORE
 from ..codec import Codec
 from ._base_client import BaseClient
 from ._jobs import Cache, Registration, Update
-from ._leases import Acquisition, Lock
+from ._leases import Acquisition, Lock, calling_tasks, is_failure
 from ._namespace import Namespace
 from ._settings import LiveSettings
+from ._steps import current_steps
 
 
 class Client(BaseClient):
@@ -23,8 +25,15 @@ class Client(BaseClient):
     async def __aenter__(self) -> Client:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.shutdown()
+    async def __aexit__(self, kind: object = None, *_: object) -> None:
+        """Shuts the client down, and releases the locks that this task or a task that has ended has left behind."""
+        task = asyncio.current_task()
+        try:
+            for steps in current_steps():
+                if steps.hold.engine.cluster is self._cluster and steps.hold.is_left_by(task):
+                    await steps.finish(has_failed=is_failure(kind))
+        finally:
+            await self._shut_down(None, calling_tasks(), is_leaving=True)
 
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...

@@ -1,7 +1,7 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import type { ClientWorld } from "../client-world.ts";
-import { KvCancelledError } from "../errors.ts";
+import { KvCancelledError, KvLostError } from "../errors.ts";
 import type { KeepAlive } from "../locks/keep-alive.ts";
 import { CLEANUP_WAIT_MS, SHUTDOWN_CHECK_PAUSE_MS, SHUTDOWN_CHECK_TIMEOUT_MS } from "../policy.ts";
 import type { Connections } from "./connections.ts";
@@ -9,6 +9,13 @@ import { Tasks } from "./tasks.ts";
 
 /** Resolves with true if the cluster does not respond in time. */
 type ClusterCheck = (timeoutMs: number) => Promise<boolean>;
+
+interface ShutdownOptions {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** True at the end of the client's `await using` block, which ends the use of the locks that are still held. */
+  readonly releasesLocks: boolean;
+}
 
 /** Tracks a client's work in progress, and ends it when the client is closed or shut down. */
 export class Lifecycle {
@@ -60,7 +67,7 @@ export class Lifecycle {
     return controller;
   }
 
-  /** True while a shutdown waits for callbacks and operations, which can still make calls. */
+  /** True while a shutdown waits for the holders of locks and for operations, which can still make calls. */
   get isFinishingWork(): boolean {
     return this.signal.aborted && this.acceptsCalls;
   }
@@ -103,15 +110,21 @@ export class Lifecycle {
 
   /** Resolves at the timeout at the latest. While a callback runs, the client stays open even after that (rule 8.5). */
   async shutdown(
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
+    { timeoutMs, signal, releasesLocks }: ShutdownOptions,
     isClusterDown: ClusterCheck,
   ): Promise<void> {
-    this.drained ??= this.unlessOutage(this.drain(), isClusterDown);
+    this.drained ??= this.unlessOutage(this.drain(releasesLocks), isClusterDown);
     const { drained, criticalSections } = this;
     const waitForDrain = (ms: number, stop?: AbortSignal): Promise<unknown> =>
       new Deadline(this.world, ms, stop).race(drained).catch(() => {});
-    const finish = (): void => this.disconnect();
+    const finish = (): void => {
+      for (const { what } of this.heldLocks())
+        this.world.warn?.(
+          `${what} was not released before the shutdown ended, so it expires after its TTL; release it before the shutdown, or when lock.stopping is aborted`,
+          "SUNDIAL_LOCK_NOT_RELEASED",
+        );
+      this.disconnect();
+    };
     await waitForDrain(timeoutMs, signal);
     if (criticalSections.isIdle) finish();
     else
@@ -150,13 +163,29 @@ export class Lifecycle {
     this.connections.closeLongPolls();
   }
 
+  private heldLocks(): KeepAlive[] {
+    return [...this.kept].filter(({ isLock }) => isLock);
+  }
+
+  /** Aborts the signals of the remaining locks, because a holder may watch nothing else, and waits for their release. */
+  private async awaitHolders(): Promise<void> {
+    const locks = this.heldLocks();
+    for (const lock of locks)
+      lock.interrupt(new KvLostError(`${lock.what} must be released: the client is shutting down`));
+    await Promise.all(locks.map((lock) => lock.untilEnded()));
+    // A lock may have been passed to an `await using` block meanwhile.
+    await this.criticalSections.idle();
+  }
+
   /**
-   * Waits for critical sections, then operations, then calls, because each needs the next kind to finish. It then
-   * releases locks and leases. Idle stages are not awaited, so that an idle client rejects the very next call.
+   * Waits for critical sections, then the other holders of locks, then operations, then calls, because each needs the
+   * next kind to finish. It then revokes the leases. Idle stages are not awaited, so that an idle client rejects the
+   * very next call.
    */
-  private async drain(): Promise<void> {
+  private async drain(releasesLocks: boolean): Promise<void> {
     this.stopWaits();
     if (!this.criticalSections.isIdle) await this.criticalSections.idle();
+    if (!releasesLocks && this.heldLocks().length > 0) await this.awaitHolders();
     this.acceptsOperations = false;
     if (!this.operations.isIdle) await this.operations.idle();
     this.acceptsCalls = false;

@@ -1,3 +1,4 @@
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvDeniedError, KvLostError } from "../errors.ts";
 import {
@@ -39,6 +40,9 @@ export interface Keeping {
 export class KeepAlive {
   /** Releases the lease or lock, if this client created it. */
   releaseAtShutdown: (() => void) | undefined;
+  /** True for a lock, whose release a shutdown waits for. */
+  isLock = false;
+  readonly what: string;
   /** Called when the lease or lock is lost, before its signal is aborted. */
   onLost: (() => void) | undefined;
   /** True if the event loop has stood still for so long since the last renewal that the next one was late. */
@@ -46,7 +50,6 @@ export class KeepAlive {
   private readonly stopped = new AbortController();
   private readonly world: ClientWorld;
   private readonly kept: Set<KeepAlive>;
-  private readonly what: string;
   private readonly renew: Renew;
   private readonly lost = new AbortController();
   private readonly ended = new AbortController();
@@ -113,6 +116,11 @@ export class KeepAlive {
     this.ended.abort();
     this.kept.delete(this);
     this.cancelTick();
+  }
+
+  /** Resolves when renewing has stopped, after a release or a loss. */
+  untilEnded(): Promise<void> {
+    return new Promise((resolve) => (this.isHeld ? onAbort(this.ended.signal, resolve) : resolve()));
   }
 
   /** The time for which no other client can get the lease or lock, unless it is released or revoked. */

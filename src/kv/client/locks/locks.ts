@@ -116,12 +116,13 @@ export class KvLock {
       forget();
       this.onLostDuringCallback?.();
     };
+    this.alive.isLock = true;
     this.alive.releaseAtShutdown = () => void this.release();
   }
 
   /**
    * Aborted with a `KvLostError` if renewal fails, before any other client can get the lock. In `lead`, cancellation
-   * and shutdown abort it too.
+   * and shutdown abort it too. A shutdown also aborts it to ask for a call of `release()`.
    */
   get signal(): AbortSignal {
     return this.alive.signal;
@@ -165,8 +166,8 @@ export class KvLock {
   }
 
   /**
-   * Calls `release()` at the end of an `await using` block. A shutdown waits for that block, as for a callback of
-   * `withLock`.
+   * Calls `release()` at the end of an `await using` block. The client keeps renewing until then, even after a
+   * shutdown has timed out, as for a callback of `withLock`.
    * @throws KvLostError if the lock was lost before the release, so the block was not protected to its end
    */
   get [Symbol.asyncDispose](): () => Promise<void> {
@@ -225,7 +226,7 @@ export class KvLock {
     const { criticalSections } = this.core.lifecycle;
     criticalSections.begin();
     try {
-      // Do not start `work` if the lock is already gone. A shutdown may have released it since it was acquired.
+      // Do not start `work` if the lock is already gone. The client may have been closed since it was acquired.
       this.signal.throwIfAborted();
       const result = await work(this);
       this.alive.throwIfExpired();

@@ -66,7 +66,6 @@ simulated("shutdown keeps a lock until its callback has finished", async ({ kv, 
 });
 
 simulated("shutdown keeps a lock until its `await using` block has ended", async ({ kv, other, sleep }) => {
-  await kv.lock("in-no-block", { ttlMs: 60_000 });
   const work = async (): Promise<void> => {
     await using lock = await kv.lock("jobs", { ttlMs: 2_000 });
     await sleep(4_000);
@@ -78,6 +77,58 @@ simulated("shutdown keeps a lock until its `await using` block has ended", async
   const [seen] = await Promise.all([other.withLock("jobs", () => other.get("done")), working, kv.shutdown()]);
   assert.is(seen?.value.toString(), "1");
   assert.is(await other.count({ withLocks: true }), 1);
+});
+
+simulated("a shutdown aborts the signal of a lock without a block, which is still held", async ({ kv }) => {
+  const lock = await kv.lock("jobs");
+  const shutdown = kv.shutdown();
+  assert.instance(lock.signal.reason, KvLostError);
+  assert.ok(lock.isHeld);
+  await Promise.all([lock.release(), shutdown]);
+});
+
+simulated(
+  "a lock that is left to the shutdown expires after the shutdown's timeout",
+  async ({ cluster, kv, other, warnings }) => {
+    await kv.lock("jobs", { ttlMs: 2_000 });
+    const startMs = cluster.clock.nowMs;
+    await kv.shutdown({ timeoutMs: 5_000 });
+    assert.is(cluster.clock.nowMs - startMs, 5_000);
+    assert.is(await other.count({ withLocks: true }), 1);
+    assert.equal(warnings, ["SUNDIAL_LOCK_NOT_RELEASED"]);
+    await other.lock("jobs", { waitMs: 3_000 });
+  },
+);
+
+simulated("the end of the client's block releases a lock at once", async ({ cluster, kv, other }) => {
+  const startMs = cluster.clock.nowMs;
+  {
+    await using client = kv;
+    await client.lock("jobs");
+  }
+  await other.lock("jobs", { waitMs: 0 });
+  assert.ok(cluster.clock.nowMs - startMs < 1_000);
+});
+
+simulated(
+  "the end of the client's block releases no lock that a shutdown is waiting for",
+  async ({ kv, other, sleep }) => {
+    const lock = await kv.lock("jobs");
+    const ends = [kv.shutdown(), kv[Symbol.asyncDispose]()];
+    await sleep(3_000);
+    assert.is(await other.count({ withLocks: true }), 1);
+    await Promise.all([lock.release(), ...ends]);
+    assert.is(await other.count({ withLocks: true }), 0);
+  },
+);
+
+simulated("a shutdown does not wait for a lock that is lost", async ({ cluster, kv, other, warnings }) => {
+  const lock = await kv.lock("jobs", { ttlMs: 2_000 });
+  await other.delete(lock.place);
+  const startMs = cluster.clock.nowMs;
+  await kv.shutdown();
+  assert.ok(cluster.clock.nowMs - startMs < 2_000);
+  assert.equal(warnings, []);
 });
 
 simulated("a shutdown inside an `await using` block returns at its timeout", async ({ kv, other }) => {

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import unquote
 
 from call_recorder import CallRecorder, label
-from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
+from either_client import IS_BLOCKING, Dynamic, all_of, call, call_and_end, cancellation, next_of, number, value_of
 from log_commands import run_on_log
 from recipe_commands import RecipeCommands, add_to_each
 from settings_commands import SettingsCommands
@@ -212,7 +212,7 @@ class Driver:
                 return await self.reuse_buffer(prefix)
             case ["lock", name, ttl_ms, value, *no_wait]:
                 wait = 0 if no_wait else timeout or math.inf
-                self.lock = await call(kv.lock, name, ttl=int(ttl_ms) / 1000, value=value, wait=wait)
+                self.lock = await call_and_end(kv.lock, name, ttl=int(ttl_ms) / 1000, value=value, wait=wait)
                 return self.lock.ticket
             case ["lock-with-limit", name, limit, *no_wait]:
                 self.lock = await call(kv.lock, name, ttl=600, limit=int(limit), wait=0 if no_wait else math.inf)

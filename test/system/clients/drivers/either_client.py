@@ -1,9 +1,11 @@
 """Lets the driver use the blocking client and the asyncio client in the same way."""
 
 import asyncio
+import functools
 import sys
 from collections.abc import Callable
-from contextvars import ContextVar
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar, copy_context
 from typing import Any
 
 import sundial
@@ -24,6 +26,15 @@ async def call(method: Callable[..., Dynamic], *args: object, **options: object)
     if cancellation.get() is not None:
         options.setdefault("cancel", cancellation.get())
     return await asyncio.to_thread(method, *args, **options)
+
+
+async def call_and_end(method: Callable[..., Dynamic], *args: object, **options: object) -> Dynamic:
+    """Like `call`, in a task or thread that then ends. So it does not matter which one runs the later commands."""
+    if not IS_BLOCKING:
+        return await asyncio.create_task(method(*args, **options))
+    bound = functools.partial(copy_context().run, method, *args, cancel=cancellation.get(), **options)
+    with ThreadPoolExecutor(1) as pool:
+        return await asyncio.get_running_loop().run_in_executor(pool, bound)
 
 
 async def next_of(stream: Dynamic) -> Dynamic:

@@ -198,17 +198,15 @@ class BlockingClient(unittest.TestCase):
 
     def test_shutdown_does_not_release_the_lock_of_a_running_block(self) -> None:
         client = pickle.loads(pickle.dumps(self.kv))
-        client.lock("idle", ttl=LONG)
-        with (
-            ThreadPoolExecutor() as threads,
-            self.assertRaises(sundial.LostError),
-            client.lock("busy", ttl=LONG) as lock,
-        ):
-            threads.submit(client.shutdown)
-            lock.wait_lost()
-            self.assertIsNotNone(client.get(lock.place))
-            self.assertEqual(client.count(Span.prefix("idle/"), with_locks=True), 1)
-        self.wait_for_queue("busy", 0)
+        idle = client.lock("idle", ttl=LONG)
+        with ThreadPoolExecutor() as threads:
+            with self.assertRaises(sundial.LostError), client.lock("busy", ttl=LONG) as lock:
+                threads.submit(client.shutdown)
+                lock.wait_lost()
+                self.assertIsNotNone(client.get(lock.place))
+                self.assertEqual(client.count(Span.prefix("idle/"), with_locks=True), 1)
+            self.wait_for_queue("busy", 0)
+            idle.release()
         self.wait_for_queue("idle", 0)
 
     def test_shutdown_inside_a_block_releases_the_lock_when_the_block_ends(self) -> None:

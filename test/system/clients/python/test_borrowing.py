@@ -89,7 +89,7 @@ class Borrowing(unittest.TestCase):
         self.assertGreater(step, 0)
 
     @mock.patch.object(stand_in, "PATIENCE", 0)
-    def test_a_shutdown_at_any_line_releases_the_lock_after_the_write(self) -> None:
+    def test_a_shutdown_at_any_line_keeps_the_lock_until_after_the_write(self) -> None:
         applied = 0
         for step in itertools.count():
             client = sundial.Client([ADDRESS], timeout=60, try_timeout=60)
@@ -101,6 +101,7 @@ class Borrowing(unittest.TestCase):
                     sundial.Branch(when=[sundial.check.exists(lock.place)], then=[sundial.op.add("while-held", 1)])
                 )
                 applied += 1
+            lock.release()
             client.shutdown()
             eventually(lambda: self.kv.count(Span.prefix("suspended/"), with_locks=True) == 0)
             self.assertEqual(self.kv.add("while-held", 0), applied)

@@ -59,6 +59,7 @@ class BusyLoop(unittest.IsolatedAsyncioTestCase):
             hold.renew_if_due()
             eventually(lambda: hold._renewed_at)
         self.assertAlmostEqual(hold.valid_until, before + 1, places=3)
+        await lock.release()
         await self.kv.shutdown()
         eventually(lambda: not helper_threads())
 

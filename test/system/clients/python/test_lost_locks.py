@@ -1,8 +1,10 @@
 """A loss or a shutdown cancels the work under an asyncio lock (rule 6.5)."""
 
 import asyncio
+import contextlib
 import threading
 import unittest
+from unittest import mock
 
 from support import ADDRESS, LONG
 
@@ -53,6 +55,28 @@ class LostLocks(unittest.IsolatedAsyncioTestCase):
                 finally:
                     await self.kv.get("k")
                     raise KeyError
+
+    @mock.patch("sundial.aio._block_guard._CLEANUP_TIME", 0.01)
+    async def test_a_block_that_swallows_cancellations_is_cancelled_again_only_after_a_loss(self) -> None:
+        is_swallowed = asyncio.Event()
+
+        async def work() -> None:
+            async with self.kv.lock(self.name, ttl=LONG) as lock:
+                for _ in range(3):
+                    with contextlib.suppress(asyncio.CancelledError):
+                        await self.serve(lock)
+                    is_swallowed.set()
+                await forever()
+
+        task = asyncio.create_task(work())
+        lock = await self.entered.get()
+        await self.kv.shutdown(timeout=0.1)
+        await is_swallowed.wait()
+        self.assertEqual(task.cancelling(), 1)
+        await self.lose(lock)
+        with self.assertRaises(sundial.LostError):
+            await task
+        self.assertEqual(task.cancelling(), 0)
 
     async def test_a_cancellation_from_outside_stays_one_even_with_a_loss(self) -> None:
         for is_lost in (False, True):

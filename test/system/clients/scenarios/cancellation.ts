@@ -68,19 +68,15 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     assert.is(await kv.count({ prefix: "closed", withLocks: true }), 2);
   },
 
-  async "8.4: shutdown finishes a write, and releases only the client's own locks and leases"({
-    drive,
-    proxy,
-    kv,
-  }) {
+  async "8.4: shutdown finishes a write, and revokes only the client's own leases"({ drive, proxy, kv }) {
     const client = drive();
     const foreign = await kv.leases.grant(LONG);
     await client.says(`keep ${foreign.id} → -`, "leased foreign → #");
-    await client.says(`lock own ${LONG} me → #`, `lease ${LONG} → -`, "leased own-key → #");
+    await client.says(`lease ${LONG} → -`, "leased own-key → #");
     proxy.delayMs = 150;
     await client.says("start add drained → -");
     await eventually("it is sent", () => timesSent(proxy, "drained") || undefined);
-    await client.says("shutdown → -", "result → 1", "held → false", "get k → error CLOSED");
+    await client.says("shutdown → -", "result → 1", "lease-held → false", "get k → error CLOSED");
     assert.equal(
       [
         await kv.count({ prefix: "own", withLocks: true }),
@@ -138,19 +134,45 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
       const at = `outliving/${construct}`;
       const client = drive();
       await client.says(`lock ${at}/other 3000 me → #`, "lease 3000 → -", `leased ${at}/leased → #`);
-      await client.says(`lock ${at}/long ${LONG} me → #`, `register ${at}-registered me ${LONG} → -`);
+      await client.says(`register ${at}-registered me ${LONG} → -`);
       await client.says(`start ${construct} ${at}/own 3000 → -`);
       await repeatUntil(client, "runs", /^1$/);
       await client.says("shutdown-within 100 → -");
       await repeatUntil(client, "paused", /true/);
       await gone(kv, `${at}-registered`);
       await outliveLease(kv, 3_500);
-      assert.is(await kv.count({ prefix: `${at}/`, withLocks: true }), 4);
+      assert.is(await kv.count({ prefix: `${at}/`, withLocks: true }), 3);
       await client.says("held → true", "lease-held → true", `put ${at}-saved v → #`, "resume → -");
+      await client.says("lost → -", "release → -");
       await queueLength(kv, at, 0);
       await repeatUntil(client, "get k", /error CLOSED/);
     });
     await Promise.all(lives);
+  },
+
+  async "8.5, 8.6: a shutdown signals a lock without a block, and renews it until its holder releases it"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    await client.says("lock in-use/lock 2000 me → #", `lease ${LONG} → -`, "leased in-use/leased → #");
+    await client.says("start shutdown → -", "lost → -", "stopping → true");
+    await outliveLease(kv, 2_500);
+    assert.is(await kv.count({ prefix: "in-use/", withLocks: true }), 2);
+    await client.says("fenced in-use-saved → #", "release → -", "result → -", "get k → error CLOSED");
+    assert.is(await kv.count({ prefix: "in-use/", withLocks: true }), 0);
+    assert.not.match(client.log, /not released/);
+  },
+
+  async "8.5: a lock that is not released in time is left to expire, with a warning"({ drive, kv }) {
+    const client = drive();
+    await client.says(`lock unreleased ${LONG} me → #`, "shutdown-within 100 → -");
+    await client.says("held → false", "get k → error CLOSED");
+    assert.is(await kv.count({ prefix: "unreleased/", withLocks: true }), 1);
+    await eventually(
+      "it warns",
+      () => /not released before the shutdown ended/.test(client.log) || undefined,
+    );
   },
 
   async "8.6: a lock is stopping during a shutdown, while it is still held"({ drive }) {
