@@ -5,9 +5,8 @@ import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { type TlsClientOptions, TlsRefusedError, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../../gen/kv.ts";
-import { ClosedHandshakes } from "./closed-handshakes.ts";
 import { CertificateDirectory, type Credentials } from "./directory.ts";
-import { CertificateError } from "./errors.ts";
+import { CertificateError, SuspectedCertificateError } from "./errors.ts";
 import { adviceOfClient, likelyRefusal } from "./handshake-advice.ts";
 import { clockText, endMs, endsSoon, hasExpired } from "./validity.ts";
 
@@ -33,23 +32,21 @@ export function directoryTransport(
   options: Pick<TlsClientOptions, "prog" | "vers" | "mode" | "probe">,
   current: () => Credentials,
 ): CertifiedTransport {
-  const closedHandshakes = new ClosedHandshakes();
   let presented: string | undefined;
   let made: { readonly credentials: Credentials; readonly transport: ClientTransport } | undefined;
   const transportFor = (credentials: Credentials): ClientTransport => {
     if (made?.credentials !== credentials) {
       const transport = tlsTransport(server, { ...options, ...credentials.tls });
       made = { credentials, transport };
-      closedHandshakes.reset();
     }
     return made.transport;
   };
   const explain = async (error: unknown, credentials: Credentials): Promise<CertificateError | undefined> => {
     const own = { directory, credentials };
     const advice = error instanceof RpcTransportError ? await adviceOfClient(own, server, error) : undefined;
+    // Node.js rejects a certificate by closing the connection, but so does a server that stops or is full (rule 9.6).
     if (advice === undefined && error instanceof TlsRefusedError)
-      return closedHandshakes.add(likelyRefusal(own, error.session.peerCertificate!));
-    closedHandshakes.reset();
+      return new SuspectedCertificateError(likelyRefusal(own, error.session.peerCertificate!));
     return advice === undefined ? undefined : new CertificateError(advice);
   };
   const connect: ClientTransport["connect"] = async (signal, timeoutMs, onStep) => {
@@ -57,7 +54,6 @@ export function directoryTransport(
     const transport = transportFor(credentials);
     try {
       const stream = await transport.connect(signal, timeoutMs, onStep);
-      closedHandshakes.reset();
       presented = credentials.tls.cert;
       return stream;
     } catch (error) {

@@ -181,6 +181,13 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
       );
   },
 
+  async "9.6: closed handshakes are retried, however many there are"({ drive, secureServer }) {
+    const { port, folder } = await secureServer();
+    const put = (address: string): Promise<void> =>
+      drive({ certs: folder("admin") }, [address]).says("put retried v → #");
+    await withBrokenHandshake(port, "client finished", put, 12);
+  },
+
   async "9.6: the error for a certificate from another CA mentions certificates"({ drive, secureServer }) {
     const { cluster, authority } = await secureServer();
     const foreign = new Authority("foreign");
