@@ -128,6 +128,11 @@ export function checkExtraArgument(argument: unknown): void {
   if (isOptionsObject(argument)) checkOptions(argument, NO_OPTION_NAMES);
 }
 
+/** Whether a method is the callback of `Array.map`, which passes an element, its index and the array. */
+export function isMapCall(element: unknown, index: unknown, array: unknown): boolean {
+  return typeof index === "number" && Array.isArray(array) && array[index] === element;
+}
+
 /** Whether KV_PUT alone can carry out a put with these options. */
 export function isPlainPut(options: object): boolean {
   for (const name in options)
