@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -98,14 +99,52 @@ func (b *countedBook) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*plain)(b))
 }
 
-func TestALargeMapNeedsFewProbes(t *testing.T) {
+func TestALargeMapNeedsNoProbes(t *testing.T) {
 	stored := "{"
 	for index := range 500 {
 		stored += fmt.Sprintf(`"u%d":{"frozen":false},`, index)
 	}
+	stored += `"z":{"extra":1}}`
+	book, _ := JSON[countedBook]().Decode([]byte(stored))
+	data, _ := json.Marshal(book)
 	bookDecodings = 0
-	got := JSON[countedBook]().DroppedFields([]byte(stored + `"z":{"extra":1}}`))
-	if !slices.Equal(got, []string{"z.extra"}) || bookDecodings != maxProbesPerName+2 {
-		t.Errorf("found %q with %d decodings", got, bookDecodings)
+	got, err := JSON[countedBook]().keepingFields("k", []byte(stored), data)
+	if err != nil || !isSameJSON(got, []byte(stored)) || bookDecodings != 2 {
+		t.Errorf("got %s, %v with %d decodings", got, err, bookDecodings)
+	}
+}
+
+func TestAnUpdateKeepsUnknownFieldsAndTheSpellingOfNames(t *testing.T) {
+	type line struct{ Count int }
+	type account struct {
+		Balance  int
+		Frozen   bool                  `json:",omitempty"`
+		Lines    []line                `json:",omitempty"`
+		ByName   map[string]line       `json:",omitempty"`
+		Settings *settingsWithDefaults `json:",omitempty"`
+		Extra    line                  `json:",omitzero"`
+	}
+	codec := JSON[account]().Validated(func(account) error { return nil })
+	for stored, want := range map[string]string{
+		`{"balance":1,"id":12345678901234567890}`:           `{"balance":2,"Frozen":true,"id":12345678901234567890}`,
+		`{"BALANCE":1,"frozen":false}`:                      `{"BALANCE":2,"frozen":true}`,
+		`{"Balance":1,"lines":[{"count":1},{"count":2}]}`:   `{"Balance":2,"Frozen":true,"lines":[{"count":2},{"count":2}]}`,
+		`{"Balance":1,"byName":{"Ann":{"count":1,"x":0}}}`:  `{"Balance":2,"Frozen":true,"byName":{"Ann":{"count":1,"x":0}}}`,
+		`{"Balance":1,"settings":{"retries":1,"delay":2}}`:  `{"Balance":2,"Frozen":true,"settings":{"retries":1,"delay":2}}`,
+		`{"Balance":1,"Extra":{"new":1}}`:                   `{"Balance":2,"Frozen":true,"Extra":{"new":1}}`,
+		`{"Balance":1,"Lines":[{"Count":1,"note":"lost"}]}`: "the fields Lines[].note;",
+		`{"Balance":1,"balance":5}`:                         "the fields balance;",
+	} {
+		value, _ := codec.Decode([]byte(stored))
+		value.Balance++
+		value.Frozen = true
+		if len(value.Lines) > 0 {
+			value.Lines[0].Count++
+		}
+		data, _ := codec.Encode(value)
+		got, err := codec.keepingFields("k", []byte(stored), data)
+		if err == nil && !isSameJSON(got, []byte(want)) || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s became %s, %v", stored, got, err)
+		}
 	}
 }

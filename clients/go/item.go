@@ -3,7 +3,6 @@ package kv
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Item is a pair of a Namespace, a Cache or a Tx. Its Key is relative to the namespace.
@@ -63,16 +62,6 @@ func (n *Namespace[T]) Encode(value T) ([]byte, error) {
 // Decode returns the value of a pair from Namespace.Txn or Namespace.EntriesWithValues.
 func (n *Namespace[T]) Decode(pair Pair) (T, error) {
 	return Item[T]{Key: string(pair.Key), data: pair.Value, namespace: n}.Value()
-}
-
-// requireAllFields returns an error if the codec ignores fields of a stored value, which writing it back would drop.
-func (n *Namespace[T]) requireAllFields(stored *Pair) error {
-	if fields := n.codec.droppedFields(stored.Value); len(fields) > 0 {
-		return fmt.Errorf("%w: the value of %q cannot be decoded: the update would drop the fields %s; add them to the type. "+
-			"If it converts them, or they should be removed, use the codec's DropUnknown",
-			ErrUndecodable, stored.Key, strings.Join(fields, ", "))
-	}
-	return nil
 }
 
 func (n *Namespace[T]) item(pair Pair) Item[T] {

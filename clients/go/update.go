@@ -39,7 +39,12 @@ func (c *Client) Update(ctx context.Context, work func(*Tx[[]byte]) error) error
 
 // Update is like Client.Update.
 func (n *Namespace[T]) Update(ctx context.Context, work func(*Tx[T]) error) error {
-	return n.client.update(ctx, func(attempt *updateAttempt) error { return work(&Tx[T]{n, attempt}) })
+	return n.client.update(ctx, func(attempt *updateAttempt) error {
+		if err := work(&Tx[T]{n, attempt}); err != nil {
+			return err
+		}
+		return attempt.finish(n.codec.keepMovedFields)
+	})
 }
 
 func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) error {
@@ -333,40 +338,24 @@ func (tx *Tx[T]) Range(span Span) (items []Item[T], err error) {
 	return items, err
 }
 
-// Put sets a key when the update commits. The key keeps its expiry, unless the update has deleted it. Put returns
-// ErrUndecodable if the update has read this key or a key that it deletes, and the codec has ignored fields of that value.
+// Put sets a key when the update commits. The key keeps its expiry, unless the update has deleted it. If the update has
+// read the key, it also keeps the stored fields that the codec does not know. Put returns ErrUndecodable if they have no
+// place in the value, as in a list that the update has changed.
 func (tx *Tx[T]) Put(key string, value T) error {
+	key = tx.namespace.prefix.key(key)
 	return tx.attempt.step(func() error {
-		if stored := tx.attempt.replacedPair(tx.namespace.prefix.key(key)); stored != nil {
-			if err := tx.namespace.requireAllFields(stored); err != nil {
-				return err
-			}
-		}
-		for _, deleted := range tx.attempt.uncheckedDeletions {
-			if err := tx.namespace.requireAllFields(deleted); err != nil {
-				return err
-			}
-		}
-		tx.attempt.uncheckedDeletions, tx.attempt.hasPut = nil, true
 		data, err := tx.namespace.Encode(value)
+		if stored := tx.attempt.storedPair(key); stored != nil && err == nil {
+			data, err = tx.namespace.codec.keepingFields(key, stored.Value, data)
+		}
 		if err != nil {
 			return err
 		}
-		return tx.attempt.put(tx.namespace.prefix.key(key), data)
+		return tx.attempt.put(key, data)
 	})
 }
 
-// Delete deletes a key when the update commits. It returns ErrUndecodable if the update has read the key and has put
-// any key, and the codec has ignored fields.
+// Delete deletes a key when the update commits. If the same value is put under a new key, its unknown fields move there.
 func (tx *Tx[T]) Delete(key string) error {
-	return tx.attempt.step(func() error {
-		if stored := tx.attempt.replacedPair(tx.namespace.prefix.key(key)); stored != nil {
-			if !tx.attempt.hasPut {
-				tx.attempt.uncheckedDeletions = append(tx.attempt.uncheckedDeletions, stored)
-			} else if err := tx.namespace.requireAllFields(stored); err != nil {
-				return err
-			}
-		}
-		return tx.attempt.delete(tx.namespace.prefix.key(key))
-	})
+	return tx.attempt.step(func() error { return tx.attempt.delete(tx.namespace.prefix.key(key)) })
 }

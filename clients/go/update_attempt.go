@@ -49,9 +49,8 @@ type updateAttempt struct {
 	ranges        []rangeRead
 	// deleted has the keys that were deleted at any point. They lose their leases, even if they were then put again.
 	deleted map[string]bool
-	// uncheckedDeletions were read and deleted before the first put, which may move one of them.
-	uncheckedDeletions []*Pair
-	hasPut             bool
+	// deletedValues has the last value of each key that was read and deleted.
+	deletedValues map[string][]byte
 	// err is the first failure, which all later steps return.
 	err error
 }
@@ -60,6 +59,7 @@ func newUpdateAttempt(ctx context.Context, c *Client, base *snapshot) *updateAtt
 	return &updateAttempt{
 		ctx: ctx, client: c, base: base,
 		reads: map[string]*Pair{}, writes: map[string]*Pair{}, deleted: map[string]bool{},
+		deletedValues: map[string][]byte{},
 	}
 }
 
@@ -93,6 +93,18 @@ func (a *updateAttempt) step(do func() error) error {
 		a.err = do()
 	}
 	return a.err
+}
+
+// finish runs a last step after the function has returned, unless run is about to report a failure.
+func (a *updateAttempt) finish(do func(*updateAttempt) error) error {
+	if !a.mu.TryLock() {
+		return errTxInUse
+	}
+	defer a.mu.Unlock()
+	if a.err != nil {
+		return nil
+	}
+	return do(a)
 }
 
 func (a *updateAttempt) get(key string) (pair *Pair, err error) {
@@ -164,12 +176,8 @@ func (a *updateAttempt) read(request func(ReadOption) (revision uint64, _ error)
 	return err
 }
 
-// replacedPair returns the stored pair that a write of key would replace. It returns nil if the attempt has not read that
-// pair, or has already written the key.
-func (a *updateAttempt) replacedPair(key string) *Pair {
-	if _, isWritten := a.writes[key]; isWritten {
-		return nil
-	}
+// storedPair returns the stored pair of a key, or nil if the attempt has not read one.
+func (a *updateAttempt) storedPair(key string) *Pair {
 	pair := a.reads[key]
 	for _, read := range a.ranges {
 		pair = cmp.Or(pair, read.pairs[key])
@@ -179,10 +187,14 @@ func (a *updateAttempt) replacedPair(key string) *Pair {
 
 func (a *updateAttempt) put(key string, value []byte) error {
 	a.writes[key] = &Pair{Key: []byte(key), Value: slices.Clone(value)}
+	delete(a.deletedValues, key)
 	return checkPair(key, value)
 }
 
 func (a *updateAttempt) delete(key string) error {
+	if stored := a.storedPair(key); stored != nil && a.deletedValues[key] == nil {
+		a.deletedValues[key] = cmp.Or(a.writes[key], stored).Value
+	}
 	a.writes[key] = nil
 	a.deleted[key] = true
 	return checkPair(key, nil)

@@ -9,8 +9,8 @@ from functools import partial
 from typing import Any, overload
 
 from . import xdr as _xdr
-from ._dropped_fields import dropped_fields
 from ._keys import to_bytes
+from ._unknown_fields import UnknownFields
 
 # Any float can be written with this many significant digits.
 _FLOAT_DIGITS_MAX = 17
@@ -22,8 +22,8 @@ class Codec[V]:
 
     encode: Callable[[V], bytes]
     decode: Callable[[bytes], V]
-    #: Names the fields of a stored value that `decode` ignores. An update that has read it cannot write it back.
-    #: By default, they are found by decoding and encoding, if both forms are JSON objects or arrays.
+    #: For a format other than JSON, names the fields of a stored value that `decode` ignores. An update that has read
+    #: it cannot write it back. Without this function, an update keeps such fields of JSON objects.
     dropped_fields: Callable[[bytes], Sequence[str]] | None = None
     #: Lets an update remove those fields.
     drop_unknown: bool = field(default=False, kw_only=True)
@@ -41,13 +41,13 @@ def json[V](validate: Callable[[Any], V], *, drop_unknown: bool = False) -> Code
 def json(validate: Callable[[Any], Any] | None = None, *, drop_unknown: bool = False) -> Codec[Any]:
     """Stores values as JSON. `validate` receives each parsed value, and returns it or raises an exception.
 
-    Writing a value that would be read back as a different value raises ValueError. An update raises DecodeError if it
-    would drop stored fields that `validate` ignores, unless `drop_unknown` is set.
+    Writing a value that would be read back as a different value raises ValueError. An update keeps the stored
+    fields that `validate` ignores, unless `drop_unknown` is set.
     """
     encode, decode = partial(_encode_json, validate), partial(_decode_json, validate)
     if validate is None or drop_unknown:
         return Codec(encode, decode, drop_unknown=True)
-    return Codec(encode, decode, partial(dropped_fields, validate))
+    return Codec(encode, decode, UnknownFields(partial(_rewrite_json, validate)))
 
 
 def xdr[V](write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V]) -> Codec[V]:
@@ -55,10 +55,18 @@ def xdr[V](write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader]
     return Codec(partial(_xdr.encode, write), partial(_xdr.decode, read))
 
 
-def _encode_json(validate: Callable[[Any], object] | None, value: object) -> bytes:
+def _dump_json(value: object) -> bytes:
     text = _json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
     # UTF-8 cannot encode a lone surrogate, which JavaScript may have stored. Python's escape for it is also JSON's.
-    data = text.encode(errors="backslashreplace")
+    return text.encode(errors="backslashreplace")
+
+
+def _rewrite_json(validate: Callable[[Any], object], data: bytes) -> bytes:
+    return _dump_json(validate(_json.loads(data)))
+
+
+def _encode_json(validate: Callable[[Any], object] | None, value: object) -> bytes:
+    data = _dump_json(value)
     if (decoded := _decode_json(validate, data)) != value:
         raise ValueError(
             f"{reprlib.repr(value)} would be read back as {reprlib.repr(decoded)}; "

@@ -13,9 +13,11 @@ from .._core.lists import Entries, Entry
 from .._core.transactions import Branch, transact
 from .._errors import CompactedError, ConflictError, RefusedError, UncertainError
 from .._keys import Bytes, Span, contains
+from ..codec import Codec
 from ..gen import kv
 from .scope import Scope
 from .typed import KeyValue
+from .update_fields import keeping_fields, with_moved_fields
 
 #: A key's value and `mod_revision`.
 State = tuple[bytes | None, int]
@@ -54,9 +56,8 @@ class UpdateAttempt:
         self.reads: dict[bytes, State] = {}
         #: The stored values that the callback has read.
         self.stored_values: dict[bytes, bytes | None] = {}
-        #: The values that were read and deleted before the first put, which may move one of them.
-        self.unchecked_deletions: dict[bytes, bytes] = {}
-        self.has_put = False
+        #: The last value of each key that the callback has read and deleted.
+        self.deleted_values: dict[bytes, bytes] = {}
         #: The new values. A deletion is None.
         self.writes: dict[bytes, bytes | None] = {}
         #: Whether the revision could not be read. The callback must then run again, even if it has caught the error.
@@ -87,15 +88,21 @@ class UpdateAttempt:
 
     def write(self, key: bytes, value: bytes | None) -> None:
         self._require_running()
-        self.writes[key] = value
         if value is None:
             self._deleted.add(key)
+            if (stored := self.stored_values.get(key)) is not None:
+                self.deleted_values.setdefault(key, self.writes.get(key) or stored)
         else:
-            self.has_put = True
+            self.deleted_values.pop(key, None)
+        self.writes[key] = value
 
-    def replaced_value(self, key: bytes) -> bytes | None:
-        """Returns the stored value of a key that the callback has read, and has not written yet."""
-        return None if key in self.writes else self.stored_values.get(key)
+    def complete_moves(self, codec: Codec[Any]) -> None:
+        """Call this when the callback has ended, because the put and the deletion of a move come in either order."""
+        if not self.deleted_values:
+            return
+        stored = self.stored_values
+        if created := {key: new for key, new in self.writes.items() if new is not None and stored.get(key) is None}:
+            self.writes |= with_moved_fields(codec, self.deleted_values.values(), created)
 
     async def get(self, key: bytes) -> bytes | None:
         self._require_running()
@@ -238,29 +245,18 @@ class UpdateHandle[V]:
     def put(self, key: Bytes, value: Any) -> None:
         """Sets a key to a value when the update commits. The key keeps its expiry, unless the update has deleted it.
 
-        Raises DecodeError if the update has read this key or a key that it deletes, and the codec has ignored fields
-        of that value.
+        If the update has read the key, it also keeps the stored fields that the codec does not know. Raises DecodeError
+        if they have no place in the value, as in a list that the update has changed.
         """
         key = self._scope.key(key)
-        if (stored := self._attempt.replaced_value(key)) is not None:
-            self._scope.require_all_fields(key, stored)
-        for source, deleted in self._attempt.unchecked_deletions.items():
-            self._scope.require_all_fields(source, deleted)
-        self._attempt.write(key, self._scope.encode(value))
-        self._attempt.unchecked_deletions.clear()
+        data = self._scope.encode(value)
+        if (stored := self._attempt.stored_values.get(key)) is not None:
+            data = keeping_fields(self._scope.codec, key, stored, data)
+        self._attempt.write(key, data)
 
     def delete(self, key: Bytes) -> None:
-        """Deletes a key when the update commits.
-
-        Raises DecodeError if the update has read the key and has put any key, and the codec has ignored fields.
-        """
-        key = self._scope.key(key)
-        if (stored := self._attempt.replaced_value(key)) is not None:
-            if self._attempt.has_put:
-                self._scope.require_all_fields(key, stored)
-            else:
-                self._attempt.unchecked_deletions[key] = stored
-        self._attempt.write(key, None)
+        """Deletes a key when the update commits. Its unknown fields move to a new key that gets the same value."""
+        self._attempt.write(self._scope.key(key), None)
 
     async def _get(self, key: Bytes) -> KeyValue[V] | None:
         key = self._scope.key(key)

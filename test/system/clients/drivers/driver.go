@@ -809,11 +809,13 @@ func typedKeys(ctx context.Context, prefix, from string) (string, error) {
 }
 
 type guest struct {
-	Visits int    `json:"visits"`
-	Name   string `json:"name,omitempty"`
-	Tags   []struct {
-		ID int `json:"id"`
-	} `json:"tags,omitempty"`
+	Visits int        `json:"visits"`
+	Name   string     `json:"name,omitempty"`
+	Tags   []guestTag `json:"tags,omitempty"`
+}
+
+type guestTag struct {
+	ID int `json:"id"`
 }
 
 // visit counts a visit in a guest's record, and removes its name. It returns the fields if the update would drop any.
@@ -836,14 +838,19 @@ func visit(ctx context.Context, key, read, option string) (string, error) {
 		if err != nil {
 			return err
 		}
+		if option == "move" {
+			return errors.Join(tx.Put(key+"-moved", record), tx.Delete(key))
+		}
 		record = guest{Visits: record.Visits + 1, Tags: record.Tags}
 		switch option {
-		case "delete":
-			return tx.Delete(key)
+		case "append":
+			record.Tags = append(record.Tags, guestTag{ID: 9})
+		case "shift":
+			record.Tags = record.Tags[1:]
 		case "delete-put":
 			return errors.Join(tx.Delete(key), tx.Put(key, record))
-		case "move":
-			return errors.Join(tx.Put(key+"-moved", record), tx.Delete(key))
+		case "consume":
+			return errors.Join(tx.Delete(key), tx.Put(key+"-total", record))
 		}
 		return tx.Put(key, record)
 	})

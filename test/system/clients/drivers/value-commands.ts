@@ -45,11 +45,13 @@ export const valueCommands = (kv: () => KvClient): Commands => ({
     try {
       return await guests.update(async (tx) => {
         const pair = read === "range" ? (await tx.range({ prefix: key }))[0] : await tx.get(key);
-        const { visits, tags } = pair!.value;
-        if (option === "delete" || option === "delete-put") tx.delete(key);
-        if (option !== "delete")
-          tx.put(option === "move" ? `${key}-moved` : key, { visits: visits + 1, tags });
-        if (option === "move") tx.delete(key);
+        const { visits, tags = [] } = pair!.value;
+        const changedTags =
+          option === "append" ? [...tags, { id: 9 }] : tags.slice(option === "shift" ? 1 : 0);
+        const next = { visits: visits + 1, tags: changedTags.length > 0 ? changedTags : undefined };
+        if (option === "move") tx.put(`${key}-moved`, pair!.value);
+        if (option === "move" || option === "consume" || option === "delete-put") tx.delete(key);
+        if (option !== "move") tx.put(option === "consume" ? `${key}-total` : key, next);
       });
     } catch (error) {
       const fields = /drop the fields (.*);/.exec((error as Error).message)?.[1];

@@ -41,13 +41,18 @@ async def visit(kv: Dynamic, key: str, options: list[str]) -> str | None:
     guests = kv.namespace("", guest_codec(options))
 
     def count(tx: Dynamic, guest: Dynamic) -> None:
-        guest.pop("name", None)
-        if "delete" in options or "delete-put" in options:
-            tx.delete(key)
-        if "delete" not in options:
-            tx.put(f"{key}-moved" if "move" in options else key, guest | {"visits": guest["visits"] + 1})
         if "move" in options:
+            tx.put(f"{key}-moved", guest)
+        guest.pop("name", None)
+        guest["visits"] += 1
+        if "append" in options:
+            guest["tags"].append({"id": 9})
+        if "shift" in options:
+            del guest["tags"][0]
+        if {"move", "consume", "delete-put"}.intersection(options):
             tx.delete(key)
+        if "move" not in options:
+            tx.put(f"{key}-total" if "consume" in options else key, guest)
 
     def blocking_work(tx: Dynamic) -> None:
         count(tx, (tx.scan(Span.key(key))[0] if "range" in options else tx.get(key)).value)
