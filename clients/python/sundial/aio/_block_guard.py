@@ -8,8 +8,9 @@ from .._core.holds import TICK, Hold
 from .._core.tasks import call_later
 from ._steps import Steps
 
-# The time that a cancelled block has for its cleanup, before the loss of its lock cancels it again.
-_CLEANUP_TIME = 5
+# The time that a cancelled block has for its cleanup, before the loss of its lock cancels it again. The warning of
+# rule 6.15 comes first, and explains why the cleanup is interrupted.
+_CLEANUP_TIME = 6
 
 
 class BlockGuard:

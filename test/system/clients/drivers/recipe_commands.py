@@ -197,7 +197,10 @@ class RecipeCommands:
         try:
             await uncancelled(lock.wait_lost)
         finally:
-            await self.pause()
+            # After a loss, the asyncio client cancels this wait too.
+            with contextlib.suppress(asyncio.CancelledError):
+                await self.pause()
+            await self.resumed.wait()
 
     async def run_section(self, kv: Dynamic, name: str, ttl: float) -> None:
         if not IS_BLOCKING:
