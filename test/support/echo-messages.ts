@@ -19,3 +19,6 @@ export function xidOf(message: Uint8Array): number {
 function opaque(data: Uint8Array): Uint8Array {
   return concat(words(data.length), data, new Uint8Array(-data.length & 3));
 }
+
+/** An xid such as a client chooses at random. Over UDP, the reply to a small xid is never replayed. */
+export const RANDOM_XID = 0x5a3c_0000;

@@ -13,6 +13,8 @@ const (
 	generationBytes   = 4 << 20
 	// duplicateLifetime is how long a reply is replayed after it was last sent.
 	duplicateLifetime = 2 * time.Minute
+	// Clients that count from 1 all use the xids below smallXIDs, and the kernel soon reuses their ports.
+	smallXIDs = 1 << 16
 )
 
 // callKey identifies a call by its xid, and a hash of its source and all its bytes.
@@ -61,10 +63,10 @@ func isCacheable(message []byte) bool {
 }
 
 // replyTo returns the reply that a call has had before, or else the result of execute. The reply is empty if the call is
-// one-way or is still running.
-func (c *duplicateCache) replyTo(call []byte, source netip.AddrPort, execute func() []byte) (reply []byte) {
+// one-way, or if this copy arrived before the reply. control is the datagram's control data.
+func (c *duplicateCache) replyTo(call, control []byte, source netip.AddrPort, execute func() []byte) (reply []byte) {
 	key := callKey{maphash.Bytes(c.seed, call) ^ maphash.Comparable(c.seed, source), word(call, 0)}
-	if earlier, isRepeated := c.begin(key, source); isRepeated {
+	if earlier, isRepeated := c.begin(key, source, control); isRepeated {
 		return earlier
 	}
 	// This also runs if a handler ends the goroutine.
@@ -73,19 +75,37 @@ func (c *duplicateCache) replyTo(call []byte, source netip.AddrPort, execute fun
 }
 
 // begin marks a new call as running.
-func (c *duplicateCache) begin(key callKey, source netip.AddrPort) (reply []byte, isRepeated bool) {
+func (c *duplicateCache) begin(key callKey, source netip.AddrPort, control []byte) (reply []byte, isRepeated bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.running[key] {
 		return nil, true
 	}
-	if source.Port() >= firstUnprivilegedPort || c.privileged.mayRepeat(source, key.xid) {
+	isPrivileged, isSmall := source.Port() < firstUnprivilegedPort, key.xid < smallXIDs
+	if (isPrivileged || isSmall) && c.isEarlyCopy(key, control) {
+		return nil, true
+	}
+	if (!isPrivileged || c.privileged.mayRepeat(source, key.xid)) && !isSmall {
 		if reply, isRepeated = c.find(key); isRepeated {
 			return reply, true
 		}
 	}
 	c.running[key] = true
 	return nil, false
+}
+
+// isEarlyCopy reports whether a datagram waited in the socket while its call was answered. It is then certainly a
+// retransmission, whereas a later copy may come from a new client.
+func (c *duplicateCache) isEarlyCopy(key callKey, control []byte) bool {
+	entry, ok := c.newer.entries[key]
+	if !ok {
+		entry, ok = c.older.entries[key]
+	}
+	if !ok {
+		return false
+	}
+	now := time.Now()
+	return waitingTime(control, now) > now.Sub(c.madeAt)-entry.sentAt
 }
 
 func (c *duplicateCache) finish(key callKey, reply []byte) {

@@ -57,7 +57,7 @@ func Serve(ctx context.Context, options ServerOptions, services ...*Service) err
 	if udp != nil {
 		defer udp.Close()
 		udpAddress = addrPortOf(udp.LocalAddr())
-		reportCalledAddresses(udp, udpAddress.Addr().Is6())
+		reportArrivals(udp, udpAddress.Addr().Is6())
 		s.start(func() { s.serveUDP(udp) })
 	}
 	registered := &registration{log: s.log}

@@ -3,6 +3,8 @@ package oncrpc
 import (
 	"net"
 	"syscall"
+	"time"
+	"unsafe"
 )
 
 // reportClosedPorts makes a socket that is not connected fail when the server's port is closed.
@@ -20,14 +22,37 @@ func clearErrorQueue(socket *net.UDPConn) {
 	})
 }
 
-// reportCalledAddresses makes each datagram come with a control message that has its destination.
-func reportCalledAddresses(socket *net.UDPConn, isIPv6 bool) {
+// hasArrivalTimes is true if datagrams may wait in the socket while a handler runs, because waitingTime knows how long.
+const hasArrivalTimes = true
+
+// reportArrivals makes each datagram come with control messages that have its time of arrival and its destination.
+func reportArrivals(socket *net.UDPConn, isIPv6 bool) {
+	withDescriptor(socket, func(fd int) { syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_TIMESTAMPNS, 1) })
 	enable(socket, isIPv6, syscall.IP_PKTINFO, syscall.IPV6_RECVPKTINFO)
 }
 
-// sourceOfReply turns the control message of a call into that of its reply, in place. It clears the interface, so that
+// cutArrivalTime splits off the control message with the time of arrival, which Linux puts first.
+func cutArrivalTime(control []byte) (arrival *syscall.Timespec, rest []byte) {
+	size := syscall.CmsgSpace(int(unsafe.Sizeof(syscall.Timespec{})))
+	if len(control) < size || (*syscall.Cmsghdr)(unsafe.Pointer(&control[0])).Level != syscall.SOL_SOCKET {
+		return nil, control
+	}
+	return (*syscall.Timespec)(unsafe.Pointer(&control[syscall.CmsgLen(0)])), control[size:]
+}
+
+// waitingTime returns how long ago a datagram arrived.
+func waitingTime(control []byte, now time.Time) time.Duration {
+	arrival, _ := cutArrivalTime(control)
+	if arrival == nil {
+		return 0
+	}
+	return now.Sub(time.Unix(arrival.Unix()))
+}
+
+// sourceOfReply turns the control messages of a call into that of its reply, in place. It clears the interface, so that
 // the routing table chooses it.
 func sourceOfReply(control []byte) []byte {
+	_, control = cutArrivalTime(control)
 	messages, err := syscall.ParseSocketControlMessage(control)
 	if err != nil || len(messages) != 1 {
 		return nil

@@ -31,7 +31,7 @@ func (s *server) receiveDatagrams(socket *net.UDPConn) {
 			s.start(func() { s.receiveDatagrams(socket) })
 		}
 	}()
-	call, control, reply := make([]byte, 1<<16), make([]byte, 64), make([]byte, 0, stockDatagramBytes)
+	call, control, reply := make([]byte, 1<<16), make([]byte, 128), make([]byte, 0, stockDatagramBytes)
 	running := make(chan struct{}, udpCallsLimit)
 	for s.serving.Err() == nil {
 		size, controlSize, _, sender, err := socket.ReadMsgUDPAddrPort(call, control)
@@ -40,7 +40,7 @@ func (s *server) receiveDatagrams(socket *net.UDPConn) {
 			return
 		case err != nil:
 			// The client sends its call again.
-		case s.isConcurrent:
+		case s.isConcurrent || !hasArrivalTimes:
 			running <- struct{}{}
 			call, control := bytes.Clone(call[:size]), bytes.Clone(control[:controlSize])
 			s.start(func() {
@@ -65,7 +65,7 @@ func (s *server) answerDatagram(socket *net.UDPConn, call, control, buffer []byt
 	}
 	var reply []byte
 	if s.duplicates != nil && isCacheable(call) {
-		reply = s.duplicates.replyTo(call, sender, execute)
+		reply = s.duplicates.replyTo(call, control, sender, execute)
 	} else {
 		reply = execute()
 	}

@@ -89,6 +89,10 @@ const NO_CALLS: CallKey[] = [];
  * its hash bucket. Numbers decrease along a bucket's chain, so a lookup stops at the first number below `oldest`.
  */
 export class DuplicateCache {
+  /** The number of the next entry. */
+  next = 1;
+  /** The oldest entry whose call may have a copy that arrived before the reply, and still waits in the socket. */
+  firstRecent = 1;
   private readonly limits: DuplicateCacheLimits;
   /** Calls in progress, by checksum. */
   private readonly running = new Map<number, CallKey[]>();
@@ -104,7 +108,6 @@ export class DuplicateCache {
   private readonly madeMs: number;
   private latestAddress = "";
   private oldest = 1;
-  private next = 1;
   private bytes = 0;
 
   /** @param nowMs  the current time. All times in this class come from `performance.now()`. */
@@ -132,15 +135,23 @@ export class DuplicateCache {
   /**
    * Checks whether a call is a retransmission.
    * @returns undefined for a new call, and otherwise the cached reply. The reply is empty if the call is still in
-   *   progress or no reply was stored.
+   *   progress or no reply was stored. It is also empty if a new client may have sent a recent call, because such a
+   *   client retransmits it.
    */
   find(key: CallKey, nowMs: number): Uint8Array | undefined {
     key.checksum = callChecksum(key.message, this.seed ^ key.port);
     if (this.running.size > 0)
       for (const call of this.running.get(key.checksum) ?? NO_CALLS) if (isSame(call, key)) return NO_BYTES;
-    if (key.port < FIRST_UNPRIVILEGED_PORT && !this.mayRepeat(key)) return undefined;
     const number = this.numberOf(key);
-    if (number === undefined || this.ageMs(number, nowMs) > this.limits.lifetimeMs) return undefined;
+    const isCached = number !== undefined && this.ageMs(number, nowMs) <= this.limits.lifetimeMs;
+    if (isCached && this.mayRepeat(key)) return this.replay(key, number, nowMs);
+    if (isCached && number >= this.firstRecent) return NO_BYTES;
+    if (key.port < FIRST_UNPRIVILEGED_PORT)
+      this.privilegedPorts.add(key.address, key.port, wordAt(key.message, XID));
+    return undefined;
+  }
+
+  private replay(key: CallKey, number: number, nowMs: number): Uint8Array {
     const { entries, replies } = this;
     const entry = this.start(number);
     const replyStart = entries[entry + E_REPLY_START]!;
@@ -158,7 +169,7 @@ export class DuplicateCache {
   begin(key: CallKey): void {
     const calls = this.running.get(key.checksum);
     if (calls === undefined) this.running.set(key.checksum, [key]);
-    else calls.push(key);
+    else if (!calls.includes(key)) calls.push(key);
   }
 
   /** Caches the reply of a finished call. `reply` is empty if none was sent. */
@@ -172,9 +183,11 @@ export class DuplicateCache {
     while (this.size > 0 && this.ageMs(this.oldest, nowMs) > this.limits.lifetimeMs) this.forgetOldest();
   }
 
+  /** Guesses whether a copy that arrives after the reply is a retransmission, and not the call of a new client. */
   private mayRepeat({ address, port, message }: CallKey): boolean {
+    if (port >= FIRST_UNPRIVILEGED_PORT) return !hasSmallXid(message);
     if (this.limits.privilegedPorts === true) return true;
-    return this.privilegedPorts.mayRepeat(address, port, wordAt(message, XID));
+    return !hasSmallXid(message) && this.privilegedPorts.mayRepeat(address, port, wordAt(message, XID));
   }
 
   private endRunning(key: CallKey): void {
@@ -265,6 +278,11 @@ export class DuplicateCache {
     // The 32-bit timestamps wrap around every 49 days, but `sweep` evicts entries long before that.
     return (((nowMs - this.madeMs) | 0) - this.entries[this.start(number) + E_REPLIED_MS]!) | 0;
   }
+}
+
+/** Whether the xid is below 65,536. Clients that count from 1 all use these, and the kernel soon reuses their ports. */
+export function hasSmallXid(call: Uint8Array): boolean {
+  return wordAt(call, XID) >>> 16 === 0;
 }
 
 function isSame(a: CallKey, b: CallKey): boolean {

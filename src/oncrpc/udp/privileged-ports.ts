@@ -1,3 +1,5 @@
+import { LruCache } from "../../base/lru-cache.ts";
+
 export const FIRST_UNPRIVILEGED_PORT = 1024;
 
 /** The largest step between two xids of one client. Pings and lost calls leave gaps. */
@@ -7,9 +9,20 @@ const XIDS_LIMIT = 64;
 const PORTS_LIMIT = 4096;
 
 /** The xids that a port's current client has used: `count` consecutive numbers that end with `latest`. */
-interface XidRun {
-  latest: number;
-  count: number;
+class XidRun {
+  private latest = 0;
+  private count = 0;
+
+  has(xid: number): boolean {
+    return (this.latest - xid) >>> 0 < this.count;
+  }
+
+  add(xid: number): void {
+    if (this.has(xid)) return;
+    const step = (xid - this.latest) >>> 0;
+    this.count = this.count > 0 && step <= XID_STEP_MAX ? Math.min(this.count + step, XIDS_LIMIT) : 1;
+    this.latest = xid;
+  }
 }
 
 /**
@@ -17,28 +30,28 @@ interface XidRun {
  *
  * A libtirpc program that runs as root uses the same port for each new client, and its first xid has only 20 random
  * bits. A new call could therefore equal a cached call of an earlier client, get its reply and never run. A client counts
- * its xids upwards, so a jump marks a new client, and only the calls since the jump can be retransmissions.
+ * its xids upwards, so a jump marks a new client, and only the calls since the jump can be retransmissions. The Linux
+ * kernel counts in the machine's byte order, so each port has a run for either order.
  */
 export class PrivilegedPorts {
-  private readonly runs = new Map<string, XidRun>();
+  private readonly runs = new LruCache<string, { big: XidRun; little: XidRun }>(PORTS_LIMIT);
 
-  /** Records a call, and returns whether the port's current client may have sent it before. */
+  /** Whether the port's current client may have sent this xid. */
   mayRepeat(address: string, port: number, xid: number): boolean {
-    const source = `${port} ${address}`;
-    const run = this.runs.get(source) ?? { latest: xid, count: 0 };
-    this.keep(source, run);
-    if ((run.latest - xid) >>> 0 < run.count) return true;
-    const step = (xid - run.latest) >>> 0;
-    run.count = step > 0 && step <= XID_STEP_MAX ? Math.min(run.count + step, XIDS_LIMIT) : 1;
-    run.latest = xid;
-    return false;
+    const runs = this.runs.get(`${port} ${address}`);
+    return runs !== undefined && (runs.big.has(xid) || runs.little.has(byteSwapped(xid)));
   }
 
-  /** Stores a port as the most recently used, and forgets the least recently used port at the limit. */
-  private keep(source: string, run: XidRun): void {
-    const { runs } = this;
-    runs.delete(source);
-    runs.set(source, run);
-    if (runs.size > PORTS_LIMIT) runs.delete(runs.keys().next().value!);
+  /** Records a new call. */
+  add(address: string, port: number, xid: number): void {
+    const source = `${port} ${address}`;
+    const runs = this.runs.get(source) ?? { big: new XidRun(), little: new XidRun() };
+    this.runs.set(source, runs);
+    runs.big.add(xid);
+    runs.little.add(byteSwapped(xid));
   }
+}
+
+function byteSwapped(word: number): number {
+  return (word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24);
 }

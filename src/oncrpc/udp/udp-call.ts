@@ -36,6 +36,7 @@ export class UdpCall implements CallOrigin, CallKey {
   checksum = 0;
   /** Whether the call's outcome has yet to be stored in the duplicate request cache. */
   shouldCache = false;
+  holdsReply = false;
   private readonly owner: UdpCallOwner;
   /** The number of asynchronous steps (authentication and the handler) that the reply is waiting for. */
   private awaited = 0;

@@ -17,7 +17,9 @@ import { writerWith } from "../message/lenient-writer.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
 import { type AddressSockets, type ServerSockets, serverSockets } from "./address-sockets.ts";
-import { DuplicateCache } from "./duplicate-cache.ts";
+import { DuplicateCache, hasSmallXid } from "./duplicate-cache.ts";
+import { EarlyCopies } from "./early-copies.ts";
+import { FIRST_UNPRIVILEGED_PORT } from "./privileged-ports.ts";
 import { UdpCall, type UdpCallOwner } from "./udp-call.ts";
 import type { UdpSettings } from "./udp-limits.ts";
 import { closeServerUdp, deferClusterClose, inheritedUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
@@ -147,6 +149,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private readonly settings: UdpSettings;
   private readonly owner: UdpListenerOwner;
   private readonly duplicates: DuplicateCache | undefined;
+  private readonly earlyCopies: EarlyCopies | undefined;
   /** The asynchronous calls that have not finished yet. */
   private readonly inFlight = new Set<UdpCall>();
   /** True while a datagram is being dispatched. */
@@ -167,6 +170,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     const { duplicateCache } = settings;
     this.duplicates =
       duplicateCache === undefined ? undefined : new DuplicateCache(duplicateCache, performance.now());
+    this.earlyCopies = this.duplicates && new EarlyCopies(this.duplicates);
     main.on("close", () => this.abandon());
     this.listenOn(main);
     addresses?.start((socket) => this.listenOn(socket));
@@ -222,9 +226,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   }
 
   replied(call: UdpCall, start: number): void {
-    const reply = this.writer.viewFrom(start);
-    this.send(reply, call);
-    this.settle(call, reply);
+    this.settle(call, this.writer.viewFrom(start));
     // Do not reuse a buffer that the system has yet to send, or that an oversized result has grown.
     const isToReplace = this.isBlocked || this.writer.capacityBytes > KEPT_BUFFER_BYTES;
     if (isToReplace) this.writer.take(NEW_BUFFER_BYTES);
@@ -237,8 +239,8 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   }
 
   ended(call: UdpCall): void {
-    this.settle(call, NO_BYTES);
     this.inFlight.delete(call);
+    this.settle(call, NO_BYTES);
     this.endIfDone();
   }
 
@@ -259,6 +261,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
 
   private receive(call: UdpCall): void {
     if (this.state === "finishing" || this.state === "closed") return;
+    if (this.earlyCopies !== undefined) this.earlyCopies.reads += 1;
     this.isServing = true;
     try {
       this.serve(call);
@@ -313,23 +316,38 @@ export class UdpListener implements UdpPort, UdpCallOwner {
 
   private answerAgain(call: UdpCall, reply: Uint8Array): void {
     const { stats } = this.owner;
-    if (reply.length === 0) {
-      stats.duplicatesDropped += 1;
-    } else {
-      stats.duplicatesAnswered += 1;
-      this.send(reply, call);
-    }
+    if (reply.length === 0) stats.duplicatesDropped += 1;
+    else stats.duplicatesAnswered += 1;
+    this.send(reply, call);
   }
 
-  /** Stores a call's reply in the duplicate request cache, at most once. */
+  /** Sends a call's reply unless it is empty, and stores it in the duplicate request cache, at most once. */
   private settle(call: UdpCall, reply: Uint8Array): void {
-    if (!call.shouldCache) return;
+    const { shouldCache } = call;
     call.shouldCache = false;
-    this.duplicates?.finish(call, reply, performance.now());
+    if (!shouldCache) this.send(reply, call);
+    else if (!hasSmallXid(call.message)) this.sendAndCache(call, reply);
+    else this.holdReply(call, new Uint8Array(reply)).catch((error) => call.fail(error));
+  }
+
+  private async holdReply(call: UdpCall, reply: Uint8Array): Promise<void> {
+    call.holdsReply = true;
+    call.callBegan();
+    this.duplicates!.begin(call);
+    await this.earlyCopies!.readBefore(() => this.sendAndCache(call, reply)).finally(() => {
+      call.holdsReply = false;
+      call.callEnded();
+    });
+  }
+
+  private sendAndCache(call: UdpCall, reply: Uint8Array): void {
+    this.duplicates!.finish(call, reply, performance.now());
+    this.send(reply, call);
+    if (call.holdsReply || call.port < FIRST_UNPRIVILEGED_PORT) void this.earlyCopies!.readAfterReplies();
   }
 
   private send(reply: Uint8Array, { address, port, socket }: UdpCall): void {
-    if (this.state === "closed") return;
+    if (this.state === "closed" || reply.length === 0) return;
     if (this.isBlocked && socket.getSendQueueSize() > this.settings.unsentLimitBytes) {
       this.owner.stats.repliesDropped += 1;
       return;

@@ -15,7 +15,7 @@ import {
 } from "../../../src/oncrpc/index.ts";
 import { RpcbindServer } from "../../../src/rpcbind/index.ts";
 import { int32Codec } from "../../../src/xdr/index.ts";
-import { echoCall } from "../../support/echo-messages.ts";
+import { echoCall, RANDOM_XID } from "../../support/echo-messages.ts";
 import { ECHO, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
@@ -61,7 +61,7 @@ test("a retransmission runs again only if the duplicate request cache is turned 
   ] as const) {
     const running = await serve({ udp, tcp: false });
     const caller = await RawDatagrams.open(running.udp);
-    for (let i = 0; i < 2; i++) await caller.exchange(echoCall(1, new Uint8Array(0)));
+    for (let i = 0; i < 2; i++) await caller.exchange(echoCall(RANDOM_XID, new Uint8Array(0)));
     caller.destroy();
     await running.close();
     assert.equal([running.tcp, running.server.stats.udp.calls], [undefined, calls]);

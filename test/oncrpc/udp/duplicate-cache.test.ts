@@ -3,7 +3,7 @@ import * as assert from "uvu/assert";
 import { callChecksum } from "../../../src/oncrpc/udp/call-checksum.ts";
 import { type CallKey, DuplicateCache } from "../../../src/oncrpc/udp/duplicate-cache.ts";
 import { bytes, hex, words } from "../../support/bytes.ts";
-import { echoCall } from "../../support/echo-messages.ts";
+import { echoCall, RANDOM_XID } from "../../support/echo-messages.ts";
 import fc from "../../support/fast-check.ts";
 
 const NOW_MS = 5000;
@@ -28,7 +28,7 @@ function comes(
 
 test("a call is known by address, port, xid, program, version, procedure, and the bytes of its message", () => {
   const cache = new DuplicateCache({ ...LIMITS, entriesLimit: 13 }, NOW_MS);
-  const message = echoCall(1, bytes("61"));
+  const message = echoCall(RANDOM_XID + 1, bytes("61"));
   const changed = (at: number): Uint8Array => message.map((byte, i) => (i === at ? byte ^ 1 : byte));
   const different = [
     key(message),
@@ -47,7 +47,7 @@ test("a call is known by address, port, xid, program, version, procedure, and th
 
 test("lifetimeMs counts from the last time that the reply was sent", () => {
   const cache = new DuplicateCache(LIMITS, NOW_MS);
-  const call = key(echoCall(1, bytes("61")));
+  const call = key(echoCall(RANDOM_XID + 1, bytes("61")));
   assert.is(comes(cache, call, NOW_MS), undefined);
   assert.is(comes(cache, call, NOW_MS + 900), hex(REPLY));
   assert.is(comes(cache, call, NOW_MS + 1800), hex(REPLY));
@@ -60,7 +60,7 @@ test("lifetimeMs counts right after months, too", () => {
     const nowMs = NOW_MS + days * 86_400_000;
     for (let ms = 0; ms < 20_000; ms += 500) {
       cache.sweep(nowMs + ms);
-      const call = key(echoCall(ms, bytes("61")));
+      const call = key(echoCall(RANDOM_XID + ms, bytes("61")));
       assert.is(comes(cache, call, nowMs + ms), undefined);
       assert.is(comes(cache, call, nowMs + ms + 400), hex(REPLY));
     }
@@ -76,32 +76,32 @@ test("sweep forgets what is too old, and nothing else", () => {
     [2, 500],
     [3, 900],
   ] as const)
-    comes(cache, key(echoCall(xid, REPLY)), NOW_MS + atMs);
+    comes(cache, key(echoCall(RANDOM_XID + xid, REPLY)), NOW_MS + atMs);
   cache.sweep(NOW_MS + 1000);
   assert.equal([cache.size, cache.replyBytes], [3, 12]);
   cache.sweep(NOW_MS + 1501);
   assert.equal([cache.size, cache.replyBytes], [1, 4]);
   cache.sweep(NOW_MS + 9999);
   assert.equal([cache.size, cache.replyBytes], [0, 0]);
-  assert.is(comes(cache, key(echoCall(3, REPLY)), NOW_MS + 9999), undefined);
+  assert.is(comes(cache, key(echoCall(RANDOM_XID + 3, REPLY)), NOW_MS + 9999), undefined);
 });
 
 test("a call in progress has no reply yet, and is never displaced by others", () => {
   const cache = new DuplicateCache(LIMITS, NOW_MS);
-  const slow = key(echoCall(1, REPLY));
-  const sameChecksum = key(echoCall(1, REPLY), "10.0.0.2");
+  const slow = key(echoCall(RANDOM_XID + 1, REPLY));
+  const sameChecksum = key(echoCall(RANDOM_XID + 1, REPLY), "10.0.0.2");
   for (const call of [slow, sameChecksum]) {
     assert.is(cache.find(call, NOW_MS), undefined);
     cache.begin(call);
   }
-  for (let xid = 2; xid < 50; xid++) comes(cache, key(echoCall(xid, REPLY)), NOW_MS + xid);
+  for (let xid = 2; xid < 50; xid++) comes(cache, key(echoCall(RANDOM_XID + xid, REPLY)), NOW_MS + xid);
   for (const address of ["10.0.0.1", "10.0.0.2"])
-    assert.is(comes(cache, key(echoCall(1, REPLY), address), NOW_MS + 1e9), "");
+    assert.is(comes(cache, key(echoCall(RANDOM_XID + 1, REPLY), address), NOW_MS + 1e9), "");
   cache.finish(slow, bytes("00000007"), NOW_MS + 1e9);
-  assert.is(comes(cache, key(echoCall(1, REPLY)), NOW_MS + 1e9), "00000007");
-  assert.is(comes(cache, key(echoCall(1, REPLY), "10.0.0.2"), NOW_MS + 1e9), "");
+  assert.is(comes(cache, key(echoCall(RANDOM_XID + 1, REPLY)), NOW_MS + 1e9), "00000007");
+  assert.is(comes(cache, key(echoCall(RANDOM_XID + 1, REPLY), "10.0.0.2"), NOW_MS + 1e9), "");
   cache.finish(sameChecksum, bytes("00000008"), NOW_MS + 1e9);
-  assert.is(comes(cache, key(echoCall(1, REPLY), "10.0.0.2"), NOW_MS + 1e9), "00000008");
+  assert.is(comes(cache, key(echoCall(RANDOM_XID + 1, REPLY), "10.0.0.2"), NOW_MS + 1e9), "00000008");
 });
 
 interface Step {
@@ -149,7 +149,7 @@ test("whatever comes: a reply is that of the same call, the limits hold, and the
       let nowMs = NOW_MS;
       for (const [i, step] of taken.entries()) {
         nowMs += step.passedMs;
-        const call = key(echoCall(step.xid, REPLY));
+        const call = key(echoCall(RANDOM_XID + step.xid, REPLY));
         const must = surely(history, nowMs, times).has(step.xid);
         const earlier = cache.find(call, nowMs);
         assert.ok(!must || earlier !== undefined, `call ${step.xid} was forgotten`);
@@ -173,10 +173,10 @@ test("whatever comes: a reply is that of the same call, the limits hold, and the
 test("a large cache holds as many calls as it says, with hardly one lost to chance", () => {
   const limits = { entriesLimit: 5000, bytesLimit: 1 << 20, lifetimeMs: 1000 };
   const cache = new DuplicateCache(limits, NOW_MS);
-  for (let xid = 0; xid < 20_000; xid++) comes(cache, key(echoCall(xid, REPLY)), NOW_MS);
+  for (let xid = 0; xid < 20_000; xid++) comes(cache, key(echoCall(RANDOM_XID + xid, REPLY)), NOW_MS);
   assert.is(cache.size, 5000);
   for (let xid = 15_000; xid < 20_000; xid++)
-    assert.is(comes(cache, key(echoCall(xid, REPLY)), NOW_MS), hex(REPLY));
+    assert.is(comes(cache, key(echoCall(RANDOM_XID + xid, REPLY)), NOW_MS), hex(REPLY));
 });
 
 test("the checksum of messages that differ in one word differs, at every length", () => {

@@ -10,7 +10,7 @@ import {
   type UdpListenOptions,
 } from "../../../src/oncrpc/index.ts";
 import { bytes, hex, words } from "../../support/bytes.ts";
-import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
+import { echoCall, echoReply, RANDOM_XID, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
 import { lackOfLoopbackSubnet, testThatNeeds } from "../../support/needs.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
@@ -18,7 +18,7 @@ import { turns, until } from "../../support/until.ts";
 
 const A = bytes("61");
 const B = bytes("62");
-const SYSTEM_ERR = "00000001 00000001 00000000 00000000 00000000 00000005";
+const SYSTEM_ERR = "5a3c0001 00000001 00000000 00000000 00000000 00000005";
 const NULL_CALL = words(9, 0, 2, ECHO.prog, ECHO.vers, 0, 0, 0, 0, 0);
 
 type Answer = (data: Uint8Array) => Uint8Array | Promise<Uint8Array>;
@@ -72,11 +72,11 @@ async function withServer(
 
 test("a call that comes again is answered with the same bytes, and not carried out again", () =>
   withServer({}, async (caller, counted, server) => {
-    const first = await caller.exchange(echoCall(1, A));
-    assert.is(hex(first), hex(echoReply(1, bytes("6101"))));
-    await caller.exchange(echoCall(2, B));
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(first));
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(first));
+    const first = await caller.exchange(echoCall(RANDOM_XID + 1, A));
+    assert.is(hex(first), hex(echoReply(RANDOM_XID + 1, bytes("6101"))));
+    await caller.exchange(echoCall(RANDOM_XID + 2, B));
+    assert.is(hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))), hex(first));
+    assert.is(hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))), hex(first));
     assert.equal(counted.calls, ["61", "62"]);
     const { calls, duplicatesAnswered, duplicatesDropped } = server.stats.udp;
     assert.equal([calls, duplicatesAnswered, duplicatesDropped], [2, 2, 0]);
@@ -86,12 +86,12 @@ test("a call that comes again while it is in progress is dropped; it is answered
   const waiting: (() => void)[] = [];
   const answer: Answer = (data) => new Promise((resolve) => waiting.push(() => resolve(data)));
   await withServer({ answer }, async (caller, counted, server) => {
-    for (let i = 0; i < 3; i++) caller.send(echoCall(1, A));
+    for (let i = 0; i < 3; i++) caller.send(echoCall(RANDOM_XID + 1, A));
     await until(() => server.stats.udp.duplicatesDropped === 2, "both duplicates were dropped");
     assert.equal(counted.calls, ["61"]);
     waiting[0]!();
     await caller.receive(1);
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, A)));
+    assert.is(hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))), hex(echoReply(RANDOM_XID + 1, A)));
     assert.is(caller.messages.length, 2);
     assert.equal(counted.calls, ["61"]);
   });
@@ -102,7 +102,7 @@ test("a call that comes again while its credential is judged is dropped, too", a
   const authenticate = (): Promise<AuthStat> =>
     new Promise((resolve) => judging.push(() => resolve(AuthStat.AUTH_OK)));
   await withServer({ server: { authenticate } }, async (caller, counted, server) => {
-    for (let i = 0; i < 2; i++) caller.send(echoCall(1, A));
+    for (let i = 0; i < 2; i++) caller.send(echoCall(RANDOM_XID + 1, A));
     await until(() => server.stats.udp.duplicatesDropped === 1, "the duplicate was dropped");
     judging[0]!();
     await caller.receive(1);
@@ -117,12 +117,24 @@ testThatNeeds(
     withServer({}, async (caller, counted, server, address) => {
       const { port } = caller.address;
       const otherPort = await RawDatagrams.open(address);
-      assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
-      assert.is(hex(await otherPort.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6102"))));
+      assert.is(
+        hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))),
+        hex(echoReply(RANDOM_XID + 1, bytes("6101"))),
+      );
+      assert.is(
+        hex(await otherPort.exchange(echoCall(RANDOM_XID + 1, A))),
+        hex(echoReply(RANDOM_XID + 1, bytes("6102"))),
+      );
       // Another machine, as it were, with the very same port.
       const otherAddress = await RawDatagrams.open(address, "127.0.0.2", port);
-      assert.is(hex(await otherAddress.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6103"))));
-      assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
+      assert.is(
+        hex(await otherAddress.exchange(echoCall(RANDOM_XID + 1, A))),
+        hex(echoReply(RANDOM_XID + 1, bytes("6103"))),
+      );
+      assert.is(
+        hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))),
+        hex(echoReply(RANDOM_XID + 1, bytes("6101"))),
+      );
       assert.is(counted.calls.length, 3);
       assert.is(server.stats.udp.duplicatesAnswered, 1);
       otherPort.destroy();
@@ -138,17 +150,17 @@ testThatNeeds(
     const answer: Answer = () => new Promise((resolve) => waiting.push(resolve));
     await withServer({ answer }, async (caller, _counted, _server, address) => {
       const other = await RawDatagrams.open(address, "127.0.0.2", caller.address.port);
-      caller.send(echoCall(1, A));
+      caller.send(echoCall(RANDOM_XID + 1, A));
       await until(() => waiting.length === 1, "the first call is in progress");
-      other.send(echoCall(1, A));
+      other.send(echoCall(RANDOM_XID + 1, A));
       await until(() => waiting.length === 2, "both calls are in progress");
       waiting[1]!(B);
       waiting[0]!(A);
-      assert.is(hex((await caller.receive(1))[0]!), hex(echoReply(1, A)));
-      assert.is(hex((await other.receive(1))[0]!), hex(echoReply(1, B)));
-      for (const peer of [caller, other]) await peer.exchange(echoCall(1, A));
-      assert.is(hex(caller.messages[1]!), hex(echoReply(1, A)));
-      assert.is(hex(other.messages[1]!), hex(echoReply(1, B)));
+      assert.is(hex((await caller.receive(1))[0]!), hex(echoReply(RANDOM_XID + 1, A)));
+      assert.is(hex((await other.receive(1))[0]!), hex(echoReply(RANDOM_XID + 1, B)));
+      for (const peer of [caller, other]) await peer.exchange(echoCall(RANDOM_XID + 1, A));
+      assert.is(hex(caller.messages[1]!), hex(echoReply(RANDOM_XID + 1, A)));
+      assert.is(hex(other.messages[1]!), hex(echoReply(RANDOM_XID + 1, B)));
       assert.is(waiting.length, 2);
       other.destroy();
     });
@@ -157,17 +169,26 @@ testThatNeeds(
 
 test("the same xid with other arguments is another call: a client that was started anew may use it again", () =>
   withServer({}, async (caller, counted) => {
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
-    assert.is(hex(await caller.exchange(echoCall(1, B))), hex(echoReply(1, bytes("6202"))));
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
+    assert.is(
+      hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))),
+      hex(echoReply(RANDOM_XID + 1, bytes("6101"))),
+    );
+    assert.is(
+      hex(await caller.exchange(echoCall(RANDOM_XID + 1, B))),
+      hex(echoReply(RANDOM_XID + 1, bytes("6202"))),
+    );
+    assert.is(
+      hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))),
+      hex(echoReply(RANDOM_XID + 1, bytes("6101"))),
+    );
     assert.equal(counted.calls, ["61", "62"]);
   }));
 
 test("the same call to another socket of the server is another call", () =>
   withServer({}, async (caller, counted, server) => {
     const second = await server.listenUdp();
-    await caller.exchange(echoCall(1, A));
-    caller.send(echoCall(1, A), second);
+    await caller.exchange(echoCall(RANDOM_XID + 1, A));
+    caller.send(echoCall(RANDOM_XID + 1, A), second);
     await caller.receive(2);
     assert.is(counted.calls.length, 2);
   }));
@@ -177,7 +198,8 @@ test("a call that failed is not tried again: its SYSTEM_ERR is its answer", asyn
     throw new Error("out of luck");
   };
   await withServer({ answer }, async (caller, counted) => {
-    for (let i = 0; i < 2; i++) assert.is(hex(await caller.exchange(echoCall(1, A))), SYSTEM_ERR);
+    for (let i = 0; i < 2; i++)
+      assert.is(hex(await caller.exchange(echoCall(RANDOM_XID + 1, A))), SYSTEM_ERR);
     assert.is(counted.calls.length, 1);
   });
 });
@@ -191,50 +213,53 @@ test("procedure 0 does nothing, so it is carried out each time, and takes up no 
 
 test("duplicateCache false: every call is carried out", () =>
   withServer({ listen: { duplicateCache: false } }, async (caller, counted, server) => {
-    for (let i = 0; i < 2; i++) await caller.exchange(echoCall(1, A));
+    for (let i = 0; i < 2; i++) await caller.exchange(echoCall(RANDOM_XID + 1, A));
     assert.is(counted.calls.length, 2);
     assert.is(server.stats.udp.calls, 2);
   }));
 
 test("entriesLimit: with one more call, the one that was longest not asked for is forgotten", () =>
   withServer({ listen: { duplicateCache: { entriesLimit: 4 } } }, async (caller, counted) => {
-    for (const xid of [1, 2, 3, 4]) await caller.exchange(echoCall(xid, A));
-    await caller.exchange(echoCall(1, A));
-    await caller.exchange(echoCall(5, A));
+    for (const xid of [1, 2, 3, 4]) await caller.exchange(echoCall(RANDOM_XID + xid, A));
+    await caller.exchange(echoCall(RANDOM_XID + 1, A));
+    await caller.exchange(echoCall(RANDOM_XID + 5, A));
     assert.is(counted.calls.length, 5);
-    for (const xid of [1, 3, 4, 5]) await caller.exchange(echoCall(xid, A));
+    for (const xid of [1, 3, 4, 5]) await caller.exchange(echoCall(RANDOM_XID + xid, A));
     assert.is(counted.calls.length, 5);
-    await caller.exchange(echoCall(2, A));
+    await caller.exchange(echoCall(RANDOM_XID + 2, A));
     assert.is(counted.calls.length, 6);
   }));
 
 test("a call that comes again and again takes up no more room than one", () =>
   withServer({ listen: { duplicateCache: { entriesLimit: 4 } } }, async (caller, counted) => {
-    for (const xid of [1, 2, 3, 3, 3, 3, 3, 3, 1, 2]) await caller.exchange(echoCall(xid, A));
+    for (const xid of [1, 2, 3, 3, 3, 3, 3, 3, 1, 2]) await caller.exchange(echoCall(RANDOM_XID + xid, A));
     assert.is(counted.calls.length, 3);
   }));
 
 test("bytesLimit: a reply that is larger displaces no other; its call is not carried out again, nor answered", () =>
   withServer({ listen: { duplicateCache: { bytesLimit: 200 } } }, async (caller, counted, server) => {
     const large = new Uint8Array(200);
-    await caller.exchange(echoCall(1, A));
-    assert.is((await caller.exchange(echoCall(2, large))).length, 232);
-    caller.send(echoCall(2, large));
+    await caller.exchange(echoCall(RANDOM_XID + 1, A));
+    assert.is((await caller.exchange(echoCall(RANDOM_XID + 2, large))).length, 232);
+    caller.send(echoCall(RANDOM_XID + 2, large));
     await until(() => server.stats.udp.duplicatesDropped === 1, "the duplicate was dropped");
-    await caller.exchange(echoCall(1, A));
+    await caller.exchange(echoCall(RANDOM_XID + 1, A));
     assert.equal([counted.calls.length, caller.messages.length], [2, 3]);
   }));
 
 test("lifetimeMs: a call that is too old is carried out again", () =>
   withServer({ listen: { duplicateCache: { lifetimeMs: -1 } } }, async (caller, counted) => {
-    for (let i = 0; i < 2; i++) await caller.exchange(echoCall(1, A));
+    for (let i = 0; i < 2; i++) await caller.exchange(echoCall(RANDOM_XID + 1, A));
     assert.is(counted.calls.length, 2);
   }));
 
 test("a reply that is asked for again goes to whoever asks, from the socket that was asked", () =>
   withServer({}, async (caller, _counted, _server, address) => {
-    for (const xid of [1, 2, 1]) await caller.exchange(echoCall(xid, A));
-    assert.equal(caller.messages.map(xidOf), [1, 2, 1]);
+    for (const xid of [1, 2, 1]) await caller.exchange(echoCall(RANDOM_XID + xid, A));
+    assert.equal(
+      caller.messages.map((reply) => xidOf(reply) - RANDOM_XID),
+      [1, 2, 1],
+    );
     for (const sender of caller.senders) assert.equal(sender, address);
   }));
 
@@ -242,10 +267,10 @@ test("a call in progress when the server closes by force leaves nothing behind",
   const answer: Answer = () => new Promise(() => {});
   const server = { limits: { closeTimeoutMs: 1 } };
   await withServer({ answer, server }, async (caller, counted, rpcServer) => {
-    caller.send(echoCall(1, A));
+    caller.send(echoCall(RANDOM_XID + 1, A));
     await until(() => counted.calls.length === 1, "the call is in progress");
     await rpcServer.close();
-    caller.send(echoCall(1, A));
+    caller.send(echoCall(RANDOM_XID + 1, A));
     await turns();
     assert.equal([counted.calls.length, caller.messages.length], [1, 0]);
   });

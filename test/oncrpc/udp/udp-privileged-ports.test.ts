@@ -6,9 +6,9 @@ import { Dispatcher } from "../../../src/oncrpc/dispatch/dispatcher.ts";
 import { type UdpListenOptions, udpSettings } from "../../../src/oncrpc/udp/udp-limits.ts";
 import { noUdpStats, UdpListener } from "../../../src/oncrpc/udp/udp-listener.ts";
 import { openServerUdp } from "../../../src/oncrpc/udp/udp-socket.ts";
-import { echoCall } from "../../support/echo-messages.ts";
+import { echoCall, RANDOM_XID } from "../../support/echo-messages.ts";
 import { echoService } from "../../support/echo-service.ts";
-import { turns } from "../../support/until.ts";
+import { turns, until } from "../../support/until.ts";
 
 /** Each case has a source port, the options, the xids of the calls after the first, and the number of runs. */
 const CASES: readonly [string, number, UdpListenOptions, number[], number][] = [
@@ -17,6 +17,13 @@ const CASES: readonly [string, number, UdpListenOptions, number[], number][] = [
   ["a lost call that arrives late does not end the replays", 1023, {}, [3, 2, 1, 3], 3],
   ["a call from port 1023 runs again after a jump of the xids", 1023, {}, [18, 1], 3],
   ["a call from port 1023 runs again after 64 further xids", 1023, {}, [17, 33, 49, 65, 1], 6],
+  [
+    "little-endian xids, as the Linux kernel sends them, are replayed",
+    1023,
+    {},
+    [1 + 2 ** 24, 1 + 2 ** 25, 1],
+    3,
+  ],
   ["a call from port 1024 is replayed after a jump", 1024, {}, [18, 1], 2],
   [
     "privilegedPorts replays a call after a jump",
@@ -45,14 +52,18 @@ for (const [title, port, options, xids, expectedRuns] of CASES)
     const owner = { dispatcher, stats: noUdpStats(), closeTimeoutMs: 0, onError, onClosed() {} };
     const listener = new UdpListener({ main }, udpSettings(options), owner);
     const receive = (xid: number) =>
-      main.emit("message", echoCall(xid, Uint8Array.of(1)), { address: "127.0.0.1", port });
+      main.emit("message", echoCall(RANDOM_XID + xid, Uint8Array.of(1)), { address: "127.0.0.1", port });
     receive(1);
     receive(1);
     await turns();
     const afterFirst = [runs, replies];
     for (const xid of xids) {
-      receive(xid);
-      await turns();
+      // As a client does, send the call again until it is answered.
+      const before = replies;
+      await until(() => {
+        if (replies === before) receive(xid);
+        return replies > before;
+      }, "the call is answered");
     }
     listener.close();
     assert.equal(afterFirst, [1, 1]);

@@ -20,7 +20,7 @@ import {
 import { udpSettings } from "../../../src/oncrpc/udp/udp-limits.ts";
 import { noUdpStats, UdpListener } from "../../../src/oncrpc/udp/udp-listener.ts";
 import { bytes, concat, hex, words } from "../../support/bytes.ts";
-import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
+import { echoCall, echoReply, RANDOM_XID, xidOf } from "../../support/echo-messages.ts";
 import { type EchoHandler, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { freePorts } from "../../support/free-ports.ts";
@@ -167,7 +167,11 @@ test("noReply: nothing is sent, and the call is carried out once though it comes
 });
 
 const AUTH_SYS = words(1, 28, 7, 3, 0x6c6f6300, 1000, 100, 1, 27);
-const LONG_CALL = concat(words(1, 0, 2, 0x2000_0e40, 3, 1), AUTH_SYS, words(0, 0, 8, 0x61626364, 0x65666768));
+const LONG_CALL = concat(
+  words(RANDOM_XID, 0, 2, 0x2000_0e40, 3, 1),
+  AUTH_SYS,
+  words(0, 0, 8, 0x61626364, 0x65666768),
+);
 
 test("a call that is cut short, wherever it is, runs no handler and is answered with a refusal or not at all", async () => {
   let calls = 0;
@@ -183,7 +187,7 @@ test("a call that is cut short, wherever it is, runs no handler and is answered 
     assert.is(answers, LONG_CALL.length - 24);
     for (const message of caller.messages.slice(0, answers)) {
       assert.ok(
-        /^00000001 00000001 (00000001 00000001 0000000[13]|00000000 00000000 00000000 00000004)$/.test(
+        /^5a3c0000 00000001 (00000001 00000001 0000000[13]|00000000 00000000 00000000 00000004)$/.test(
           hex(message),
         ),
         hex(message),
@@ -191,7 +195,7 @@ test("a call that is cut short, wherever it is, runs no handler and is answered 
     }
     assert.is(
       hex(await caller.exchange(LONG_CALL)).slice(0, 53),
-      hex(bytes("00000001 00000001 00000000 00000000 00000000 00000000")),
+      hex(bytes("5a3c0000 00000001 00000000 00000000 00000000 00000000")),
     );
   });
 });
@@ -291,10 +295,11 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
     udpSettings({ unsentLimitBytes: 80 }),
     owner,
   );
-  for (const xid of [1, 2, 3, 4]) socket.emit("message", echoCall(xid, A), { address: "127.0.0.1", port: 9 });
+  for (const xid of [1, 2, 3, 4])
+    socket.emit("message", echoCall(RANDOM_XID + xid, A), { address: "127.0.0.1", port: 9 });
   assert.equal(
     socket.sent.map(hex),
-    [1, 2, 3].map((xid) => hex(echoReply(xid, A))),
+    [1, 2, 3].map((xid) => hex(echoReply(RANDOM_XID + xid, A))),
   );
   assert.is(stats.repliesDropped, 1);
   listener.close();
@@ -329,8 +334,8 @@ test("a result far too large leaves no memory behind", () => {
   });
   const owner = { dispatcher, stats: noUdpStats(), onError: warn, closeTimeoutMs: 0, onClosed: () => {} };
   const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
-  socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
-  assert.is(hex(socket.sent[0]!), `00000001 ${SYSTEM_ERR}`);
+  socket.emit("message", echoCall(RANDOM_XID, A), { address: "127.0.0.1", port: 9 });
+  assert.is(hex(socket.sent[0]!), `5a3c0000 ${SYSTEM_ERR}`);
   assert.ok(listener.writer.capacityBytes < 1 << 20);
   listener.close();
 });

@@ -10,7 +10,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type HostPort, RpcServer, RpcUdpClient } from "../../../src/oncrpc/index.ts";
 import { descriptorOf } from "../../support/descriptor.ts";
-import { echoCall } from "../../support/echo-messages.ts";
+import { echoCall, RANDOM_XID } from "../../support/echo-messages.ts";
 import { ECHO, echoService } from "../../support/echo-service.ts";
 import { eventually } from "../../support/eventually.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
@@ -126,7 +126,7 @@ testThatNeeds(
       const [{ port }] = await Promise.all(workers.map((worker) => ask(worker, "listen", place)));
       const caller = await RawDatagrams.open({ host: HERE.host, port });
       const replies = new Set<string>();
-      for (let i = 0; i < 100; i++) replies.add(String(await caller.exchange(echoCall(1, AT_ONCE))));
+      for (let i = 0; i < 100; i++) replies.add(String(await caller.exchange(echoCall(RANDOM_XID, AT_ONCE))));
       caller.destroy();
       assert.is(replies.size, 1);
     }

@@ -31,6 +31,8 @@ import {
   withRpcbindProgram,
 } from "../../support/rpcbind-programs.ts";
 import { GO_PEER, PYTHON_PEER, RPC_PEERS } from "./rpc-peers/rpc-peers.ts";
+import { SPEC, SPEC_ADD, SPEC_NAP, SPEC_V1 } from "./server-specification/gen/spec.ts";
+import { SpecServer } from "./server-specification/spec-server.ts";
 
 const LACK = enterRpcbindNamespaces(MISSING_RPCBIND) ?? PYTHON_PEER.lack ?? GO_PEER.lack;
 const RSTATD = "/usr/sbin/rpc.rstatd";
@@ -268,6 +270,34 @@ testThatNeeds(LACK ?? lackOfPythonPackage("pyvisa_py"), "the simulated instrumen
     const { code, stderr } = await instrument.ended;
     assert.equal([code, stderr], [0, ""]);
   }),
+);
+
+const VISA_UDP_CLIENTS = `import sys
+from pyvisa_py.protocols import rpc
+def call(proc, argument):
+    client = rpc.RawUDPClient("${HOST}", ${SPEC}, ${SPEC_V1}, int(sys.argv[1]))
+    client.packer, client.unpacker = rpc.Packer(), rpc.Unpacker(b"")
+    client.make_call(proc, argument, client.packer.pack_uint, None)
+    client.close()
+    return client.unpacker
+# The client retransmits this call after a second.
+call(${SPEC_NAP.proc}, 1200)
+for _ in range(1000):
+    total = call(${SPEC_ADD.proc}, 1).unpack_uint()
+print(total)
+`;
+
+testThatNeeds(
+  LACK ?? lackOfPythonPackage("pyvisa_py"),
+  "each call of PyVISA-py's UDP clients runs once, although all of them have the xid 1",
+  async () => {
+    const totals = (["typescript", "python", "go"] as const).map(async (language) => {
+      const server = await SpecServer.start(language, { register: 0 }, []);
+      const clients = pythonCommand("-c", VISA_UDP_CLIENTS, String(server.udp.port));
+      return Number(await succeed(clients).finally(() => server.destroy()));
+    });
+    assert.equal(await Promise.all(totals), [1001, 1001, 1001]);
+  },
 );
 
 test.run();

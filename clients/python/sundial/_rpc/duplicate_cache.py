@@ -12,6 +12,8 @@ _GENERATION_BYTES = 4 << 20
 # In seconds, after the reply was last sent.
 _LIFETIME = 120
 
+# Clients that count from 1 all use the xids below this, and the kernel soon reuses their ports.
+_SMALL_XIDS = 1 << 16
 _FIRST_UNPRIVILEGED_PORT = 1024
 # The largest step between two xids of one client. Pings and lost calls leave gaps.
 _XID_STEP_MAX = 16
@@ -26,6 +28,11 @@ def key_of(call: bytes, source: Source) -> int:
     return hash((source, call)) * _XID_RANGE + int.from_bytes(call[:4])
 
 
+def needs_guess(key: int, source: Source) -> bool:
+    """Whether a copy of this call that arrives after its reply may come from a new client."""
+    return source[1] < _FIRST_UNPRIVILEGED_PORT or key % _XID_RANGE < _SMALL_XIDS
+
+
 class DuplicateCache:
     """The replies to recent calls. When the newer half of the cache is full, the older half is discarded."""
 
@@ -37,10 +44,11 @@ class DuplicateCache:
 
     def find(self, key: int, source: Source) -> bytes | None:
         """Returns None for a new call. The reply to a one-way call is empty."""
-        if source[1] < _FIRST_UNPRIVILEGED_PORT and not self._privileged_ports.may_repeat(source, key % _XID_RANGE):
+        xid = key % _XID_RANGE
+        if source[1] < _FIRST_UNPRIVILEGED_PORT and not self._privileged_ports.may_repeat(source, xid):
             return None
         found = self._newer.get(key) or self._older.get(key)
-        if found is None:
+        if found is None or xid < _SMALL_XIDS:
             return None
         reply, sent_at = found
         return reply if time.monotonic() - sent_at <= _LIFETIME else None
@@ -63,21 +71,35 @@ class _PrivilegedPorts:
     A libtirpc program that runs as root uses the same port for each new client, and its first xid has only 20 random
     bits. A new call could therefore equal a cached call of an earlier client, get its reply and never run. A client
     counts its xids upwards, so a jump marks a new client, and only the calls since the jump can be retransmissions.
+    The Linux kernel counts in the machine's byte order, so each port has a run of xids for either order.
     """
 
     def __init__(self) -> None:
-        # The latest xid of each port's current client, and the number of consecutive xids that end with it.
-        self._runs: OrderedDict[Source, tuple[int, int]] = OrderedDict()
+        self._runs: OrderedDict[Source, tuple[_XidRun, _XidRun]] = OrderedDict()
 
     def may_repeat(self, source: Source, xid: int) -> bool:
         """Records a call, and returns whether the port's current client may have sent it before."""
-        latest, count = self._runs.pop(source, (xid, 0))
-        is_in_run = (latest - xid) % _XID_RANGE < count
-        if not is_in_run:
-            step = (xid - latest) % _XID_RANGE
-            count = min(count + step, _XIDS_LIMIT) if 0 < step <= _XID_STEP_MAX else 1
-            latest = xid
-        self._runs[source] = (latest, count)
+        big, little = self._runs[source] = self._runs.pop(source, None) or (_XidRun(), _XidRun())
         if len(self._runs) > _PORTS_LIMIT:
             self._runs.popitem(last=False)
-        return is_in_run
+        swapped = int.from_bytes(xid.to_bytes(4), "little")
+        if (big.latest - xid) % _XID_RANGE < big.count or (little.latest - swapped) % _XID_RANGE < little.count:
+            return True
+        big.add(xid)
+        little.add(swapped)
+        return False
+
+
+class _XidRun:
+    """The xids that a port's current client has used: `count` consecutive numbers that end with `latest`."""
+
+    __slots__ = ("count", "latest")
+
+    def __init__(self) -> None:
+        self.latest = 0
+        self.count = 0
+
+    def add(self, xid: int) -> None:
+        step = (xid - self.latest) % _XID_RANGE
+        self.count = min(self.count + step, _XIDS_LIMIT) if self.count and step <= _XID_STEP_MAX else 1
+        self.latest = xid

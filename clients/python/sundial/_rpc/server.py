@@ -49,7 +49,8 @@ def serve(
     one of them, `serve` fails, unless `replace_registration` is true. Without an rpcbind, the server logs a warning and
     serves anyway.
 
-    A retransmitted UDP call gets the reply that it got before. If `duplicate_cache` is false, it runs again.
+    A retransmitted UDP call runs only once, unless `duplicate_cache` is false. If its xid is below 65,536, a copy that
+    arrives after the reply counts as the call of a new client.
 
     `decoding` replaces all defaults. To change one, pass `dataclasses.replace(SERVER_DECODING, depth_limit=50)`.
 
@@ -106,6 +107,7 @@ class Server:
         self._warnings = ClientWarnings()
         self._dispatcher = Dispatcher(services, decoding, self._warnings)
         self._tcp: TcpListener | None = None
+        self._udp: UdpListener | None = None
         self._stop_deadline: float | None = None
         self._is_in_child = False
         self._selector = resources.enter_context(selectors.DefaultSelector())
@@ -149,8 +151,8 @@ class Server:
 
     def _listen_udp(self, host: str, port: int, has_cache: bool) -> None:
         sock = self._bind(host, port, socket.SOCK_DGRAM)
-        listener = UdpListener(sock, self._dispatcher, self._limits.udp_reply_bytes, has_cache)
-        self._selector.register(sock, selectors.EVENT_READ, listener.on_ready)
+        self._udp = UdpListener(sock, self._dispatcher, self._limits.udp_reply_bytes, has_cache)
+        self._selector.register(sock, selectors.EVENT_READ, self._udp.on_ready)
         self.udp_address = sock.getsockname()[:2]
 
     def _bind(self, host: str, port: int, kind: socket.SocketKind) -> socket.socket:
@@ -185,12 +187,15 @@ class Server:
     def _answer_calls(self) -> None:
         interval = min(self._limits.stall_timeout / 4, _CHECK_INTERVAL_MAX)
         check_at = 0.0
+        udp = self._udp
         while self._stop_deadline is None:
             # Stalls are judged by this time, so that the time of a slow handler does not count against other clients.
             now = time.monotonic()
-            for key, _ in self._selector.select(interval):
+            for key, _ in self._selector.select(0 if udp is not None and udp.waiting else interval):
                 if self._stop_deadline is None:
                     key.data()
+            if udp is not None and udp.waiting and self._stop_deadline is None:
+                udp.answer_next()
             if now >= check_at and self._tcp is not None:
                 check_at = now + interval
                 self._tcp.close_stalled(now)

@@ -1,10 +1,13 @@
 /** How a server decodes, runs and answers calls. */
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import * as assert from "uvu/assert";
 import { concat, hex, words } from "../../../support/bytes.ts";
 import { start } from "../../../support/child-programs.ts";
+import { RANDOM_XID } from "../../../support/echo-messages.ts";
 import { eventually } from "../../../support/eventually.ts";
+import type { RawDatagrams } from "../../../support/raw-datagrams.ts";
 import { until } from "../../../support/until.ts";
 import {
   SPEC,
@@ -18,7 +21,7 @@ import {
   SPEC_TREE,
   SPEC_ZEROS,
 } from "./gen/spec.ts";
-import { commandOf } from "./implementations.ts";
+import { commandOf, type Language } from "./implementations.ts";
 import type { Scenarios } from "./scenario.ts";
 import {
   accepted,
@@ -27,6 +30,7 @@ import {
   expectFirstReply,
   expectReply,
   ping,
+  type SpecServer,
   send,
   success,
 } from "./spec-server.ts";
@@ -58,6 +62,24 @@ function withXid(xid: number, message: Uint8Array): Uint8Array {
 /** Adds 1 to the counter in a call with this xid, and expects the reply to have `total`. */
 function expectAddition(client: Client, xid: number, total: number): Promise<void> {
   return expectReply(client, withXid(xid, call(SPEC_ADD, words(1))), withXid(xid, success(total)));
+}
+
+/** Sends calls while the server's process is stopped, so that all of them arrive before the first reply. */
+async function sendToBlocked(server: SpecServer, client: RawDatagrams, calls: Uint8Array[]): Promise<void> {
+  const { process } = server.program;
+  process.kill("SIGSTOP");
+  await until(
+    () => /^State:\s*T/m.test(readFileSync(`/proc/${process.pid}/status`, "utf8")),
+    "the server stops",
+  );
+  const { port, host } = server.udp;
+  for (const message of calls)
+    await new Promise((resolve) => client.socket.send(message, port, host, resolve));
+  process.kill("SIGCONT");
+}
+
+function privilegedPortOf(language: Language): number {
+  return 700 + ["typescript", "python", "go"].indexOf(language);
 }
 
 export const CALL_SCENARIOS: Scenarios = {
@@ -159,12 +181,43 @@ export const CALL_SCENARIOS: Scenarios = {
   async "Repeated UDP calls"(serve) {
     const server = await serve();
     const client = await server.datagrams();
-    await expectAddition(client, 1, 1);
-    await expectAddition(client, 5000, 2);
-    await expectAddition(client, 1, 1);
+    await expectAddition(client, RANDOM_XID, 1);
+    await expectAddition(client, RANDOM_XID + 5000, 2);
+    await expectAddition(client, RANDOM_XID, 1);
     // Other arguments or another port make it another call.
-    await expectReply(client, withXid(1, call(SPEC_ADD, words(10))), withXid(1, success(12)));
-    await expectAddition(await server.datagrams(), 1, 13);
+    await expectReply(
+      client,
+      withXid(RANDOM_XID, call(SPEC_ADD, words(10))),
+      withXid(RANDOM_XID, success(12)),
+    );
+    await expectAddition(await server.datagrams(), RANDOM_XID, 13);
+  },
+
+  async "Repeated UDP calls: copies before the reply never run, whatever their port and xids"(
+    serve,
+    language,
+  ) {
+    const server = await serve();
+    const reader = await server.connect();
+    let total = 0;
+    // There are more calls than Node.js reads in one turn, and than a privileged port may repeat after their replies.
+    const numberings = [
+      { first: 1, step: 1 },
+      { first: RANDOM_XID, step: 1 },
+      { first: 2 * RANDOM_XID, step: 1000 },
+    ];
+    for (const isPrivileged of [false, true])
+      for (const [run, { first, step }] of numberings.entries()) {
+        const client = await server.datagrams(isPrivileged ? privilegedPortOf(language) + 10 * (run + 1) : 0);
+        const xids = Array.from({ length: 70 }, (_, index) => first + index * step);
+        const calls = xids.map((xid) => withXid(xid, call(SPEC_ADD, words(1))));
+        await sendToBlocked(server, client, [...calls, ...calls]);
+        await client.receive(calls.length);
+        total += calls.length;
+        // This call is behind all copies.
+        await expectAddition(await server.datagrams(), RANDOM_XID + total, ++total);
+        await expectReply(reader, call(SPEC_ADD, words(0)), success(total));
+      }
   },
 
   async "Repeated UDP calls: a slow call and a one-way call run once"(serve, language) {
@@ -173,7 +226,7 @@ export const CALL_SCENARIOS: Scenarios = {
       const client = await server.datagrams();
       for (let copy = 0; copy < 3; copy++) send(client, call(SPEC_NAP, words(100)));
       await expectFirstReply(client, success());
-      for (let copy = 0; copy < 3; copy++) send(client, call(SPEC_POST, words(10)));
+      for (let copy = 0; copy < 3; copy++) send(client, withXid(RANDOM_XID, call(SPEC_POST, words(10))));
       const reader = await server.connect();
       await ping(await server.datagrams());
       await eventually("the one-way call runs", async () =>
@@ -185,33 +238,41 @@ export const CALL_SCENARIOS: Scenarios = {
 
   async "Repeated UDP calls: the oldest replies are evicted"(serve) {
     const client = await (await serve()).datagrams();
-    await expectAddition(client, 1, 1);
+    await expectAddition(client, RANDOM_XID, 1);
     const fetchMib = async (firstXid: number, mib: number): Promise<void> => {
       for (let xid = firstXid; xid < firstXid + 128 * mib; xid++)
         await client.exchange(withXid(xid, call(SPEC_ZEROS, words(8192))));
     };
-    await fetchMib(1000, 3);
-    await expectAddition(client, 1, 1);
-    await fetchMib(2000, 9);
-    await expectAddition(client, 1, 2);
+    await fetchMib(RANDOM_XID + 1000, 3);
+    await expectAddition(client, RANDOM_XID, 1);
+    await fetchMib(RANDOM_XID + 2000, 9);
+    await expectAddition(client, RANDOM_XID, 2);
   },
 
   async "Repeated UDP calls: an option runs each copy"(serve) {
     const client = await (await serve({ cache: 0 })).datagrams();
-    for (const total of [1, 2]) await expectAddition(client, 1, total);
+    for (const total of [1, 2]) await expectAddition(client, RANDOM_XID, total);
+  },
+
+  async "Repeated UDP calls with a small xid"(serve) {
+    const client = await (await serve()).datagrams();
+    for (const total of [1, 2, 3]) await expectAddition(client, 1, total);
+    for (const total of [4, 5]) await expectAddition(client, 65_535, total);
+    for (const total of [6, 6]) await expectAddition(client, 65_536, total);
   },
 
   async "Repeated UDP calls from a port below 1024"(serve, language) {
-    const port = 700 + ["typescript", "python", "go"].indexOf(language);
-    const client = await (await serve()).datagrams(port);
-    for (let copy = 0; copy < 2; copy++) {
-      await expectAddition(client, 0xffff_ffff, 1);
-      await expectAddition(client, 0, 2);
-      await expectAddition(client, 3, 3);
-    }
-    // After a jump, the port has a new client, which may happen to use an xid of the previous one.
-    for (let copy = 0; copy < 2; copy++) await expectAddition(client, 5000, 4);
-    await expectAddition(client, 3, 5);
+    const server = await serve();
+    const client = await server.datagrams(privilegedPortOf(language));
+    const bigEndian = [0x5a3c_ffff, 0x5a3d_0000, 0x5a3d_0003];
+    const littleEndian = [0xff10_3c6b, 0x0011_3c6b, 0x0311_3c6b];
+    for (const [run, xids] of [bigEndian, littleEndian].entries())
+      for (let copy = 0; copy < 2; copy++)
+        for (const [index, xid] of xids.entries()) await expectAddition(client, xid, 3 * run + index + 1);
+    // TypeScript reads its whole socket for this call, so the next one cannot be an early copy.
+    await expectAddition(await server.datagrams(), 1, 7);
+    // After a jump, the port has a new client, which may happen to use an xid of an earlier one.
+    await expectAddition(client, bigEndian[2]!, 8);
   },
 
   async "One-way calls"(serve) {
