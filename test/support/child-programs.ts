@@ -1,5 +1,6 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, type ChildProcessByStdio, spawn, spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
+import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
 export const ROOT: string = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
@@ -12,6 +13,8 @@ const RUNTIME_WARNING = /^\(node:\d+\) (?:\[\w+\] )?\w+Warning: .*/m;
 export interface ProgramOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
+  /** Whether the test writes to the program's standard input. */
+  readonly hasInput?: boolean;
 }
 
 /** How a process ended. */
@@ -52,8 +55,8 @@ export function start(command: readonly string[], options: ProgramOptions = {}):
   const child = spawn(file!, args, {
     cwd: options.cwd,
     env: { ...process.env, NODE_OPTIONS: "", ...options.env },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
+    stdio: [options.hasInput === true ? "pipe" : "ignore", "pipe", "pipe"],
+  }) as ChildProcessByStdio<Writable | null, Readable, Readable>;
   if (child.pid === undefined) throw new Error(`${command.join(" ")} does not start`);
   // Repeat the program's warning in this process, where the runner sees it.
   child.stderr.on("data", (chunk: Buffer | string) => {

@@ -82,6 +82,7 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	if err != nil {
 		return nil, err
 	}
+	began := time.Now()
 	network := "unix"
 	target, isUnix := strings.CutPrefix(address, "unix:")
 	if options.UDP {
@@ -112,6 +113,7 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	}
 	limit := cmp.Or(options.RecordLimit, 4<<20)
 	link := newStreamLink(socket, limit, options.LastFragmentAfter)
+	link.noteConnectTime(time.Since(began))
 	return &Conn{link: link, socket: socket, credential: credential, callLimit: limit, decoding: options.Decoding}, nil
 }
 

@@ -53,6 +53,8 @@ type serverConn struct {
 	replyBytes      int
 	isInsideRecord  bool
 	hasReadDeadline bool
+	// Until a reply has been sent, the peer takes an orderly end as proof that no one-way call was dropped.
+	hasReplied, resets bool
 }
 
 func newServerConn(server *tcpServer, socket *net.TCPConn) *serverConn {
@@ -74,10 +76,26 @@ func (c *serverConn) serve() {
 	if err == errNotACall || errors.As(err, new(violation)) {
 		c.server.log.warnRarely("closed a connection", "peer", c.origin.peer, "reason", err)
 	}
+	if !c.hasReplied {
+		c.resetAtClose(c.isInsideRecord || c.in.Buffered() > 0)
+		return
+	}
 	// Unread input would reset the connection, and the client could lose replies that are still on their way.
 	c.socket.CloseWrite()
 	c.socket.SetReadDeadline(time.Now().Add(lingerTime))
 	io.Copy(io.Discard, c.socket)
+}
+
+// resetAtClose chooses how the kernel ends the connection, also if the process dies.
+func (c *serverConn) resetAtClose(resets bool) {
+	if resets == c.resets {
+		return
+	}
+	if c.resets = resets; resets {
+		c.socket.SetLinger(0)
+	} else {
+		c.socket.SetLinger(-1)
+	}
 }
 
 func (c *serverConn) answerCalls() error {
@@ -92,12 +110,15 @@ func (c *serverConn) answerCalls() error {
 		c.server.room.complete(&c.upload, len(call))
 		callBuffer = reusable(call)
 		c.idleSince.Store(notIdle)
+		c.resetAtClose(!c.hasReplied && c.in.Buffered() > 0)
 		reply, err := c.server.dispatch(call, replyBuffer, c.origin)
 		if err != nil {
 			return err
 		}
 		c.releaseCall()
 		if reply != nil {
+			c.hasReplied = true
+			c.resetAtClose(false)
 			replyBuffer = reusable(reply)
 			if err := c.writeReply(reply); err != nil {
 				return err

@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"net"
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"sundial.example/kv/xdr"
 )
@@ -26,6 +28,8 @@ type streamLink struct {
 	// and a server does much less for calls that come in one write.
 	unclaimed atomic.Int32
 	hasPosted atomic.Bool
+	// awaitResetOnce is shared by the receiver and by Close, because its write would fail after that has closed this side.
+	awaitResetOnce func() error
 
 	mu sync.Mutex
 	// Normal calls have even xids and one-way calls odd ones, so that a reply to a one-way call is recognised.
@@ -37,6 +41,7 @@ type streamLink struct {
 	posted, settled uint64
 	// postedProg and postedVers belong to the latest one-way call.
 	postedProg, postedVers uint32
+	ending                 streamEnding
 }
 
 // progOffset is where the program and its version are in a call: after the xid, the message type and the RPC version.
@@ -74,6 +79,7 @@ func newStreamLink(socket net.Conn, recordLimit, lastFragmentAfter int) *streamL
 	c.calls, c.waiting = make(chan *queuedCall, 256), map[uint32]chan []byte{}
 	c.ended, c.end = context.WithCancelCause(context.Background())
 	context.AfterFunc(c.ended, func() { socket.Close() })
+	c.awaitResetOnce = sync.OnceValue(c.awaitReset)
 	go c.send()
 	go c.receive()
 	return c
@@ -98,6 +104,7 @@ func (c *streamLink) notePosted(prog, vers uint32) {
 	c.posted++
 	c.postedProg = prog
 	c.postedVers = vers
+	c.ending.postedAt = time.Now()
 }
 
 func (c *streamLink) settleAll() {
@@ -116,6 +123,7 @@ func (c *streamLink) exchange(ctx context.Context, call *callRecord) ([]byte, er
 	c.xid += 2
 	xid, posted := c.xid, c.posted
 	c.waiting[xid] = reply
+	c.ending.hasExchanged = true
 	c.mu.Unlock()
 	finishCall(call.Data, xid)
 	calls := c.calls
@@ -152,6 +160,7 @@ func (c *streamLink) post(ctx context.Context, call *callRecord) error {
 	c.mu.Lock()
 	c.xid += 2
 	finishCall(call.Data, c.xid|1)
+	c.ending.notePost(len(call.Data))
 	c.mu.Unlock()
 	calls := c.calls
 	queued := &queuedCall{record: call, written: make(chan struct{})}
@@ -181,13 +190,13 @@ func (c *streamLink) giveUp(ctx context.Context, queued *queuedCall) error {
 }
 
 func (c *streamLink) noteReplyToOneWayCall(record []byte) {
-	var refused *Error
-	if _, err := readHeader(xdr.NewReader(record)); errors.As(err, &refused) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.batchFailure == nil {
-			c.batchFailure = &Error{refused.Code, true, errors.New("the server rejected an earlier one-way call")}
-		}
+	_, err := readHeader(xdr.NewReader(record))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ending.hasExchanged = true
+	c.ending.isLastAnswered = c.ending.isLastAnswered || binary.BigEndian.Uint32(record) == c.xid|1
+	if refused, ok := errors.AsType[*Error](err); ok && c.batchFailure == nil {
+		c.batchFailure = &Error{refused.Code, true, errors.New("the server rejected an earlier one-way call")}
 	}
 }
 
@@ -248,6 +257,9 @@ func (c *streamLink) send() {
 func (c *streamLink) receive() {
 	for hasMore := false; ; {
 		record, err := c.records.next()
+		if err == io.EOF {
+			err = c.causeOfEOF()
+		}
 		if err != nil {
 			c.end(err)
 			return

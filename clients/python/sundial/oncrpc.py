@@ -94,7 +94,8 @@ def connect(
         raise ValueError("reserved_port cannot be combined with dialer, which chooses the source port itself")
     if address.startswith("unix:") and (reserved_port or dialer is not None):
         raise ValueError(f"reserved_port and dialer apply only to TCP; got {address!r}")
-    deadline = time.monotonic() + timeout
+    began = time.monotonic()
+    deadline = began + timeout
     auth = messages.AUTH_NONE if credential is None else credential.encode()
     host, port = parse_address(address)
     # The step that is in progress, for an error message.
@@ -113,9 +114,8 @@ def connect(
                     subject = f"{format_address(target, port)}, which rpcbind lists for program {prog}"
                 dial = dialer or functools.partial(connect_tcp, reserved_port=reserved_port)
                 sock = dial(target, port, time_left(deadline))
-            connection = Connection(
-                sock, auth, timeout, record_limit, decoding, last_fragment_after=last_fragment_after
-            )
+            connect_time = time.monotonic() - began
+            connection = Connection(sock, auth, timeout, record_limit, decoding, last_fragment_after, connect_time)
             failed.enter_context(connection)
             if tls is not None:
                 connection._start_tls(prog, vers, tls, host, deadline)

@@ -1,5 +1,6 @@
 import type { CallCredential } from "../call-credential.ts";
 import { RpcTransportError } from "../errors.ts";
+import { isOrderlyEnd } from "./client-connection.ts";
 import type { PendingCall, PendingCalls } from "./pending-calls.ts";
 
 interface XidRange {
@@ -24,6 +25,8 @@ interface Batch extends XidRange {
  * After a closing call has failed, the caller may retry that call, so the batch is tracked until a new batch begins.
  */
 export class Batches {
+  /** Whether the peer has replied to the latest one-way call. */
+  isLastAnswered = false;
   private readonly pending: PendingCalls;
   /** The batches that no reply has confirmed yet, oldest first. */
   private unconfirmed: Batch[] = [];
@@ -47,6 +50,7 @@ export class Batches {
   addOneWayCall(xid: number, credential: CallCredential | undefined): void {
     this.open ??= this.begin(xid);
     this.open.lastXid = xid;
+    this.isLastAnswered = false;
     const listener = credential?.onRejected;
     if (listener === undefined) return;
     const { listeners } = this.open;
@@ -88,6 +92,7 @@ export class Batches {
   ): { call: PendingCall; error: Error } | undefined {
     const batch = this.unconfirmed.find((range) => contains(range, xid));
     if (batch === undefined) return undefined;
+    this.isLastAnswered ||= xid === batch.lastXid;
     const cause = errorInReply();
     if (cause === undefined) return undefined;
     for (const [listener, range] of batch.listeners) if (contains(range, xid)) listener(cause);
@@ -97,7 +102,7 @@ export class Batches {
     if (call !== undefined) return { call, error: batchFailedError(call.procedure.name, cause) };
     // Save the newest batch's failure for the next call to report. For an older batch, the caller already got an error
     // from the normal call that followed it.
-    if (batch === this.unconfirmed.at(-1)) this.unreported ??= { cause, batch };
+    if (batch === this.unconfirmed.at(-1)) this.keepFailure(cause, batch);
     return undefined;
   }
 
@@ -105,7 +110,7 @@ export class Batches {
   connectionLost(cause: Error): void {
     const batch = this.unconfirmed.at(-1);
     if (batch !== undefined && !batch.hasFailed && this.firstCallAfter(batch) === undefined)
-      this.unreported ??= { cause, batch };
+      this.keepFailure(cause, batch);
     this.clear();
   }
 
@@ -113,6 +118,16 @@ export class Batches {
   clear(): void {
     this.unconfirmed = [];
     this.open = undefined;
+  }
+
+  /** Forgets a lost connection whose peer had read all calls. Unlike a closing call, `close` asks for no more. */
+  acceptOrderlyEnd(): void {
+    if (this.unreported !== undefined && isOrderlyEnd(this.unreported.cause)) this.unreported = undefined;
+  }
+
+  private keepFailure(cause: Error, batch: Batch): void {
+    this.acceptOrderlyEnd();
+    this.unreported ??= { cause, batch };
   }
 
   private begin(xid: number): Batch {

@@ -102,11 +102,12 @@ export class ClientLink {
     const { connectTimeoutMs } = this.options;
     this.timer = setTimeout(() => this.timedOut(attempt), timerDelay(connectTimeoutMs));
     log("connecting to %s", this.transport.target);
+    const beganMs = performance.now();
     try {
       const onStep = this.stepReporter(attempt);
       const stream = await this.transport.connect(attempt.signal, connectTimeoutMs, onStep);
       onStep();
-      this.connected(attempt, stream);
+      this.connected(attempt, stream, performance.now() - beganMs);
     } catch (error) {
       this.connectFailed(attempt, error);
     }
@@ -142,7 +143,7 @@ export class ClientLink {
     };
   }
 
-  private connected(attempt: AbortController, stream: ByteStream): void {
+  private connected(attempt: AbortController, stream: ByteStream, connectMs: number): void {
     // The attempt has already timed out or been cancelled, so discard its connection.
     if (attempt !== this.attempt) {
       stream.destroy();
@@ -157,6 +158,7 @@ export class ClientLink {
       onLost: (cause) => this.lost(cause),
       onError: (error) => this.owner.onError(error),
     });
+    connection.connectMs = connectMs;
     this.endAttempt();
     this.current = "connected";
     this.connection = connection;

@@ -152,6 +152,8 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private readonly earlyCopies: EarlyCopies | undefined;
   /** The asynchronous calls that have not finished yet. */
   private readonly inFlight = new Set<UdpCall>();
+  /** How many of those only wait for their early copies to be read. */
+  private heldReplies = 0;
   /** True while a datagram is being dispatched. */
   private isServing = false;
   /** Whether replies were still queued for the operating system after the last send. */
@@ -288,7 +290,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
       this.answerAgain(call, earlier);
       return;
     }
-    if (this.inFlight.size >= this.settings.callsInFlightLimit) {
+    if (this.inFlight.size - this.heldReplies >= this.settings.callsInFlightLimit) {
       stats.callsDropped += 1;
       this.reportOverload(call);
       return;
@@ -332,10 +334,12 @@ export class UdpListener implements UdpPort, UdpCallOwner {
 
   private async holdReply(call: UdpCall, reply: Uint8Array): Promise<void> {
     call.holdsReply = true;
+    this.heldReplies += 1;
     call.callBegan();
     this.duplicates!.begin(call);
     await this.earlyCopies!.readBefore(() => this.sendAndCache(call, reply)).finally(() => {
       call.holdsReply = false;
+      this.heldReplies -= 1;
       call.callEnded();
     });
   }

@@ -184,6 +184,34 @@ test("close fails once for a batch that was denied or lost", async () => {
   }
 });
 
+test("a close that fails is a warning if nobody awaits it, and otherwise only an error", async () => {
+  const warnings: string[] = [];
+  const onWarning = ({ message }: Error) => warnings.push(message);
+  process.on("warning", onWarning);
+  for (const isAwaited of [true, false]) {
+    const { client, cut } = connect();
+    await client.send(ECHO, ONE);
+    await cut();
+    if (isAwaited) await failureOf((async () => await client.close())());
+    else client.close();
+    await turns();
+    assert.is(warnings.length, isAwaited ? 0 : 1);
+  }
+  process.off("warning", onWarning);
+  assert.match(warnings[0]!, /^one-way calls may be lost: close: /);
+});
+
+test("a server without procedure 0 confirms a batch by refusing that call", async () => {
+  const server = new ScriptedServer();
+  const client = server.client();
+  await client.send(ECHO, ONE);
+  const closing = client.close();
+  const peer = await server.peer(0);
+  const xids = (await peer.receive(2)).map(xidOf);
+  peer.send(record(words(xids[1]!, 1, 0, 0, 0, AcceptStat.PROC_UNAVAIL)));
+  await closing;
+});
+
 test("close confirms with the credential of the batch, and accepts no calls meanwhile", async () => {
   const { client, seen } = connect({
     authenticate: ({ credential }) =>

@@ -308,7 +308,7 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
 test("closeWhenIdle: at the timeout, a stuck call is given up, new calls are dropped, and a later call finishes", async () => {
   const socket = new FakeSocket(false);
   const receive = (xid: number) =>
-    socket.emit("message", echoCall(xid, A), { address: "127.0.0.1", port: 9 });
+    socket.emit("message", echoCall(RANDOM_XID + xid, A), { address: "127.0.0.1", port: 9 });
   const held: { context: CallContext; answer: (data: Uint8Array) => void }[] = [];
   const service = echoService((_, context) => new Promise((answer) => held.push({ context, answer })));
   const dispatcher = new Dispatcher(new DispatchTable([service]), { onError: warn });
@@ -324,7 +324,7 @@ test("closeWhenIdle: at the timeout, a stuck call is given up, new calls are dro
   await until(() => !listener.isOpen, "the port is closed");
   await afterTimeout;
   assert.is(held.length, 2);
-  assert.equal(socket.sent.map(xidOf), [2]);
+  assert.equal(socket.sent.map(xidOf), [RANDOM_XID + 2]);
 });
 
 test("a result far too large leaves no memory behind", () => {

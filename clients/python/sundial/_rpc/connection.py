@@ -1,6 +1,7 @@
 """A client's connection over TCP, TLS or a Unix-domain socket."""
 
 import contextlib
+import logging
 import os
 import socket
 import ssl
@@ -13,6 +14,15 @@ from .. import _rpc_messages as messages
 from .. import xdr
 from .._rpc_messages import RpcError
 from .._sockets import is_interruption, time_left, without_zone
+
+# In seconds. The longest wait for the reset with which a closed socket answers a call.
+_RESET_WAIT_MAX = 1
+# In seconds. The wait after a few calls to a peer that has never replied. Such a peer need not close its side either.
+_SILENT_PEER_LINGER = 2
+# A new TCP connection sends about this much without waiting for the peer. More can stay in the kernel for long.
+_SENT_AT_ONCE_BYTES = 14 << 10
+
+log = logging.getLogger("sundial.oncrpc")
 
 
 class Caller(Protocol):
@@ -44,6 +54,7 @@ class Connection:
         record_limit: int,
         decoding: xdr.DecodeOptions = xdr.STRICT,
         last_fragment_after: int | None = None,
+        connect_time: float = 0,
     ) -> None:
         self._socket = sock
         self._credential = credential
@@ -60,6 +71,13 @@ class Connection:
         # The program and version of the latest one-way call, with which `close` confirms the batch.
         self._batch_program = (0, 0)
         self._is_transferring = False
+        # Whether there have been only one-way calls, and the peer has sent nothing.
+        self._is_silent = not isinstance(sock, ssl.SSLSocket)
+        self._one_way_bytes = 0
+        self._one_way_at = 0.0
+        self._is_last_answered = False
+        # Connecting has taken at least one round trip.
+        self._reset_wait = min(2 * connect_time, _RESET_WAIT_MAX)
 
     def __enter__(self) -> Connection:
         return self
@@ -77,7 +95,8 @@ class Connection:
     def close(self) -> None:
         """Closes the connection. A call in progress on another thread fails.
 
-        If no normal call has followed the latest one-way call, this first calls procedure 0, and raises its error.
+        If no normal call has followed the latest one-way call, this first confirms the batch, and raises RpcError if it
+        may be lost. A peer that has replied gets a call of procedure 0. Any other peer must close its side in order.
         """
         try:
             # A call in progress reports the loss of the batch itself.
@@ -89,10 +108,48 @@ class Connection:
 
     def _confirm_batch(self) -> None:
         try:
-            self.call(*self._batch_program, 0, xdr.Writer(), xdr.Reader.void)
+            if self._is_silent:
+                self._end_stream()
+            else:
+                self.call(*self._batch_program, 0, xdr.Writer(), xdr.Reader.void)
         except RpcError as error:
+            # A server without procedure 0 has still received what came before it.
+            if error.code == "PROC_UNAVAIL" and not error.may_have_run:
+                return
             detail = f"the one-way calls before the close may not all have been executed: {error.args[1]}"
             raise RpcError(error.code, detail, True) from error
+
+    def _end_stream(self) -> None:
+        """Closes the sending side, and waits for the peer's. A peer that closes with unread calls sends a reset."""
+        deadline = time.monotonic() + self._timeout
+        with self._turn, self._closing_on_failure(deadline):
+            # If the peer closed before the calls arrived, its reset follows its orderly end. The shutdown then fails.
+            time.sleep(max(0, self._one_way_at + self._reset_wait - time.monotonic()))
+            self._socket.shutdown(socket.SHUT_WR)
+            try:
+                has_ended = self._read_to_end(deadline)
+            except xdr.XdrError as error:
+                raise RpcError("BAD_REPLY", error, True) from error
+        self._end_batch()
+        if not has_ended:
+            log.warning("one-way calls may be lost: the peer has neither replied nor closed the connection")
+        elif not self._is_silent and not self._is_last_answered:
+            log.warning("one-way calls may be lost: the peer has replied to some of them, but not to the last")
+
+    def _read_to_end(self, deadline: float) -> bool:
+        """Returns False if the peer ignores the end of a few notifications, which the kernel delivers by itself."""
+        while True:
+            is_brief = self._is_silent and self._one_way_bytes <= _SENT_AT_ONCE_BYTES
+            self._socket.settimeout(min(time_left(deadline), _SILENT_PEER_LINGER) if is_brief else time_left(deadline))
+            try:
+                chunk = self._socket.recv(65536)
+            except TimeoutError:
+                if is_brief:
+                    return False
+                raise
+            if not chunk:
+                return True
+            self._take_replies_to_batch(chunk)
 
     def _disconnect(self) -> None:
         if self._pid != os.getpid():
@@ -120,7 +177,9 @@ class Connection:
                 return True
             except OSError, RpcError, xdr.XdrError:
                 pass
-            self._socket.close()
+            # `close` finds out whether a silent peer had read the batch.
+            if not (self._is_in_batch and self._is_silent):
+                self._socket.close()
             return False
 
     def call[T](
@@ -187,6 +246,7 @@ class Connection:
         return str(self._socket.getpeername()[0])
 
     def _exchange(self, call: bytes, xid: int, deadline: float) -> xdr.Reader:
+        self._is_silent = False
         with self._closing_on_failure(deadline):
             self._socket.settimeout(time_left(deadline))
             self._socket.sendall(call)
@@ -204,22 +264,29 @@ class Connection:
             self._read_replies_to_batch()
             self._socket.settimeout(time_left(deadline))
             self._socket.sendall(call)
+            self._is_last_answered = False
+            self._one_way_bytes += len(call)
+            self._one_way_at = time.monotonic()
 
     def _read_replies_to_batch(self) -> None:
         """Reads the replies that have already arrived."""
         self._socket.setblocking(False)
         with contextlib.suppress(BlockingIOError, ssl.SSLWantReadError):
             while chunk := self._socket.recv(65536):
-                self._records.feed(chunk)
-                while (record := self._records.take()) is not None:
-                    self._note_reply_to_batch(record)
+                self._take_replies_to_batch(chunk)
             raise ConnectionError("the connection was closed")
+
+    def _take_replies_to_batch(self, chunk: bytes) -> None:
+        self._is_silent = False
+        self._records.feed(chunk)
+        while (record := self._records.take()) is not None:
+            self._note_reply_to_batch(record)
 
     def _note_reply_to_batch(self, record: bytes) -> None:
         if not self._is_in_batch or self._batch_failure is not None:
             return
         r = xdr.Reader(record, self._decoding)
-        r.uint32()
+        self._is_last_answered |= r.uint32() == self._xid
         try:
             if r.uint32() == messages.REPLY:
                 messages.read_result(r, _skip_result)

@@ -79,7 +79,8 @@ class _PrivilegedPorts:
 
     def may_repeat(self, source: Source, xid: int) -> bool:
         """Records a call, and returns whether the port's current client may have sent it before."""
-        big, little = self._runs[source] = self._runs.pop(source, None) or (_XidRun(), _XidRun())
+        big, little = self._runs[source] = self._runs.get(source) or (_XidRun(), _XidRun())
+        self._runs.move_to_end(source)
         if len(self._runs) > _PORTS_LIMIT:
             self._runs.popitem(last=False)
         swapped = int.from_bytes(xid.to_bytes(4), "little")

@@ -1,10 +1,7 @@
 /** How a server decodes, runs and answers calls. */
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { type AddressInfo, createServer, type Socket } from "node:net";
 import * as assert from "uvu/assert";
 import { concat, hex, words } from "../../../support/bytes.ts";
-import { start } from "../../../support/child-programs.ts";
 import { RANDOM_XID } from "../../../support/echo-messages.ts";
 import { eventually } from "../../../support/eventually.ts";
 import type { RawDatagrams } from "../../../support/raw-datagrams.ts";
@@ -21,7 +18,7 @@ import {
   SPEC_TREE,
   SPEC_ZEROS,
 } from "./gen/spec.ts";
-import { commandOf, type Language } from "./implementations.ts";
+import type { Language } from "./implementations.ts";
 import type { Scenarios } from "./scenario.ts";
 import {
   accepted,
@@ -280,40 +277,6 @@ export const CALL_SCENARIOS: Scenarios = {
       send(client, call(SPEC_POST, words(1)));
       send(client, call(SPEC_COLOR, words(1)));
       await expectFirstReply(client, success(1));
-    }
-  },
-
-  async "One-way calls before a close"(serve, language) {
-    const senders = language === "c" ? (["typescript", "python", "go"] as const) : [language];
-    for (const sender of senders) {
-      const server = await serve();
-      const { port } = server.tcp;
-      const program = start([...(await commandOf(sender)), "send", String(port), server.releasePath]);
-      await until(() => program.stdout().includes("closing"), "the client begins to close");
-      server.release();
-      const { code, stderr } = await program.ended;
-      assert.equal([code, stderr], [0, ""]);
-      await expectReply(await server.connect(), call(SPEC_ADD, words(0)), success(1000));
-
-      // A server that accepts all data and then disconnects has confirmed nothing.
-      const sockets: Socket[] = [];
-      const sink = createServer((socket) => sockets.push(socket.resume())).listen(0, "127.0.0.1");
-      await once(sink, "listening");
-      const losing = start([
-        ...(await commandOf(sender)),
-        "send",
-        String((sink.address() as AddressInfo).port),
-        "unused",
-      ]);
-      await until(
-        () => losing.stdout().includes("closing") && sockets.length > 0,
-        "the client begins to close",
-      );
-      sockets[0]!.destroy();
-      sink.close();
-      const failed = await losing.ended;
-      assert.is.not(failed.code, 0);
-      assert.match(failed.stderr, /CONNECTION_LOST|BATCH_FAILED/);
     }
   },
 };

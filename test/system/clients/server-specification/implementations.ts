@@ -4,6 +4,8 @@
  * - `serve [NAME=NUMBER…]` serves with `SpecOptions`, and prints its TCP and UDP port. TypeScript also offers TLS if the
  *   variable SPEC_CERTS names a directory with a server's certificate.
  * - `send PORT PATH` makes one-way calls, one of SPEC_HOLD and 1,000 of SPEC_ADD, closes its connection and exits.
+ * - `notify PORT` makes a one-way call of SPEC_POST for each input line `post`, and prints `posted`. At any other line, it
+ *   closes its connection and exits.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

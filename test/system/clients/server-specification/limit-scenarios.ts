@@ -1,5 +1,4 @@
 /** What a server does at its limits, and when it stops. */
-import { readFileSync } from "node:fs";
 import * as assert from "uvu/assert";
 import { connectRpcbind } from "../../../../src/oncrpc/index.ts";
 import { concat, words } from "../../../support/bytes.ts";
@@ -321,16 +320,11 @@ export const LIMIT_SCENARIOS: Scenarios = {
   async "Stopping during a call"(serve) {
     const server = await serve({ stopMs: 600_000 });
     const client = await server.hold();
-    const { program } = server;
-    program.process.kill("SIGTERM");
-    await until(
-      () => /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${program.pid}/status`, "utf8")),
-      "the signal arrives",
-    );
+    await server.beginStop();
     server.release();
     await expectFirstReply(client, success(0));
     client.endSide();
-    await program.ended;
+    await server.program.ended;
   },
 
   async "Stopping with a stuck handler"(serve) {

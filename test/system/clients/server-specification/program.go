@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -191,12 +192,29 @@ func send(ctx context.Context, port, path string) error {
 	return conn.Close()
 }
 
+func notify(ctx context.Context, port string) error {
+	conn, err := oncrpc.Dial(ctx, "127.0.0.1:"+port, spec.SPEC, spec.SPEC_V1, oncrpc.Options{})
+	if err != nil {
+		return err
+	}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan() && lines.Text() == "post"; {
+		if err := (spec.SpecV1Client{RPC: conn.OneWay()}).Post(ctx, 1); err != nil {
+			return err
+		}
+		fmt.Println("posted")
+	}
+	return conn.Close()
+}
+
 func main() {
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	var err error
-	if os.Args[1] == "serve" {
+	switch os.Args[1] {
+	case "serve":
 		err = serve(ctx, os.Args[2:])
-	} else {
+	case "notify":
+		err = notify(ctx, os.Args[2])
+	default:
 		err = send(ctx, os.Args[2], os.Args[3])
 	}
 	if err != nil {

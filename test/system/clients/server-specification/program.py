@@ -118,8 +118,17 @@ def send(port: str, path: str) -> None:
         print("closing", flush=True)
 
 
+def notify(port: str) -> None:
+    with oncrpc.connect(f"127.0.0.1:{port}", spec.SPEC, spec.SPEC_V1) as rpc:
+        while input() == "post":
+            spec.SpecV1Client(rpc.one_way()).post(1)
+            print("posted", flush=True)
+
+
 match sys.argv[1:]:
     case ["serve", *options]:
         serve({name: int(value) for name, value in (option.split("=") for option in options)})
     case ["send", port, path]:
         send(port, path)
+    case ["notify", port]:
+        notify(port)

@@ -3,6 +3,7 @@ import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { devNull } from "node:os";
 import { join } from "node:path";
 import { constants, PerformanceObserver } from "node:perf_hooks";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   AuthStat,
@@ -12,7 +13,7 @@ import {
   serveRpc,
   tcpTransport,
 } from "../../../../src/oncrpc/index.ts";
-import { type Job, SPEC_ADD, SPEC_HOLD, SPEC_SIZE, specV1Service, Way } from "./gen/spec.ts";
+import { type Job, SPEC_ADD, SPEC_HOLD, SPEC_POST, SPEC_SIZE, specV1Service, Way } from "./gen/spec.ts";
 
 const host = "127.0.0.1";
 let counter = 0;
@@ -151,6 +152,18 @@ async function send(port: number, path: string): Promise<void> {
   await rpc.close();
 }
 
+async function notify(port: number): Promise<void> {
+  const rpc = new RpcClient(tcpTransport({ host, port }));
+  for await (const line of createInterface({ input: process.stdin })) {
+    if (line !== "post") break;
+    await rpc.send(SPEC_POST, 1);
+    console.log("posted");
+  }
+  process.stdin.destroy();
+  await rpc.close();
+}
+
 const [command, ...args] = process.argv.slice(2);
 if (command === "serve") await serve(args);
+else if (command === "notify") await notify(Number(args[0]));
 else await send(Number(args[0]), args[1]!);

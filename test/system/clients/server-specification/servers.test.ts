@@ -12,6 +12,7 @@ import { testThatNeeds } from "../../../support/needs.ts";
 import { enterRpcbindNamespaces, MISSING_RPCBIND } from "../../../support/rpcbind-programs.ts";
 import { missingCPackages } from "../../../support/stock-rpcgen.ts";
 import { CALL_SCENARIOS } from "./call-scenarios.ts";
+import { CLOSING_SCENARIOS } from "./closing-scenarios.ts";
 import type { Language } from "./implementations.ts";
 import { LIMIT_SCENARIOS } from "./limit-scenarios.ts";
 import { REGISTRATION_SCENARIOS } from "./registration-scenarios.ts";
@@ -20,7 +21,12 @@ import { SpecServer } from "./spec-server.ts";
 
 const LACK =
   enterRpcbindNamespaces([...MISSING_RPCBIND, ...missingCPackages()]) ?? lackOfPython() ?? lackOfGo();
-const SCENARIOS: Scenarios = { ...CALL_SCENARIOS, ...LIMIT_SCENARIOS, ...REGISTRATION_SCENARIOS };
+const SCENARIOS: Scenarios = {
+  ...CALL_SCENARIOS,
+  ...CLOSING_SCENARIOS,
+  ...LIMIT_SCENARIOS,
+  ...REGISTRATION_SCENARIOS,
+};
 /** These scenarios need the machine's memory, the network or rpcbind for themselves. */
 const ONE_AT_A_TIME = /in 512 MiB|Idle connections|File descriptors|A second copy/;
 /** libtirpc handles one message at a time, so a slow peer delays all others. It also has no garbage. */

@@ -1,5 +1,5 @@
 /** A running server of spec.x, and the raw messages with which a scenario calls it. */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import type { HostPort } from "../../../../src/oncrpc/index.ts";
@@ -124,6 +124,16 @@ export class SpecServer {
 
   release(): void {
     writeFileSync(this.releasePath, "");
+  }
+
+  /** Sends SIGTERM, and waits until the signal has arrived. */
+  beginStop(): Promise<void> {
+    const { process, pid } = this.program;
+    process.kill("SIGTERM");
+    return until(
+      () => /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${pid}/status`, "utf8")),
+      "the signal arrives",
+    );
   }
 
   logs(pattern: RegExp): Promise<void> {
