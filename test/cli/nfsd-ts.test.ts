@@ -1,10 +1,11 @@
 /** Whom `nfsd-ts` admits, and how it stops. The clients have addresses in a network namespace of the test's own. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, promises, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MountV3Client } from "../../src/nfs/gen/mount.ts";
+import { fromPromises, serveNfs } from "../../src/nfs/index.ts";
 import { authSys, type LocalEnd, RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
 import { NFSD } from "../nfs/exports.ts";
 import { NfsCaller } from "../nfs/support.ts";
@@ -30,15 +31,15 @@ test.before(async () => {
   server = start([
     ...[process.execPath, NFSD, directory, "--host=0.0.0.0", `--port=${PORT}`],
     ...["--allow=10.0.1.0/24", "--allow=fd00::/8", "--allow=10.0.2.7"],
-    ...["--writable", "--squash=all", "--anonymous=1234:5678"],
+    ...["--writable", "--local-locks", "--squash=all", "--anonymous=1234:5678"],
   ]);
   // The server must keep running without a reader, as in `nfsd-ts dist | true`.
   server.process.stdout!.destroy();
   await untilSaid(/to mount it/);
 });
 
-async function mountFrom(local: LocalEnd): Promise<string> {
-  const transport = tcpTransport({ host: "10.0.0.1", port: PORT }, local);
+async function mountFrom(local: LocalEnd, port: number = PORT): Promise<string> {
+  const transport = tcpTransport({ host: "10.0.0.1", port }, local);
   const rpc = new RpcClient(transport, { credential: authSys(), timeoutMs: 60_000 });
   return new MountV3Client(rpc)
     .mnt("/")
@@ -79,7 +80,7 @@ for (const [flags, remoteUid] of [
       chmodSync(share, 0o777);
       const other = start([
         ...[process.execPath, NFSD, share, "--host=0.0.0.0", `--port=${PORT + 1}`, "--writable"],
-        ...["--allow=0.0.0.0/0", "--insecure", ...flags],
+        ...["--allow=10.0.0.1", "--insecure", ...flags],
       ]);
       try {
         await until(() => other.stderr().includes("to mount it"), "nfsd-ts listens");
@@ -101,6 +102,48 @@ for (const [flags, remoteUid] of [
       }
     },
   );
+
+testThatNeeds(lack, "a writable export for several machines starts only with --local-locks", async () => {
+  for (const [flags, starts] of [
+    ["--host=10.0.0.1 -w --allow=10.0.1.0/24", false],
+    ["--host=10.0.0.1 -w --allow=10.0.1.1 --allow=fd00::1", false],
+    ["--host=10.0.0.1 -w --allow=127.0.0.0/1", false],
+    ["--host=10.0.0.1 -w --allow=10.0.1.1 --allow=10.0.1.1/32 --allow=127.0.0.0/8 --allow=::1", true],
+    ["--host=10.0.0.1 --allow=10.0.1.0/24", true],
+    ["-w --allow=0.0.0.0/0", true],
+  ] as const) {
+    const other = start([process.execPath, NFSD, directory, "--port=0", ...flags.split(" ")]);
+    await until(() => /to mount it|--local-locks/.test(other.stderr()), "nfsd-ts starts or refuses");
+    if (starts) other.process.kill();
+    const { code, stderr } = await other.ended;
+    assert.is(/--local-locks/.test(stderr) && code === 2, !starts, flags);
+  }
+});
+
+testThatNeeds(
+  lack,
+  "with admit, a writable export serves a second machine only with localLocks",
+  async () => {
+    for (const [readOnly, localLocks, servesSecond] of [
+      [false, false, false],
+      [false, true, true],
+      [true, false, true],
+    ] as const) {
+      const errors: unknown[] = [];
+      await using library = await serveNfs(await fromPromises(promises, directory, { readOnly }), {
+        host: "0.0.0.0",
+        admit: () => true,
+        localLocks,
+        onError: (error) => errors.push(error),
+      });
+      const outcomes: boolean[] = [];
+      for (const localAddress of ["127.0.0.1", "10.0.1.1", "10.0.1.2", "10.0.1.1"])
+        outcomes.push((await mountFrom({ localAddress }, library.port)) === "mounted");
+      assert.equal(outcomes, [true, true, servesSecond, true]);
+      assert.is(/refused 10.0.1.2: .* localLocks/.test(String(errors)), !servesSecond);
+    }
+  },
+);
 
 // This test ends the server, so it must be the last.
 testThatNeeds(lack, "a second signal ends a server that cannot finish its calls", async () => {

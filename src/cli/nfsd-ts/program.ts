@@ -1,6 +1,6 @@
 /** The `nfsd-ts` program, which serves a directory with `serveDirectory` from `src/nfs`. Start reading at `runNfsd`. */
 import { realpath } from "node:fs/promises";
-import { BlockList, isIP } from "node:net";
+import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
@@ -17,6 +17,7 @@ import { sayLine } from "../operator-output.ts";
 import { onStop } from "../signals.ts";
 import { usageText } from "../usage-text.ts";
 import { suggestMountPoint, USUAL_MOUNT_POINT } from "./mount-point.ts";
+import { Networks } from "./networks.ts";
 
 const NAME = "nfsd-ts";
 const FIRST_UNPRIVILEGED_PORT = 1024;
@@ -28,7 +29,8 @@ interface Flags {
   readonly writable?: true;
   readonly host: string;
   readonly port?: number;
-  readonly allow?: BlockList;
+  readonly allow?: Networks;
+  readonly localLocks?: true;
   readonly insecure?: true;
   readonly squash?: "none" | "root" | "all";
   readonly anonymous?: { readonly uid: number; readonly gid: number };
@@ -42,7 +44,7 @@ anonymous user on the connections that only --allow accepts.
 
 Examples:
   nfsd-ts dist
-  nfsd-ts /srv/share --writable --host 10.0.0.1 --allow 10.0.0.0/24
+  nfsd-ts /srv/share --writable --host 10.0.0.1 --allow 10.0.0.7
 
 Exit codes:
   0  stopped by SIGTERM, SIGINT, SIGQUIT or SIGHUP
@@ -73,6 +75,10 @@ function buildProgram(): Command {
       addNetwork,
     )
     .option("--insecure", "with --allow, also accept source ports from 1024, which any user can use")
+    .option(
+      "--local-locks",
+      "let several machines write, although their file locks do not exclude each other",
+    )
     .addOption(squash.choices(["none", "root", "all"]))
     .option("--anonymous <uid:gid>", "the anonymous user (default: this user, or nobody for root)", parseUser)
     .option("--no-sync", "do not sync changes to disk; a power failure can then lose them")
@@ -92,17 +98,8 @@ function parseHost(text: string): string {
   return text;
 }
 
-function addNetwork(text: string, networks: BlockList = new BlockList()): BlockList {
-  const [, address = "", bits] = /^([^/]*)(?:\/(\d+))?$/.exec(text) ?? [];
-  const allBits = isIP(address) === 6 ? 128 : 32;
-  if (isIP(address) === 0 || Number(bits) > allBits)
-    throw new InvalidArgumentError("It must be an IP address or a network, such as 10.0.0.7 or 10.0.0.0/24.");
-  networks.addSubnet(address, Number(bits ?? allBits), familyOf(address));
-  return networks;
-}
-
-function familyOf(address: string): "ipv4" | "ipv6" {
-  return address.includes(":") ? "ipv6" : "ipv4";
+function addNetwork(text: string, networks: Networks = new Networks()): Networks {
+  return networks.add(text);
 }
 
 function parseUser(text: string): Flags["anonymous"] {
@@ -111,10 +108,20 @@ function parseUser(text: string): Flags["anonymous"] {
   throw new InvalidArgumentError("It must be a numeric user id and group id, such as 1000:1000.");
 }
 
-function conflictIn({ host, allow, insecure, squash, anonymous }: Flags): string | undefined {
+function conflictIn({
+  writable,
+  host,
+  allow,
+  localLocks,
+  insecure,
+  squash,
+  anonymous,
+}: Flags): string | undefined {
   if (allow === undefined && !isLoopbackHost(host))
     return `--host ${host} requires --allow, which decides who may connect`;
   if (allow === undefined && insecure) return "--insecure requires --allow";
+  if (writable && allow?.hasSeveralMachines && !isLoopbackHost(host) && !localLocks)
+    return "file locks would not exclude the other machines in --allow; allow one address, or accept that with --local-locks";
   if (anonymous !== undefined && (squash === "none" || (squash === undefined && allow === undefined)))
     return "--anonymous requires --squash root or --squash all";
   return undefined;
@@ -133,11 +140,20 @@ export async function runNfsd(argv: readonly string[]): Promise<void> {
 }
 
 async function serve(directory: string, flags: Flags): Promise<void> {
-  const { host, allow, squash, anonymous, sync } = flags;
+  const { host, allow, localLocks, squash, anonymous, sync } = flags;
   const readOnly = flags.writable !== true;
   const admit = allow && ((client: HostPort): boolean => admits(allow, flags.insecure === true, client));
   const onError = (error: unknown): void => say(describeSystemError(error));
-  const options: DirectoryServerOptions = { host, admit, squash, anonymous, readOnly, sync, onError };
+  const options: DirectoryServerOptions = {
+    host,
+    admit,
+    localLocks,
+    squash,
+    anonymous,
+    readOnly,
+    sync,
+    onError,
+  };
   // The port must not depend on the target of a symbolic link, which a deployment changes.
   const name = resolve(directory);
   let server: NfsServer;
@@ -175,8 +191,8 @@ async function serve(directory: string, flags: Flags): Promise<void> {
   console.log(shellCommand(mountCommand(address, mountPoint, { cacheLookups: true, readOnly })));
 }
 
-function admits(networks: BlockList, isInsecure: boolean, { host, port }: HostPort): boolean {
-  const isListed = networks.check(host, familyOf(host));
+function admits(networks: Networks, isInsecure: boolean, { host, port }: HostPort): boolean {
+  const isListed = networks.has(host);
   if (isListed && (isInsecure || port < FIRST_UNPRIVILEGED_PORT)) return true;
   // A local client may still be accepted because of its user.
   if (!isLoopbackHost(host)) {

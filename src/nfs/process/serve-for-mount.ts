@@ -12,7 +12,7 @@ export async function serveForMount(files: FileSystem, options: NfsServerOptions
   if (directory === undefined) return serveNfs(files, options);
   const isRoot = process.geteuid?.() === 0;
   try {
-    const child = await startProcess(directory, settingsOf(options));
+    const child = await startProcess(directory, settingsOf(options, !directory.readOnly));
     return isRoot ? untilRootIsDropped(child, files, options) : child;
   } catch (error) {
     if (!(error instanceof ProcessStartError)) throw error;
@@ -34,7 +34,7 @@ function untilRootIsDropped(child: NfsServer, files: FileSystem, options: NfsSer
       .close()
       .then(() => serveNfs(files, { ...options, port }))
       .catch((error: unknown) => {
-        settingsOf(options).onError(error);
+        settingsOf(options, false).onError(error);
         return child;
       });
   }, USER_CHECK_MS).unref();
