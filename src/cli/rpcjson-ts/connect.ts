@@ -105,27 +105,12 @@ export async function connect(
 function overTcp({ host, port }: HostPort, program: Program & CallFlags, isTls: boolean): ClientTransport {
   const { prog, vers, ca, cert, key, rpcbindPort = RPCB_PORT, reservedPort, localAddress } = program;
   const localEnd = { reservedPort, localAddress };
-  const plain =
-    port === BY_RPCBIND
-      ? boundTransport({ prog, vers, host, rpcbindPort, ...localEnd })
-      : tcpTransport({ host, port }, localEnd);
-  if (!isTls) return plain;
-  const files = {
-    ...(ca && { ca: read(ca) }),
-    ...(cert && { cert: read(cert) }),
-    ...(key && { key: read(key) }),
-  };
-  const secured = (to: number): ClientTransport =>
-    tlsTransport({ host, port: to }, { prog, vers, ...localEnd, ...files });
-  if (port !== BY_RPCBIND) return secured(port);
-  return {
-    target: plain.target,
-    async connect(signal) {
-      const found = await plain.connect(signal);
-      found.destroy();
-      return secured(parseAddress(found.peer).port).connect(signal);
-    },
-  };
+  const tls = isTls
+    ? { ...(ca && { ca: read(ca) }), ...(cert && { cert: read(cert) }), ...(key && { key: read(key) }) }
+    : undefined;
+  if (port === BY_RPCBIND) return boundTransport({ prog, vers, host, rpcbindPort, ...localEnd, tls });
+  if (tls === undefined) return tcpTransport({ host, port }, localEnd);
+  return tlsTransport({ host, port }, { prog, vers, ...localEnd, ...tls });
 }
 
 function read(path: string): Buffer {

@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net";
-import { checkOptions, type OptionNames } from "../../base/options.ts";
+import { checkOptions, type OptionNames, pickOptions } from "../../base/options.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { parseAddress } from "../address.ts";
+import { type HostPort, parseAddress } from "../address.ts";
 import { RpcClient } from "../client/client.ts";
 import { RpcBindingError, RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
@@ -10,6 +10,7 @@ import { streamTransport } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
 import { TCP_TRANSPORT_NAMES, type TcpOptions, tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
+import { TLS_OPTION_NAMES, type TlsOptions, tlsTransports } from "../tls/tls-transport.ts";
 import { hostAddresses } from "../udp/udp-target.ts";
 import { AS_DEVICES_ANSWER, findAddress, PORT_REPLY_BYTES } from "./find-port.ts";
 import { parseUniversalAddress, type ServiceAddress } from "./universal-address.ts";
@@ -28,6 +29,8 @@ export interface BoundTarget extends LocalEnd, TcpOptions {
   readonly rpcbindPort?: number;
   /** The Unix-domain socket of the local rpcbind. Default: `/run/rpcbind.sock`. */
   readonly rpcbindSocket?: string;
+  /** Calls the program over TLS, with the options of `tlsTransport`. Its certificate must be for `host`, or for localhost. */
+  readonly tls?: TlsOptions | undefined;
 }
 
 const BOUND_TARGET_NAMES: OptionNames<BoundTarget> = {
@@ -36,6 +39,7 @@ const BOUND_TARGET_NAMES: OptionNames<BoundTarget> = {
   host: "value",
   rpcbindPort: "value",
   rpcbindSocket: "value",
+  tls: TLS_OPTION_NAMES,
   ...TCP_TRANSPORT_NAMES,
 };
 
@@ -51,12 +55,29 @@ export function boundTransport(target: BoundTarget): ClientTransport {
   checkOptions(target, BOUND_TARGET_NAMES);
   const { rpcbindPort = RPCB_PORT, rpcbindSocket = RPCBIND_SOCKET } = target;
   const isNamedByPort = rpcbindPort !== RPCB_PORT && rpcbindSocket === RPCBIND_SOCKET;
-  const host = target.host ?? (isNamedByPort ? "localhost" : undefined);
+  const host = target.host ?? (isNamedByPort || target.tls ? "localhost" : undefined);
+  if (host === undefined)
+    return { target: nameOf(target), connect: (signal) => connectLocally(target, signal) };
+  const { prog, vers, tls } = target;
+  const tcp = pickOptions(target, TCP_TRANSPORT_NAMES);
+  const transportTo = tls
+    ? tlsTransports({
+        ...tcp,
+        ...pickOptions(tls, TLS_OPTION_NAMES),
+        prog,
+        vers,
+        servername: tls.servername ?? host,
+      })
+    : (server: HostPort) => tcpTransport(server, tcp);
   return {
     target: nameOf(target),
     connect: (signal) =>
-      host === undefined ? connectLocally(target, signal) : connectInEitherFamily(target, host, signal),
+      connectInEitherFamily({ ...pickOptions(target, BOUND_TARGET_NAMES), transportTo }, host, signal),
   };
+}
+
+interface TcpTarget extends BoundTarget {
+  transportTo(server: HostPort): ClientTransport;
 }
 
 /**
@@ -65,7 +86,7 @@ export function boundTransport(target: BoundTarget): ClientTransport {
  * that was killed leaves its registrations behind, and its successor may replace only those of one family.
  */
 async function connectInEitherFamily(
-  target: BoundTarget,
+  target: TcpTarget,
   host: string,
   signal: AbortSignal,
 ): Promise<ByteStream> {
@@ -88,7 +109,7 @@ async function connectInEitherFamily(
  * @param asked  collects the IP address at which rpcbind was reached
  */
 async function connectOverTcp(
-  target: BoundTarget,
+  target: TcpTarget,
   host: string,
   signal: AbortSignal,
   asked: string[],
@@ -102,11 +123,7 @@ async function connectOverTcp(
   asked.push(address);
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notRegisteredError(target, rpcbind.peer);
-  const { localAddress, reservedPort, tcpKeepAlive } = target;
-  const service = tcpTransport(
-    { host: address, port: found.port },
-    { localAddress, reservedPort, tcpKeepAlive },
-  );
+  const service = target.transportTo({ host: address, port: found.port });
   return connect(service, `at ${service.target}, the port registered with rpcbind`, target, signal);
 }
 
@@ -133,6 +150,7 @@ async function connect(
   try {
     return await transport.connect(signal);
   } catch (error) {
+    if (error instanceof RpcTransportError) throw error;
     const message = `cannot connect to ${nameOf(target)}: ${where}: ${describeSystemError(error)}`;
     throw new RpcTransportError("CONNECT_FAILED", message, false, error);
   }

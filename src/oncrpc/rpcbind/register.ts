@@ -189,12 +189,9 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
   if (present === undefined) throw refusal(program, "rpcbind rejected the request");
   const other = overlaps(program.at, present.at) ? "gone" : await probeServer(program, present.at);
   if (other !== "gone") {
-    const advice =
-      other === "silent" ? " but does not respond; stop it, or remove the entry with rpcinfo -d" : "";
-    throw refusal(
-      program,
-      `another server is registered at ${present.address} and is still running${advice}`,
-    );
+    const state = other === "silent" ? "is still running but does not respond" : "is still running";
+    const advice = "stop it, remove the entry with rpcinfo -d, or pass replaceRegistration: true to serveRpc";
+    throw refusal(program, `another server is registered at ${present.address} and ${state}; ${advice}`);
   }
   if (!(await unsetTransport(program, rpcbind)) || !(await rpcbind.set(registration)))
     throw refusal(

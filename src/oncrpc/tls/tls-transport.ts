@@ -77,9 +77,10 @@ export interface TlsClientOptions extends TlsCommonOptions, LocalEnd, TcpOptions
   readonly onOutcome?: ((outcome: TlsOutcome) => void) | undefined;
 }
 
-const TLS_CLIENT_NAMES: OptionNames<TlsClientOptions> = {
-  prog: "value",
-  vers: "value",
+/** The options that concern TLS itself. */
+export type TlsOptions = Omit<TlsClientOptions, "prog" | "vers" | keyof LocalEnd | keyof TcpOptions>;
+
+export const TLS_OPTION_NAMES: OptionNames<TlsOptions> = {
   ...TLS_COMMON_NAMES,
   mode: "value",
   probe: "value",
@@ -88,7 +89,6 @@ const TLS_CLIENT_NAMES: OptionNames<TlsClientOptions> = {
   requestCert: "flag",
   alpn: "value",
   onOutcome: "value",
-  ...TCP_TRANSPORT_NAMES,
 };
 
 /** The server ended the connection right after the handshake, which is how TLS 1.3 refuses a client certificate. */
@@ -124,13 +124,26 @@ const REPLY_LIMIT_BYTES = 512;
  */
 export function tlsTransport(server: HostPort, options: TlsClientOptions): ClientTransport {
   checkAddress(server);
-  checkOptions(options, TLS_CLIENT_NAMES);
-  const target = formatAddress(server.host, server.port);
+  checkOptions(options, { prog: "value", vers: "value", ...TLS_OPTION_NAMES, ...TCP_TRANSPORT_NAMES });
+  return tlsTransports(options)(server);
+}
+
+/** Reads the certificates once, for a server whose address is not known yet. */
+export function tlsTransports(options: TlsClientOptions): (server: HostPort) => ClientTransport {
   const context = tlsContext(options);
   if (options.rejectUnauthorized === false)
     warnOfOption(
       "tlsTransport has rejectUnauthorized: false, so it accepts any server, including an impostor",
     );
+  return (server) => securedTransport(server, options, context);
+}
+
+function securedTransport(
+  server: HostPort,
+  options: TlsClientOptions,
+  context: SecureContext,
+): ClientTransport {
+  const target = formatAddress(server.host, server.port);
   const connectWith =
     (sendsProbe: boolean): ClientTransport["connect"] =>
     async (signal, timeoutMs, onStep = () => {}) => {

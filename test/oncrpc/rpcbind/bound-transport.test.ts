@@ -11,14 +11,18 @@ import {
   RpcClient,
   RpcServer,
   type RpcService,
+  RpcTlsOptionsError,
   RpcTransportError,
   RpcUdpClient,
+  serveRpc,
   toUniversalAddress,
 } from "../../../src/oncrpc/index.ts";
+import { RpcbindServer } from "../../../src/rpcbind/index.ts";
 import { ECHO, ECHO_PROG, ECHO_VERS, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { trusted } from "../../support/tls-echo.ts";
 import { until } from "../../support/until.ts";
 
 const HELLO = new TextEncoder().encode("hello");
@@ -299,6 +303,31 @@ test("this machine's rpcbind is reached over its socket, or else over TCP; anoth
     await askOnce({ host: "127.0.0.1", port: 1, socketPath });
   });
   assert.equal(kinds, ["tcp", "unix", "unix", "unix"]);
+});
+
+test("a service with TLS is called through rpcbind, and its certificate must be for the host's name", async () => {
+  await using mapper = await RpcbindServer.start({ hosts: ["127.0.0.1"], port: 0 });
+  await using _running = await serveRpc({
+    services: [echoService()],
+    host: "127.0.0.1",
+    rpcbind: { port: mapper.port },
+    closeOnSignals: false,
+    tls: trusted().issue({ commonName: "server", altNames: "DNS:localhost" }),
+  });
+  const target = { ...PROGRAM, rpcbindPort: mapper.port, tls: { ca: trusted().cert } };
+  await using byName = new RpcClient(boundTransport({ ...target, host: "localhost" }));
+  assert.is(await echo(byName), "hello");
+  assert.ok(byName.tls);
+  await using byAddress = new RpcClient(boundTransport({ ...target, host: "127.0.0.1" }));
+  assert.is((await failureOfClass(RpcTransportError, echo(byAddress))).code, "TLS_FAILED");
+  assert.throws(
+    () => boundTransport({ ...target, tls: { ca: "no certificate" } }),
+    (error: unknown) => error instanceof RpcTlsOptionsError,
+  );
+  assert.throws(
+    () => boundTransport({ ...target, tls: { caFile: "ca.crt" } as never }),
+    /unknown option tls.caFile/,
+  );
 });
 
 test.run();

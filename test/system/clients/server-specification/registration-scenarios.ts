@@ -21,7 +21,10 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
   async "A second copy"(serve) {
     await withRpcbindProgram("debian", [], async () => {
       const first = await serve();
-      assert.match((await failureOfClass(Error, serve())).message, /is still running/);
+      assert.match(
+        (await failureOfClass(Error, serve())).message,
+        /is still running.*replace_?registration/is,
+      );
       await expectRegistered(first);
 
       first.program.process.kill("SIGSTOP");
