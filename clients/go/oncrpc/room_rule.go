@@ -40,7 +40,7 @@ const (
 	caseModest roomCase = "modest"
 	// A reply fits neither, so its call waits. The remaining cases are for uploads.
 	caseFull roomCase = "full"
-	// Complete calls fill the room, and will end without this upload. It waits.
+	// Complete calls fill the room or the margin, and will end without this upload. It waits.
 	caseBehindQueue roomCase = "behind queue"
 	// Other uploads have all the places for finishing beyond the limit. It waits.
 	caseNoPlace roomCase = "no place"
@@ -58,7 +58,7 @@ func (f roomFigures) uploadCase(u *upload, promisedBytes int64) roomCase {
 		return caseWithinLimit
 	case u.receivedBytes < f.modestBytes(promisedBytes):
 		return caseModest
-	case f.queuedBytes >= f.limitBytes:
+	case f.queuedBytes >= min(f.limitBytes, f.marginBytes):
 		return caseBehindQueue
 	case !slices.Contains(f.finishing, u) && len(f.finishing) == finishingUploads:
 		return caseNoPlace

@@ -30,6 +30,8 @@ func TestUploadCases(t *testing.T) {
 		{"a small one at the limit", roomWith(256, 0, 0, 8192), 1, caseModest},
 		{"a small one, with little reserve left", roomWith(312, 0, 0, 8192), 1, caseFinishing},
 		{"behind complete calls", roomWith(0, 256, 0, 8192), 10, caseBehindQueue},
+		{"short of memory, behind a margin of complete calls", roomWith(0, 32, 0, 70), 10, caseBehindQueue},
+		{"short of memory, behind fewer complete calls", roomWith(0, 31, 0, 70), 10, caseFinishing},
 		{"as the eighth beyond the limit", roomWith(256, 0, 0, 8192, 1, 1, 1, 1, 1, 1, 1), 10, caseFinishing},
 		{"as the ninth beyond the limit", roomWith(256, 0, 0, 8192, 1, 1, 1, 1, 1, 1, 1, 1), 10, caseNoPlace},
 		{"alone, without free memory", roomWith(256, 0, 0, 0), 10, caseFinishing},

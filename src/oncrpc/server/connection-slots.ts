@@ -128,8 +128,10 @@ function dispensableOf(connections: ServerConnection[]): ServerConnection[] {
 function idlest(connections: readonly ServerConnection[]): ServerConnection | undefined {
   let found: ServerConnection | undefined;
   let sinceMs = Number.POSITIVE_INFINITY;
+  const nowMs = performance.now();
   for (const connection of connections) {
-    const idleSinceMs = connection.idleSinceMs ?? Number.POSITIVE_INFINITY;
+    const idleSinceMs =
+      connection.idleSinceMs ?? connection.stalledSinceMs(nowMs) ?? Number.POSITIVE_INFINITY;
     if (idleSinceMs >= sinceMs) continue;
     found = connection;
     sinceMs = idleSinceMs;

@@ -50,7 +50,7 @@ class Case(Enum):
     MODEST = auto()
     #: A reply fits neither, so its call waits. The remaining cases are for uploads.
     FULL = auto()
-    #: Complete calls fill the room, and will end without this upload. It waits.
+    #: Complete calls fill the room or the margin, and will end without this upload. It waits.
     BEHIND_QUEUE = auto()
     #: Other uploads have all the places for finishing beyond the limit. It waits.
     NO_PLACE = auto()
@@ -68,7 +68,7 @@ def upload_case(room: RoomFigures, upload: Upload, promised: int) -> Case:
         return Case.WITHIN_LIMIT
     if upload.held_bytes < _modest(room, promised):
         return Case.MODEST
-    if room.queued >= room.limit:
+    if room.queued >= min(room.limit, room.margin):
         return Case.BEHIND_QUEUE
     if upload not in room.finishing and len(room.finishing) == _FINISHING_UPLOADS:
         return Case.NO_PLACE

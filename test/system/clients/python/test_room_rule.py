@@ -36,6 +36,8 @@ UPLOADS = [
     ("a small one at the limit", room(256), 1, Case.MODEST),
     ("a small one, with little reserve left", room(312), 1, Case.FINISHING),
     ("behind complete calls", room(queued=256), 10, Case.BEHIND_QUEUE),
+    ("short of memory, behind a margin of complete calls", room(queued=32, spare=70), 10, Case.BEHIND_QUEUE),
+    ("short of memory, behind fewer complete calls", room(queued=31, spare=70), 10, Case.FINISHING),
     ("as the eighth beyond the limit", room(256, beyond=(1,) * 7), 10, Case.FINISHING),
     ("as the ninth beyond the limit", room(256, beyond=(1,) * 8), 10, Case.NO_PLACE),
     ("alone, without free memory", room(256, spare=0), 10, Case.FINISHING),

@@ -97,6 +97,16 @@ function loadScenario(name: string): Scenario {
   };
 }
 
+function besideOwnData(...loads: string[]): Scenario {
+  return async (serve, language) => {
+    // Go does not know the cgroup's limit, and would let this heap and its garbage grow to nearly all of it.
+    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GOMEMLIMIT=340MiB"];
+    const server = await serve({ heapMib: 150 }, wrapper);
+    for (const name of loads) await LOADS[name]!(server, 1);
+    console.log(`${loads.join(", ")} beside own data, ${language}: at most ${peakMib(server)} MiB resident`);
+  };
+}
+
 export const LIMIT_SCENARIOS: Scenarios = {
   async "Size of a call"(serve) {
     const server = await serve({ record: MIB });
@@ -181,14 +191,12 @@ export const LIMIT_SCENARIOS: Scenarios = {
     console.log(`${language}: at most ${peakMib(server)} MiB resident`);
   },
 
-  async "Large messages: in 512 MiB, beside the program's own data"(serve, language) {
-    // Go does not know the cgroup's limit, and would let this heap and its garbage grow to nearly all of it.
-    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GOMEMLIMIT=340MiB"];
-    const server = await serve({ heapMib: 150 }, wrapper);
-    await LOADS["16 uploads of 34 MB"]!(server, 1);
-    await LOADS["120 downloads of 8 MB"]!(server, 1);
-    console.log(`${language}: at most ${peakMib(server)} MiB resident`);
-  },
+  "Large messages: in 512 MiB, beside the program's own data": besideOwnData(
+    "16 uploads of 34 MB",
+    "120 downloads of 8 MB",
+  ),
+  "Large messages: in 512 MiB, 3 uploads of 100 MB beside its own data": besideOwnData("3 uploads of 100 MB"),
+  "Large messages: in 512 MiB, 160 uploads of 3 MB beside its own data": besideOwnData("160 uploads of 3 MB"),
 
   async "Large messages: in 512 MiB, no collection is forced"(serve) {
     // Go's trace marks each forced collection.
@@ -296,6 +304,21 @@ export const LIMIT_SCENARIOS: Scenarios = {
     const active = await server.connectMany(2);
     await silent.untilClosed();
     for (const client of active) await ping(client);
+  },
+
+  async "Too many connections: a stalled upload counts as idle"(serve) {
+    const server = await serve({ connections: 2 });
+    for (const client of await server.connectMany(2)) client.send(record(upload(MIB)).subarray(0, 200_000));
+    await server.untilReadingStops();
+    await eventually("a new client is served", async () => {
+      const client = await server.connect();
+      send(client, call({ proc: 0 }));
+      await until(
+        () => client.messages.length > 0 || client.socket.destroyed || client.socket.readableEnded,
+        "it has an answer",
+      );
+      return client.messages[0];
+    });
   },
 
   async "File descriptors"(serve, language) {

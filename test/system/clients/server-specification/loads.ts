@@ -74,6 +74,7 @@ export const BUSY_SERVER = "an upload of 16 MB beside four busy callers";
 export const LOADS: Readonly<Record<string, Load>> = {
   "16 uploads of 34 MB": (server) => atOnce(server, 16, "put", 34 * MB),
   "3 uploads of 100 MB": (server) => atOnce(server, 3, "put", 100 * MB),
+  "160 uploads of 3 MB": (server) => atOnce(server, 160, "put", 3 * MB),
   "14 downloads of 32 MB at 200 Mbit/s": (server, scale) =>
     onLimitedLink(() => atOnce(server, 14, "get", scale * 32 * MB)),
   "120 downloads of 8 MB": (server) => atOnce(server, 120, "get", 8 * MB),
