@@ -200,6 +200,7 @@ class Server:
                 check_at = now + interval
                 self._tcp.close_stalled(now)
                 self._tcp.check_waits(now)
+                self._tcp.spare.release_if_idle()
             if self._tcp is not None:
                 self._tcp.answer_queued()
 
