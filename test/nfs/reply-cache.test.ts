@@ -50,6 +50,17 @@ test("connected clients that send identical calls each keep their own reply", as
   assert.is(await connect(3).change(), 1);
 });
 
+test("a large change is recognised by all of its bytes", async () => {
+  const { connect } = bench();
+  const first = connect(1);
+  const args = new Uint8Array(1 << 20);
+  await first.change(args);
+  first.end();
+  const second = connect(2);
+  assert.is(await second.change(args.with(500_000, 1)), 2);
+  assert.is(await second.change(args), 1);
+});
+
 test("a reply passes to one successor at a time", async () => {
   const { connect } = bench();
   const first = connect(1);
