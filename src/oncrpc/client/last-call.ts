@@ -10,7 +10,8 @@ import {
   SENT_AT_ONCE_BYTES,
   SILENT_PEER_LINGER_MS,
 } from "../policy.ts";
-import type { Procedure } from "../procedure.ts";
+import { CALL_NAMES, type Procedure } from "../procedure.ts";
+import type { CallTable } from "./call-table.ts";
 import { type ClientConnection, isOrderlyEnd } from "./client-connection.ts";
 import type { ExtendableCallOptions } from "./pending-calls.ts";
 
@@ -20,11 +21,36 @@ export function lastProcedure({ prog, vers }: Program): Procedure<void, void> {
   return { name: "close", prog, vers, proc: 0, args: voidCodec, result: voidCodec };
 }
 
-/** The call waits behind the whole batch, so it times out only when no data has moved for a while. */
-export function whileProgressing(
+/** @param call  makes a call, although the client is closed */
+export async function confirmBatch(
   connection: ClientConnection,
+  calls: CallTable,
+  program: Program,
   writeTimeoutMs: number,
-): ExtendableCallOptions {
+  call: (procedure: Procedure<void, void>, options: ExtendableCallOptions) => Promise<void>,
+): Promise<void> {
+  const procedure = lastProcedure(program);
+  connection.output.flush();
+  const options = whileProgressing(connection, writeTimeoutMs);
+  try {
+    if (!connection.isSilent) return await call(procedure, options);
+    connection.end();
+    // This call is never sent, so it fails with the reason why the connection or the batch has ended.
+    const credential = calls.credentialOf(undefined, CALL_NAMES);
+    await calls.add(calls.nextXid(), procedure, undefined, performance.now(), true, credential, options)
+      .promise;
+  } catch (error) {
+    // A server without procedure 0 has still received what came before it.
+    if (error instanceof RpcAcceptedError && error.code === "PROC_UNAVAIL") return;
+    const hasEnded = isOrderlyEnd(error as Error);
+    if (hasEnded && (connection.isSilent || calls.batches.isLastAnswered)) return;
+    if (!hasEnded && !(error instanceof RpcTimeoutError && isBrief(connection))) throw error;
+    warnOfUnconfirmed(error as Error);
+  }
+}
+
+/** The call waits behind the whole batch, so it times out only when no data has moved for a while. */
+function whileProgressing(connection: ClientConnection, writeTimeoutMs: number): ExtendableCallOptions {
   const movedBytes = (): number => connection.output.sentBytes + connection.receivedBytes;
   const lingerMs = CLIENT_LINGER_MS + connection.writtenBytes * CLIENT_LINGER_MS_PER_BYTE;
   const timeoutMs = (): number =>
@@ -36,14 +62,6 @@ export function whileProgressing(
     return timeoutMs();
   };
   return { timeoutMs: timeoutMs(), extender: { extensionMs } };
-}
-
-/** Throws the error of the last call, unless it shows that the peer has the batch, or proves nothing. */
-export function judgeLastCall(error: Error, connection: ClientConnection, isLastAnswered: boolean): void {
-  if (error instanceof RpcAcceptedError && error.code === "PROC_UNAVAIL") return;
-  if (isOrderlyEnd(error) && (connection.isSilent || isLastAnswered)) return;
-  if (!isOrderlyEnd(error) && !(error instanceof RpcTimeoutError && isBrief(connection))) throw error;
-  warnOfUnconfirmed(error);
 }
 
 export function warnOfUnconfirmed({ message }: Error): void {

@@ -4,8 +4,9 @@
  */
 
 import { checkOptions, type OptionNames } from "../../base/options.ts";
+import { warnUnlessAwaited } from "../../base/warn-unless-awaited.ts";
 import { withCapturedArgs } from "../client/captured-args.ts";
-import { lastProcedure } from "../client/last-call.ts";
+import { lastProcedure, warnOfUnconfirmed } from "../client/last-call.ts";
 import { synchronous } from "../contain.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 import {
@@ -104,9 +105,13 @@ export class GssCaller implements RpcCaller, RpcSender {
 
   /**
    * Destroys the context on both sides. The underlying client stays open. If no call has followed the latest one-way
-   * call, this first calls procedure 0, and rejects as that closing call does.
+   * call, this first calls procedure 0, and rejects as that closing call does. If nobody awaits it, that is a warning.
    */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return warnUnlessAwaited(this.confirmAndDestroy(), warnOfUnconfirmed);
+  }
+
+  private async confirmAndDestroy(): Promise<void> {
     if (this.starting.size > 0) await Promise.allSettled(this.starting);
     try {
       if (this.hasOpenBatch) await this.call(lastProcedure(this.options), undefined);

@@ -49,7 +49,8 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
   /**
    * Limits for the duplicate request cache, which prevents a retransmitted call from running twice. A duplicate of
    * a finished call gets the cached reply. A duplicate is dropped if the call is still in progress, was one-way,
-   * or had a reply larger than `bytesLimit`. Procedure 0 is never cached. `false` disables the cache, which is
+   * or had a reply larger than `bytesLimit`. After its reply, a call with an xid below 65,536 runs again.
+   * Procedure 0 is never cached. `false` disables the cache, which is
    * slightly faster, and safe if all procedures are idempotent. For the defaults, see `DuplicateCacheLimits`.
    */
   readonly duplicateCache?: Partial<DuplicateCacheLimits> | false | undefined;
