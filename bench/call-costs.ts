@@ -8,7 +8,7 @@
 import { resolve } from "node:path";
 import { enterRpcbindNamespaces } from "../test/support/rpcbind-programs.ts";
 import { missingCPackages } from "../test/support/stock-rpcgen.ts";
-import type { Language } from "../test/system/clients/server-specification/implementations.ts";
+import type { Language, SpecOptions } from "../test/system/clients/server-specification/implementations.ts";
 import { SpecServer } from "../test/system/clients/server-specification/spec-server.ts";
 import { exactCpuMs } from "./harness/machine.ts";
 import { median } from "./harness/median.ts";
@@ -26,11 +26,21 @@ const CALLS: Readonly<Record<string, Calls>> = {
   "reply of 3 MB": { clients: 1, calls: 150, operation: "get", bytes: 3_000_000 },
 };
 
-const SERVERS: Readonly<Record<string, { readonly language: Language; readonly concurrent: number }>> = {
+/** A program's data of 220,000 objects. Each full garbage collection must visit them. */
+const HEAP_MIB = 100;
+
+const SERVERS: Readonly<Record<string, { readonly language: Language } & SpecOptions>> = {
   RpcServer: { language: "typescript", concurrent: 1 },
-  serveRpc: { language: "typescript", concurrent: 0 },
-  "Go server": { language: "go", concurrent: 0 },
-  "Python server": { language: "python", concurrent: 0 },
+  "RpcServer with a heap": { language: "typescript", concurrent: 1, heapMib: HEAP_MIB },
+  "RpcServer with a heap, no garbage": {
+    language: "typescript",
+    concurrent: 1,
+    heapMib: HEAP_MIB,
+    avoidsGarbage: 1,
+  },
+  serveRpc: { language: "typescript" },
+  "Go server": { language: "go" },
+  "Python server": { language: "python" },
 };
 
 /** Clients, and the process whose CPU time counts. */
@@ -57,8 +67,8 @@ async function row(name: string, calls: Calls, sides: readonly Side[]): Promise<
 }
 
 async function serverRows(name: string, other: string | undefined): Promise<string[][]> {
-  const { language, concurrent } = SERVERS[name]!;
-  const start = (root: string) => SpecServer.start(language, { concurrent, register: 0 }, [], root);
+  const { language, ...options } = SERVERS[name]!;
+  const start = (root: string) => SpecServer.start(language, { ...options, register: 0 }, [], root);
   const servers = [await start(ROOT), await (other ? start(other) : SpecServer.start("c", {}, []))];
   try {
     const sides = servers.map(({ tcp, program }) => ({

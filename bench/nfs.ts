@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { KvClient } from "../src/kv/index.ts";
 import { freePorts } from "../test/support/free-ports.ts";
 import type { Comparison } from "./harness/comparison.ts";
-import { peakMemoryBytes } from "./harness/machine.ts";
+import { exactCpuMs, peakMemoryBytes } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
@@ -151,7 +151,8 @@ async function rates(
     { work: "read", count: mib, benchmark: "read it", unit: "MiB/s" },
   ].map((one) => ({
     ...one,
-    rates: { "nfsd-ts": [], blockingFs: [], "fs.promises": [], ganesha: [] } as Record<Side, number[]>,
+    rates: noFigures(),
+    cpuTimes: noFigures(),
   }));
   for (let round = 1; round <= (quick ? 1 : 3); round++) {
     for (const side of hasPeer ? [...OURS, "ganesha" as const] : OURS) {
@@ -163,7 +164,12 @@ async function rates(
         side,
       );
       await load("prime", warmUpFiles);
-      for (const one of works) one.rates[side].push(one.count / (await load(one.work, one.count)));
+      const pid = servingPidOf(running);
+      for (const one of works) {
+        const beforeMs = exactCpuMs(pid);
+        one.rates[side].push(one.count / (await load(one.work, one.count)));
+        one.cpuTimes[side].push((1000 * (exactCpuMs(pid) - beforeMs)) / one.count);
+      }
       await running.stop("SIGKILL");
       const bytes = readdirSync(directory).reduce(
         (sum, name) => sum + statSync(join(directory, name)).size,
@@ -174,7 +180,17 @@ async function rates(
       rmSync(directory, { recursive: true });
     }
   }
-  return OURS.flatMap((side) =>
+  const transfers = works.filter(({ unit }) => unit === "MiB/s");
+  const cpuRows = OURS.flatMap((side) =>
+    transfers.map(({ work, cpuTimes }) => ({
+      benchmark: `NFS on ${storage.name}, ${side}: CPU time to ${work} a MiB`,
+      unit: "µs",
+      sundial: cpuTimes[side],
+      peer: cpuTimes.ganesha,
+      peerName: "ganesha",
+    })),
+  );
+  const rateRows = OURS.flatMap((side) =>
     works.map(({ benchmark, unit, rates }) => ({
       benchmark: `NFS on ${storage.name}, ${side}: ${benchmark}`,
       unit,
@@ -184,6 +200,11 @@ async function rates(
       target: { kind: "atLeast", ratio: side === "nfsd-ts" ? 0.6 : 0.5 } as const,
     })),
   );
+  return [...rateRows, ...cpuRows];
+}
+
+function noFigures(): Record<Side, number[]> {
+  return { "nfsd-ts": [], blockingFs: [], "fs.promises": [], ganesha: [] };
 }
 
 /** Returns the process that handles the calls, which for `nfsd-ts` is a child. */

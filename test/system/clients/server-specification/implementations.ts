@@ -36,6 +36,8 @@ export interface SpecOptions {
   readonly concurrent?: number;
   /** The size of the data that the program keeps for itself. */
   readonly heapMib?: number;
+  /** 1 makes TypeScript's handlers free a large argument, and reuse a large result. */
+  readonly avoidsGarbage?: number;
   /** 1 makes TypeScript's program log each forced garbage collection. */
   readonly reportsForcedCollections?: number;
   /** 0 keeps the server out of rpcbind. */

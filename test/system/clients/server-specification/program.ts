@@ -18,6 +18,8 @@ import { type Job, SPEC_ADD, SPEC_HOLD, SPEC_POST, SPEC_SIZE, specV1Service, Way
 const host = "127.0.0.1";
 let counter = 0;
 let ownPort = 0;
+let avoidsGarbage = false;
+let lastZeros = new Uint8Array(0);
 const waitingParties: (() => void)[] = [];
 /** It is exported so that it stays alive. */
 export const ownData: unknown[] = [];
@@ -65,9 +67,17 @@ function fail(way: number): Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBu
 }
 
 const service = specV1Service({
-  size: (data) => data.length,
+  size(data) {
+    const { length } = data;
+    if (avoidsGarbage) data.buffer.transfer(0);
+    return length;
+  },
   fail,
-  zeros: (count) => new Uint8Array(count),
+  zeros(count) {
+    if (!avoidsGarbage) return new Uint8Array(count);
+    if (lastZeros.length !== count) lastZeros = new Uint8Array(count);
+    return lastZeros.fill(0);
+  },
   async hold(path) {
     console.log("holding");
     while (!existsSync(path)) await sleep(2);
@@ -108,6 +118,7 @@ async function serve(args: readonly string[]): Promise<void> {
     args.map((arg) => arg.split("=")).map(([name, value]) => [name, Number(value)]),
   );
   createOwnData(given.heapMib ?? 0);
+  avoidsGarbage = given.avoidsGarbage === 1;
   if (given.reportsForcedCollections === 1) reportForcedCollections();
   const certs = process.env["SPEC_CERTS"];
   const pem = (name: string): Buffer => readFileSync(join(certs!, name));
