@@ -45,6 +45,8 @@ export interface ConnectionTurns {
 
 /** A large request that is being received. */
 export interface Upload {
+  /** Whether memory is short, and this is one of the few calls that may finish. */
+  readonly isBeyondLimit?: boolean;
   /** Reports how much has arrived, and returns whether to read more. */
   mayContinue(receivedBytes: number): boolean;
   /** The room that is reserved for the request. Its buffer may grow to this size. */

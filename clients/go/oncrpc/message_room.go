@@ -11,6 +11,9 @@ import (
 // A waiting message looks for memory that the program has freed at this interval, and is reported after waitWarningTime.
 const memoryCheckTime, waitWarningTime = 100 * time.Millisecond, time.Second
 
+// While messages hold less than one of unmeasuredParts of the margin, free memory is not measured.
+const unmeasuredParts = 4
+
 // messageRoom is the account of the memory that large calls and replies hold. Nothing waits below its limit while
 // the process has memory to spare. Beyond that, there are two ways forward:
 //
@@ -142,6 +145,13 @@ func (r *messageRoom) isWanted() bool {
 	return len(r.waiting) > 0 || r.uploadBytes > r.limitBytes
 }
 
+// isShortOf reports whether the process lacks so much free memory beside its reserves.
+func (r *messageRoom) isShortOf(bytes int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.figures().hasSpare(bytes)
+}
+
 // shareOf limits what one reply counts, so that one slow reader does not stop all large replies.
 func (r *messageRoom) shareOf(bytes int64) int64 { return min(bytes, r.limitBytes/4*3) }
 
@@ -174,8 +184,13 @@ func (r *messageRoom) figures() roomFigures {
 }
 
 func (r *messageRoom) spareBytes() int64 {
-	if r.uploadBytes+r.queuedBytes+r.runningBytes+r.replyBytes < r.process.marginBytes {
+	heldBytes := r.uploadBytes + r.queuedBytes + r.runningBytes + r.replyBytes
+	if heldBytes < r.process.marginBytes/unmeasuredParts {
 		return math.MaxInt64
+	}
+	// Messages can always use the margin, so that garbage alone stops nothing.
+	if leftBytes := r.process.marginBytes - heldBytes; leftBytes > 0 {
+		return max(r.process.spareBytes(), leftBytes)
 	}
 	return r.process.spareBytes()
 }

@@ -8,6 +8,8 @@ const (
 	modestBytesMax, reserveParts = 4 << 20, 8
 	// reserveBytesMax is the most free memory that is kept for that reserve, and again for the calls that finish.
 	reserveBytesMax = 64 << 20
+	// reserveBytesMin is always left for modest uploads, so that small calls pass even many large ones.
+	reserveBytesMin = 2 << 20
 	// finishingUploads is the number of calls that may finish beyond the limit. With fewer, slow links would take turns.
 	finishingUploads = 8
 	// reserves is the number of ways beyond the limit: modest messages, and finishing uploads.
@@ -56,7 +58,7 @@ func (f roomFigures) uploadCase(u *upload, promisedBytes int64) roomCase {
 	switch {
 	case f.heldBytes()+promisedBytes < f.limitBytes && isAmple:
 		return caseWithinLimit
-	case u.receivedBytes < f.modestBytes(promisedBytes):
+	case u.receivedBytes < min(f.modestBytes(promisedBytes), f.spareForModest(promisedBytes)/reserveParts):
 		return caseModest
 	case f.queuedBytes >= min(f.limitBytes, f.marginBytes):
 		return caseBehindQueue
@@ -101,6 +103,19 @@ func (f roomFigures) hasMemoryToFinish(u *upload) bool {
 	}
 	sharedBytes := min(f.limitBytes/4, f.reserveBytes())
 	return f.finishingBytes()-furthest.beyondLimit() < sharedBytes && f.hasSpare(copyBytes)
+}
+
+// spareForModest returns the free memory that modest uploads may use. Each may be the beginning of a large call, so
+// together they get one reserve. They leave the rest to the uploads that finish, and to their garbage.
+func (f roomFigures) spareForModest(promisedBytes int64) int64 {
+	usedBytes := f.uploadBytes
+	for _, u := range f.finishing {
+		if u.receivedBytes > modestBytesMax {
+			usedBytes -= u.receivedBytes
+		}
+	}
+	beyondReservesBytes := f.spareBytes - promisedBytes - reserves*f.reserveBytes() - f.growthBytes
+	return max(beyondReservesBytes, f.reserveBytes()-usedBytes, reserveBytesMin)
 }
 
 // modestBytes returns the size up to which a message may use what is left of the reserve.

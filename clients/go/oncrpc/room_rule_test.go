@@ -29,6 +29,8 @@ func TestUploadCases(t *testing.T) {
 		{"without ample memory", roomWith(10, 0, 0, 94), 10, caseFinishing},
 		{"a small one at the limit", roomWith(256, 0, 0, 8192), 1, caseModest},
 		{"a small one, with little reserve left", roomWith(312, 0, 0, 8192), 1, caseFinishing},
+		{"a small one, short of memory", roomWith(23, 0, 0, 60), 1, caseModest},
+		{"a small one, when others have used the reserve", roomWith(24, 0, 0, 60), 1, caseFinishing},
 		{"behind complete calls", roomWith(0, 256, 0, 8192), 10, caseBehindQueue},
 		{"short of memory, behind a margin of complete calls", roomWith(0, 32, 0, 70), 10, caseBehindQueue},
 		{"short of memory, behind fewer complete calls", roomWith(0, 31, 0, 70), 10, caseFinishing},

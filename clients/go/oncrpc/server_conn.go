@@ -2,6 +2,7 @@ package oncrpc
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -47,6 +48,9 @@ type serverConn struct {
 	input, output buffer
 	// inputBytes is how much of input is filled.
 	inputBytes int
+	// moved is the value whose part of input has been freed, and movedFrom the beginning of that part.
+	moved     []byte
+	movedFrom *byte
 	// expectedBytes is the size of the last large call. The next one begins in a buffer of that size.
 	expectedBytes int
 	// replyBytes is the size of the reply that counts towards the server's room, or 0.
@@ -278,8 +282,22 @@ func (c *serverConn) lendTo(call *servedCall) {
 	call.reply.Borrow(c)
 }
 
+// MoveValue keeps a call from being in memory twice while memory is short. The previous call's arguments are still
+// there as garbage, because only this allocation starts their collection.
+func (c *serverConn) MoveValue(source []byte) []byte {
+	if c.movedFrom == &source[0] {
+		return bytes.Clone(c.moved)
+	}
+	if c.moved != nil || !c.server.room.isShortOf(copies*int64(len(source))) {
+		return bytes.Clone(source)
+	}
+	c.moved, c.movedFrom = moveOut(source), &source[0]
+	return c.moved
+}
+
 // ReturnInput frees the memory of a large call, whose arguments are copies.
 func (c *serverConn) ReturnInput() {
+	c.moved, c.movedFrom = nil, nil
 	c.expectedBytes = c.inputBytes
 	c.server.buffers.give(&c.input, c.inputBytes)
 	c.server.room.start(&c.upload)
@@ -294,6 +312,7 @@ func (c *serverConn) GrowOutput(data []byte, more int) []byte {
 }
 
 func (c *serverConn) releaseCall() {
+	c.moved, c.movedFrom = nil, nil
 	c.server.buffers.give(&c.input, c.inputBytes)
 	c.server.room.release(&c.upload)
 }

@@ -114,8 +114,16 @@ def connect(
                     subject = f"{format_address(target, port)}, which rpcbind lists for program {prog}"
                 dial = dialer or functools.partial(connect_tcp, reserved_port=reserved_port)
                 sock = dial(target, port, time_left(deadline))
-            connect_time = time.monotonic() - began
-            connection = Connection(sock, auth, timeout, record_limit, decoding, last_fragment_after, connect_time)
+            elapsed = time.monotonic() - began
+            connection = Connection(
+                sock,
+                auth,
+                timeout,
+                record_limit,
+                decoding,
+                last_fragment_after=last_fragment_after,
+                connect_time=elapsed,
+            )
             failed.enter_context(connection)
             if tls is not None:
                 connection._start_tls(prog, vers, tls, host, deadline)

@@ -76,6 +76,10 @@ class RoomUpload implements Upload, HeldUpload {
     return this.heldBytes > 0;
   }
 
+  get isBeyondLimit(): boolean {
+    return this.room.finishing.has(this);
+  }
+
   mayContinue(receivedBytes: number): boolean {
     const { room } = this;
     this.receivedBytes = receivedBytes;

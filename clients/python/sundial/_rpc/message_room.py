@@ -9,6 +9,8 @@ from .room_rule import Case, RoomFigures, Upload, reply_case, upload_case
 LARGE_BYTES = 65536
 #: The most that a large call reads before it asks for room again.
 UPLOAD_READ_BYTES = 256 << 10
+# While messages hold less than one of so many parts of the margin, free memory is not measured.
+_UNMEASURED_PARTS = 4
 _PROCEEDING = (Case.WITHIN_LIMIT, Case.MODEST, Case.FINISHING)
 
 
@@ -129,4 +131,9 @@ class MessageRoom:
         )
 
     def _spare(self) -> int:
-        return sys.maxsize if self._call_bytes + self.reply_bytes < self._process.margin else self._process.spare()
+        held = self._call_bytes + self.reply_bytes
+        if held < self._process.margin // _UNMEASURED_PARTS:
+            return sys.maxsize
+        # Messages can always use the margin.
+        left = self._process.margin - held
+        return max(self._process.spare(), left) if left > 0 else self._process.spare()

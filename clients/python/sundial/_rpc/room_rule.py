@@ -10,6 +10,8 @@ _MODEST_BYTES_MAX = 4 << 20
 _RESERVE_PARTS = 8
 # The most free memory that is kept for that reserve, and again for the calls that finish.
 _RESERVE_BYTES_MAX = 64 << 20
+# What is always left for modest uploads, so that small calls pass even many large ones.
+_RESERVE_BYTES_MIN = 2 << 20
 # The number of calls that may finish beyond the limit. With fewer, slow links would take turns.
 _FINISHING_UPLOADS = 8
 # The number of ways beyond the limit: modest messages, and finishing uploads.
@@ -66,7 +68,7 @@ def upload_case(room: RoomFigures, upload: Upload, promised: int) -> Case:
     is_ample = room.spare - promised > _RESERVES * _reserve(room) + upload.held_bytes
     if _held(room) + promised < room.limit and is_ample:
         return Case.WITHIN_LIMIT
-    if upload.held_bytes < _modest(room, promised):
+    if upload.held_bytes < min(_modest(room, promised), _spare_for_modest(room, promised) // _RESERVE_PARTS):
         return Case.MODEST
     if room.queued >= min(room.limit, room.margin):
         return Case.BEHIND_QUEUE
@@ -92,6 +94,13 @@ def _has_memory_to_finish(room: RoomFigures, upload: Upload) -> bool:
         return room.spare > upload.held_bytes or room.queued + room.replies < room.margin
     has_room = sum(beyond.values()) - beyond[furthest] < min(room.limit // 4, _reserve(room))
     return has_room and room.spare > sum(one.held_bytes for one in beyond)
+
+
+def _spare_for_modest(room: RoomFigures, promised: int) -> int:
+    """Any upload may begin a large call, so the modest ones together get one reserve, and leave the rest."""
+    large = sum(one.held_bytes for one in room.finishing if one.held_bytes > _MODEST_BYTES_MAX)
+    used = room.calls - room.queued - large
+    return max(room.spare - promised - _RESERVES * _reserve(room), _reserve(room) - used, _RESERVE_BYTES_MIN)
 
 
 def _modest(room: RoomFigures, promised: int) -> int:

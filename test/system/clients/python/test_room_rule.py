@@ -35,6 +35,8 @@ UPLOADS = [
     ("without ample memory", room(10, spare=74), 10, Case.FINISHING),
     ("a small one at the limit", room(256), 1, Case.MODEST),
     ("a small one, with little reserve left", room(312), 1, Case.FINISHING),
+    ("a small one, short of memory", room(23, spare=60), 1, Case.MODEST),
+    ("a small one, when others have used the reserve", room(24, spare=60), 1, Case.FINISHING),
     ("behind complete calls", room(queued=256), 10, Case.BEHIND_QUEUE),
     ("short of memory, behind a margin of complete calls", room(queued=32, spare=70), 10, Case.BEHIND_QUEUE),
     ("short of memory, behind fewer complete calls", room(queued=31, spare=70), 10, Case.FINISHING),

@@ -98,6 +98,14 @@ export const CLOSING_SCENARIOS: Scenarios = {
     await until(() => sender.stdout().split("posted").length > 3, "the calls are sent");
     await server.untilReadingStops();
     await server.beginStop();
+    // Go's stop begins some time after the signal, and closes the port.
+    if (language === "go")
+      await eventually("the port is closed", () =>
+        server.connect().then(
+          () => undefined,
+          () => true,
+        ),
+      );
     server.release();
     await server.program.ended;
     sender.process.stdin!.write("close\n");

@@ -198,6 +198,13 @@ export const LIMIT_SCENARIOS: Scenarios = {
   "Large messages: in 512 MiB, 3 uploads of 100 MB beside its own data": besideOwnData("3 uploads of 100 MB"),
   "Large messages: in 512 MiB, 160 uploads of 3 MB beside its own data": besideOwnData("160 uploads of 3 MB"),
 
+  async "Large messages: in 512 MiB, most of which is own data"(serve, language) {
+    // TypeScript's program then has over 300 MiB, and a heap whose collection takes as long as an upload.
+    const heapMib = language === "typescript" ? 230 : 180;
+    const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GOMEMLIMIT=340MiB"];
+    await LOADS["16 uploads of 34 MB"]!(await serve({ heapMib }, wrapper), 1);
+  },
+
   async "Large messages: in 512 MiB, no collection is forced"(serve) {
     // Go's trace marks each forced collection.
     const wrapper = [...new MemoryCgroup(512 * MIB).wrap([]), "env", "GODEBUG=gctrace=1"];
