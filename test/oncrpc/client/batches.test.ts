@@ -17,6 +17,7 @@ import {
   RpcTimeoutError,
   RpcTransportError,
   streamTransport,
+  tcpTransport,
 } from "../../../src/oncrpc/index.ts";
 import { words } from "../../support/bytes.ts";
 import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
@@ -199,6 +200,21 @@ test("a close that fails is a warning if nobody awaits it, and otherwise only an
   }
   process.off("warning", onWarning);
   assert.match(warnings[0]!, /^one-way calls may be lost: close: /);
+});
+
+test("over TCP, close does not wait for one-way handlers that have started", async () => {
+  const running: (() => void)[] = [];
+  const service = echoService((data, context) => {
+    context.noReply();
+    return new Promise((resolve) => running.push(() => resolve(data)));
+  });
+  await using server = new RpcServer({ services: [service] });
+  const client = new RpcClient(tcpTransport(await server.listen()));
+  // After so many bytes, `close` would wait and fail, instead of giving up with a warning.
+  for (let count = 0; count < 3; count++) await client.send(ECHO, new Uint8Array(10_000));
+  await client.close();
+  assert.is(running.length, 3);
+  for (const finish of running) finish();
 });
 
 test("a server without procedure 0 confirms a batch by refusing that call", async () => {
