@@ -168,7 +168,8 @@ async function rates(
       for (const one of works) {
         const beforeMs = exactCpuMs(pid);
         one.rates[side].push(one.count / (await load(one.work, one.count)));
-        one.cpuTimes[side].push((1000 * (exactCpuMs(pid) - beforeMs)) / one.count);
+        // The client does the work twice, and times only the second pass.
+        one.cpuTimes[side].push((1000 * (exactCpuMs(pid) - beforeMs)) / (2 * one.count));
       }
       await running.stop("SIGKILL");
       const bytes = readdirSync(directory).reduce(

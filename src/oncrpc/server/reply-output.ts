@@ -9,6 +9,8 @@ import type { UnreadOutput, UnreadReplies } from "./unread-replies.ts";
 
 /** Up to this many bytes of replies may be written before the server's memory accounting is updated. */
 const UNCOUNTED_BYTES = 16 * 1024;
+/** The largest write to a peer that keeps up. An NFS reply of 1 MiB then costs one system call, and wakes its reader once. */
+const FAST_PART_BYTES = 5 * PART_BYTES;
 
 /**
  * The output of a server over one connection. Unread output counts towards the limit for all peers together.
@@ -30,6 +32,8 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   /** The bytes that have been sent in small parts over TLS. */
   private smallPartsBytes = 0;
   private isBulk = false;
+  /** Whether the kernel has taken the last large reply at once. */
+  private keepsUp = false;
   /** The writer position at which memory is next counted. */
   private nextCount = UNCOUNTED_BYTES;
   private isOver = false;
@@ -59,7 +63,10 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   }
 
   override flush(): void {
+    const isLarge = this.writer.position > PART_BYTES;
     super.flush();
+    // A server that gives turns keeps the small parts, by which it measures a connection's share.
+    if (isLarge) this.keepsUp = !this.isBlocked && this.turns === undefined;
     if (this.isBlocked) this.heldSinceMs ??= performance.now();
     else if (this.writer.capacityBytes > NEW_BUFFER_BYTES + this.grownBytes) this.keepOrShrink();
     this.count();
@@ -102,13 +109,14 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   }
 
   protected override get partBytes(): number {
+    if (this.keepsUp && this.stream.tls === undefined) return FAST_PART_BYTES;
     return this.isBulk || this.isExempt || this.stream.tls === undefined ? PART_BYTES : TLS_PART_BYTES;
   }
 
   protected override waitsForPart(bytes: number): void {
     if (this.isExempt || this.isOver) return;
     this.turns?.noteSending(bytes);
-    if (this.partBytes === PART_BYTES) return;
+    if (this.partBytes >= PART_BYTES) return;
     this.smallPartsBytes += Math.min(bytes, TLS_PART_BYTES);
     this.isBulk = this.smallPartsBytes >= BULK_TLS_AFTER_BYTES && this.buffers.tryBulk();
   }

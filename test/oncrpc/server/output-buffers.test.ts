@@ -85,4 +85,23 @@ test("a reply that is nearly sent counts with its whole buffer", () => {
   assert.is(server.unread.usedBytes, 0);
 });
 
+test("a peer that keeps up gets a reply of 1 MiB in one write, until a write has to wait", () => {
+  const writes: number[] = [];
+  let hasRoom = true;
+  const write = ({ length }: Uint8Array): boolean => {
+    writes.push(length);
+    return hasRoom;
+  };
+  const output = new ReplyOutput({ write } as unknown as ByteStream, {}, newServer(), undefined, () => {});
+  const counts = [true, true, false, true].map((takesAll) => {
+    hasRoom = takesAll;
+    writes.length = 0;
+    output.writer.encoded(new Uint8Array(4 * PART_BYTES));
+    output.flush();
+    while (output.isBlocked) output.drained();
+    return writes.length;
+  });
+  assert.equal(counts, [4, 1, 1, 4]);
+});
+
 test.run();
