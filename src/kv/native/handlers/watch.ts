@@ -27,6 +27,7 @@ import { COLD_BATCH_RECORDS, COLD_SMALL_READ_BYTES, WAIT_JITTER } from "../polic
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { ChangeSearch } from "../store/change-search.ts";
+import type { Reader } from "../store/cold/disk-queue.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { SpanRecords } from "../store/span-changes.ts";
 import { answerHeader } from "./answer-header.ts";
@@ -166,8 +167,7 @@ async function changesFrom(
     const known = finds.get(interest, from);
     if (known !== undefined) return known;
     const candidates = candidatesFor(machine, args, from);
-    const isCrowded = from < store.changes.firstInMemory && store.cold.wouldQueueLargeRead(reader);
-    const limit = isCrowded ? SMALL_RESPONSE : { limitBytes: limits.rangeBytes };
+    const limit = isCrowded(store, from, reader) ? SMALL_RESPONSE : { limitBytes: limits.rangeBytes };
     const search = new ChangeSearch(store, { from, candidates, isSought, ...limit });
     const scanning = store.cold.read(reader, () => search.advance(FIRST_SCAN_CHANGES));
     if (scanning instanceof Promise) await scanning;
@@ -191,15 +191,24 @@ async function changesFrom(
       await pace.turn(context.peer, args.flags & KV_WATCH_PREVIOUS ? undefined : waited.found.bytes);
       return waited.found;
     }
-    if (waited.kind === "stopping") return refusal(KvStatus.KV_UNAVAILABLE, STOPPING);
-    if (waited.kind === "noLeader") return refusal(KvStatus.KV_UNAVAILABLE, NO_LEADER);
-    if (waited.kind === "behind") return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
     if (waited.kind === "look") continue;
+    if (waited.kind !== "timeIsUp") return interruption(parts, waited.kind);
     isTimeUp = true;
     from = waited.next;
     // An empty response asserts that nothing changed, so first confirm that this server is up to date.
     if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   }
+}
+
+/** Whether a large response would have to wait for the disk behind other readers. */
+function isCrowded(store: MvccStore, from: number, reader: Reader): boolean {
+  return from < store.changes.firstInMemory && store.cold.wouldQueueLargeRead(reader);
+}
+
+/** Returns the refusal for a wait that the server has ended early. */
+function interruption(parts: HandlerContext, cause: "stopping" | "noLeader" | "behind"): Refusal {
+  if (cause === "behind") return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
+  return refusal(KvStatus.KV_UNAVAILABLE, cause === "stopping" ? STOPPING : NO_LEADER);
 }
 
 /** Moves `from` to the start of its transaction. Returns a refusal if a restore has lost that revision. */
