@@ -46,9 +46,9 @@ class Client(BaseClient):
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Shuts the client down, and releases the locks that this thread or a thread that has ended has left behind.
+        """Shuts the client down. It waits only briefly for daemon threads, and for the locks that it leaves behind.
 
-        It waits only briefly for the locks of daemon threads.
+        Those locks are released if the program has no other thread that could be using them. Otherwise, they expire.
         """
         run_cleanup(self._client._shut_down(None, [threading.current_thread()], is_leaving=True))
 

@@ -35,6 +35,8 @@ export const RECONNECT_BACKOFF = { minMs: 10, maxMs: 100 };
 export const CLUSTER_ID_TIMEOUT_MS = 60_000;
 /** How long to wait for the removal of a lease or queue entry that is not needed. Otherwise, it expires. */
 export const CLEANUP_WAIT_MS = 2_000;
+/** How long the end of the client's block waits for a lock that may have no user. A holder that waits for its signal needs less. */
+export const LEAVING_WAIT_MS = 500;
 /** The time before each check of the cluster during a shutdown, so that a prompt shutdown makes no extra request. */
 export const SHUTDOWN_CHECK_PAUSE_MS = 500;
 /** The timeout of that check. It is long enough for an election, and lets a shutdown end within 5 s of an outage (rule 8.8). */

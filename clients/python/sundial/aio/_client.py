@@ -26,12 +26,12 @@ class Client(BaseClient):
         return self
 
     async def __aexit__(self, kind: object = None, *_: object) -> None:
-        """Shuts the client down, and releases the locks that this task or a task that has ended has left behind."""
+        """Shuts the client down. It releases the locks that it leaves behind, if no other task could use them."""
         task = asyncio.current_task()
         try:
             for steps in current_steps():
                 if steps.hold.engine.cluster is self._cluster and steps.hold.is_left_by(task):
-                    await steps.finish(has_failed=is_failure(kind))
+                    await steps.finish(task, has_failed=is_failure(kind))
         finally:
             await self._shut_down(None, calling_tasks(), is_leaving=True)
 

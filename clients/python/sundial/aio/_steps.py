@@ -6,21 +6,24 @@ Cancelling a task stops neither, so the next holder could otherwise start in the
 import asyncio
 import contextlib
 import logging
-import time
 import weakref
 from asyncio.subprocess import Process
+from collections.abc import Iterator
 from concurrent import futures
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .._core.holds import Hold
-from .._core.tasks import running_task
+from .._core.tasks import running_task, spawn
+from ._process_tree import ProcessTree
 from ._step_events import observe
 
 _POLL = 0.01
 # How long a release may wait for steps before the client logs a warning.
 _WARNING_DELAY = 5
+# How long a terminated child may run before its output is discarded. It may be blocked on a pipe that nobody reads.
+_DISCARD_DELAY = 1
 
 #: The steps of the locks under which the current code runs. A task inherits them from the code that creates it.
 _current: ContextVar[tuple[weakref.ref[Steps], ...]] = ContextVar("sundial steps", default=())
@@ -32,12 +35,12 @@ class _Waiter:
     """The future or task that waits for a step."""
 
     future: asyncio.Future[Any]
-    #: Whether the lock's holder has awaited that future, directly or through other tasks.
-    is_awaited: bool = False
+    #: That future, and the tasks that have awaited it, directly or through other tasks.
+    awaited_by: weakref.WeakSet[asyncio.Future[Any]] = field(default_factory=weakref.WeakSet)
 
-    def counts(self, has_failed: bool) -> bool:
-        """Whether the step is the holder's. A step that a background task still waits for is not."""
-        return self.future.cancelled() or (has_failed and self.is_awaited)
+    def note_awaiting_tasks(self) -> None:
+        if (graph := asyncio.capture_call_graph(self.future, limit=0)) is not None:
+            self.awaited_by.update(_futures_in(graph))
 
 
 class Steps:
@@ -71,45 +74,52 @@ class Steps:
     def _new_waiter(self, future: asyncio.Future[Any]) -> _Waiter:
         waiter = _Waiter(future)
         # The holder awaits the future only once the running code has yielded.
-        self.hold.engine.loop.call_soon(self._note_if_awaited, waiter)
+        self.hold.engine.loop.call_soon(waiter.note_awaiting_tasks)
         return waiter
 
     def note_awaited(self) -> None:
         """Call this before the holder is cancelled. `asyncio.wait` and `shield` do not pass a cancellation on."""
         for waiter in (*self._threads.copy().values(), *(waiter for _, waiter in self._children)):
-            self._note_if_awaited(waiter)
+            waiter.note_awaiting_tasks()
 
-    def _note_if_awaited(self, waiter: _Waiter) -> None:
-        graph = asyncio.capture_call_graph(waiter.future, limit=0)
-        if graph is not None and self.hold.holder is not None:
-            waiter.is_awaited |= _leads_to(graph, self.hold.holder())
-
-    async def finish(self, *, has_failed: bool) -> None:
+    async def finish(self, holder: asyncio.Task[Any] | None, *, has_failed: bool) -> None:
         """Waits for the threads that a cancellation has left running. A further cancellation is raised only after that.
 
-        After a failure or a cancellation, this waits for all of the holder's threads, and terminates its children.
+        After a failure or a cancellation, this waits for all threads that `holder` has awaited, and terminates such
+        children. The task that ends the lock is its holder, because another task may have acquired it for several jobs.
         """
-        threads = [call for call, waiter in self._threads.copy().items() if waiter.counts(has_failed)]
-        children = {child for child, waiter in self._children if has_failed and waiter.counts(has_failed)}
-        for child in children:
-            with contextlib.suppress(ProcessLookupError, PermissionError):
-                child.terminate()
+
+        def is_holders(waiter: _Waiter) -> bool:
+            return waiter.future.cancelled() or (has_failed and holder is not None and holder in waiter.awaited_by)
+
+        threads = [call for call, waiter in self._threads.copy().items() if is_holders(waiter)]
+        children = {child for child, waiter in self._children if has_failed and is_holders(waiter)}
+        trees = [ProcessTree(child) for child in children if child.returncode is None]
+        if not threads and not trees:
+            return
+        self.hold.awaits_steps = True
+        self.hold.wake_waiters()
+        for tree in trees:
+            tree.terminate()
+        helpers = [spawn(self._warn_later()), *(spawn(_discard_later(pipe)) for pipe in _outputs_of(trees))]
         cancellation: asyncio.CancelledError | None = None
-        warn_at: float | None = time.monotonic() + _WARNING_DELAY
-        while not all(call.done() for call in threads) or any(child.returncode is None for child in children):
-            if warn_at is not None and time.monotonic() >= warn_at:
-                warn_at = None
-                _logger.warning(
-                    "the release of %s is waiting for a thread or a child process that its holder has awaited; "
-                    "end a long step when lock.stopping is True",
-                    self.hold.description,
-                )
+        while not all(call.done() for call in threads) or any(tree.is_running for tree in trees):
             try:
                 await asyncio.sleep(_POLL)
             except asyncio.CancelledError as error:
                 cancellation = error
+        for helper in helpers:
+            helper.cancel()
         if cancellation is not None:
             raise cancellation
+
+    async def _warn_later(self) -> None:
+        await asyncio.sleep(_WARNING_DELAY)
+        _logger.warning(
+            "the release of %s is waiting for a thread or a child process that its holder has awaited; "
+            "end a long step when lock.stopping is True",
+            self.hold.description,
+        )
 
 
 def current_steps() -> list[Steps]:
@@ -136,5 +146,19 @@ def _on_child(child: Process) -> None:
             steps.add_child(child, task)
 
 
-def _leads_to(graph: asyncio.FutureCallGraph, task: object) -> bool:
-    return graph.future is task or any(_leads_to(waiting, task) for waiting in graph.awaited_by)
+def _futures_in(graph: asyncio.FutureCallGraph) -> Iterator[asyncio.Future[Any]]:
+    yield graph.future
+    for waiting in graph.awaited_by:
+        yield from _futures_in(waiting)
+
+
+def _outputs_of(trees: list[ProcessTree]) -> list[asyncio.StreamReader]:
+    return [pipe for tree in trees for pipe in (tree.child.stdout, tree.child.stderr) if pipe is not None]
+
+
+async def _discard_later(pipe: asyncio.StreamReader) -> None:
+    await asyncio.sleep(_DISCARD_DELAY)
+    # The stream raises RuntimeError if the program is reading it too.
+    with contextlib.suppress(RuntimeError):
+        while await pipe.read(1 << 16):
+            pass

@@ -13,8 +13,8 @@ type ClusterCheck = (timeoutMs: number) => Promise<boolean>;
 interface ShutdownOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** True at the end of the client's `await using` block, which ends the use of the locks that are still held. */
-  readonly releasesLocks: boolean;
+  /** How long to wait for locks without a callback, if less than `timeoutMs`. The program may have forgotten them. */
+  readonly lockWaitMs?: number | undefined;
 }
 
 /** Tracks a client's work in progress, and ends it when the client is closed or shut down. */
@@ -110,19 +110,15 @@ export class Lifecycle {
 
   /** Resolves at the timeout at the latest. While a callback runs, the client stays open even after that (rule 8.5). */
   async shutdown(
-    { timeoutMs, signal, releasesLocks }: ShutdownOptions,
+    { timeoutMs, signal, lockWaitMs }: ShutdownOptions,
     isClusterDown: ClusterCheck,
   ): Promise<void> {
-    this.drained ??= this.unlessOutage(this.drain(releasesLocks), isClusterDown);
+    this.drained ??= this.unlessOutage(this.drain(lockWaitMs), isClusterDown);
     const { drained, criticalSections } = this;
     const waitForDrain = (ms: number, stop?: AbortSignal): Promise<unknown> =>
       new Deadline(this.world, ms, stop).race(drained).catch(() => {});
     const finish = (): void => {
-      for (const { what } of this.heldLocks())
-        this.world.warn?.(
-          `${what} was not released before the shutdown ended, so it expires after its TTL; release it before the shutdown, or when lock.stopping is aborted`,
-          "SUNDIAL_LOCK_NOT_RELEASED",
-        );
+      this.abandonLocks();
       this.disconnect();
     };
     await waitForDrain(timeoutMs, signal);
@@ -168,13 +164,26 @@ export class Lifecycle {
   }
 
   /** Aborts the signals of the remaining locks, because a holder may watch nothing else, and waits for their release. */
-  private async awaitHolders(): Promise<void> {
+  private async awaitHolders(waitMs: number | undefined): Promise<void> {
     const locks = this.heldLocks();
     for (const lock of locks)
       lock.interrupt(new KvLostError(`${lock.what} must be released: the client is shutting down`));
-    await Promise.all(locks.map((lock) => lock.untilEnded()));
+    const ended = Promise.all(locks.map((lock) => lock.untilEnded()));
+    await (waitMs === undefined ? ended : new Deadline(this.world, waitMs).race(ended));
     // A lock may have been passed to an `await using` block meanwhile.
     await this.criticalSections.idle();
+    this.abandonLocks();
+  }
+
+  /** Stops renewing the locks that were not released in time, so that they expire. */
+  private abandonLocks(): void {
+    for (const lock of this.heldLocks()) {
+      this.world.warn?.(
+        `${lock.what} was not released before the shutdown ended, so it expires after its TTL; release it before the shutdown, or when lock.stopping is aborted`,
+        "SUNDIAL_LOCK_NOT_RELEASED",
+      );
+      lock.close();
+    }
   }
 
   /**
@@ -182,10 +191,10 @@ export class Lifecycle {
    * next kind to finish. It then revokes the leases. Idle stages are not awaited, so that an idle client rejects the
    * very next call.
    */
-  private async drain(releasesLocks: boolean): Promise<void> {
+  private async drain(lockWaitMs: number | undefined): Promise<void> {
     this.stopWaits();
     if (!this.criticalSections.isIdle) await this.criticalSections.idle();
-    if (!releasesLocks && this.heldLocks().length > 0) await this.awaitHolders();
+    if (this.heldLocks().length > 0) await this.awaitHolders(lockWaitMs);
     this.acceptsOperations = false;
     if (!this.operations.isIdle) await this.operations.idle();
     this.acceptsCalls = false;

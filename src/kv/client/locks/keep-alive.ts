@@ -38,7 +38,7 @@ export interface Keeping {
 
 /** Keeps renewing a lease or lock, and signals when it can no longer be relied on. */
 export class KeepAlive {
-  /** Releases the lease or lock, if this client created it. */
+  /** Revokes the lease, if this client created it. */
   releaseAtShutdown: (() => void) | undefined;
   /** True for a lock, whose release a shutdown waits for. */
   isLock = false;

@@ -117,7 +117,6 @@ export class KvLock {
       this.onLostDuringCallback?.();
     };
     this.alive.isLock = true;
-    this.alive.releaseAtShutdown = () => void this.release();
   }
 
   /**

@@ -100,15 +100,33 @@ simulated(
   },
 );
 
-simulated("the end of the client's block releases a lock at once", async ({ cluster, kv, other }) => {
-  const startMs = cluster.clock.nowMs;
-  {
-    await using client = kv;
-    await client.lock("jobs");
-  }
-  await other.lock("jobs", { waitMs: 0 });
-  assert.ok(cluster.clock.nowMs - startMs < 1_000);
-});
+simulated(
+  "the end of the client's block neither waits long for a lock, nor hands it on in the middle of a step",
+  async ({ cluster, kv, other, warnings }) => {
+    const startMs = cluster.clock.nowMs;
+    {
+      await using client = kv;
+      await client.lock("jobs", { ttlMs: 5_000 });
+    }
+    assert.ok(cluster.clock.nowMs - startMs < 1_000);
+    assert.is(await other.count({ withLocks: true }), 1);
+    assert.equal(warnings, ["SUNDIAL_LOCK_NOT_RELEASED"]);
+    await other.lock("jobs", { waitMs: 6_000 });
+  },
+);
+
+simulated(
+  "the end of the client's block lets a holder that watches its signal release",
+  async ({ kv, other, warnings }) => {
+    {
+      await using client = kv;
+      const lock = await client.lock("jobs");
+      lock.stopping.addEventListener("abort", () => void lock.release());
+    }
+    assert.is(await other.count({ withLocks: true }), 0);
+    assert.equal(warnings, []);
+  },
+);
 
 simulated(
   "the end of the client's block releases no lock that a shutdown is waiting for",

@@ -5,9 +5,11 @@ import contextlib
 import functools
 import sys
 import threading
+import time
 import unittest
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from support import ADDRESS, LONG
 
@@ -139,17 +141,40 @@ class LockSteps(unittest.IsolatedAsyncioTestCase):
             finally:
                 await lock.release()
 
-        async def leave_to_client(step: Step) -> None:
+        step = self.new_step()
+        task = asyncio.create_task(release_in_finally(step))
+        await step.has_started.wait()
+        task.cancel()
+        await self.assert_kept_until(step.may_end.set, task)
+
+    async def test_the_end_of_the_clients_block_renews_a_lock_until_its_thread_has_ended(self) -> None:
+        locks: list[sundial.aio.Lock] = []
+
+        async def leave_to_client() -> None:
             async with self.kv:
-                _lock = await self.kv.lock(self.name, ttl=LONG)
+                locks.append(await self.kv.lock(self.name, ttl=LONG))
                 await asyncio.to_thread(step)
 
-        for work in (release_in_finally, leave_to_client):
-            step = self.new_step()
-            task = asyncio.create_task(work(step))
-            await step.has_started.wait()
-            task.cancel()
-            await self.assert_kept_until(step.may_end.set, task)
+        step = self.new_step()
+        task = asyncio.create_task(leave_to_client())
+        await step.has_started.wait()
+        task.cancel()
+        await locks[0].wait_stopping()
+        self.assertTrue(await self.is_taken())
+        self.assertTrue(locks[0].held)
+        step.may_end.set()
+        with self.assertLogs("sundial", "WARNING"):
+            await asyncio.wait([task])
+
+    async def test_a_step_that_waits_for_stopping_ends_when_its_block_is_cancelled(self) -> None:
+        def until_stopping(lock: sundial.aio.Lock) -> None:
+            while not lock.stopping:
+                time.sleep(0.001)
+
+        with self.assertRaises(TimeoutError):
+            async with self.kv.lock(self.name, ttl=LONG) as lock, asyncio.timeout(0.05):
+                await asyncio.to_thread(until_stopping, lock)
+        self.assertFalse(await self.is_taken())
 
     async def test_a_leader_does_not_start_again_beside_its_thread(self) -> None:
         step = self.new_step()
@@ -217,6 +242,62 @@ class LockSteps(unittest.IsolatedAsyncioTestCase):
             await child.stdout.readline()
             await self.assert_kept_until(functools.partial(child.stdin.write, b"\n"), task)
             self.assertEqual(child.returncode, 0)
+
+    async def test_a_release_after_a_timeout_or_a_cancellation_terminates_the_child(self) -> None:
+        for wrap in (lambda release: release, asyncio.shield):
+            child = await asyncio.create_subprocess_exec("sleep", "600")
+            lock = await self.kv.lock(self.name, ttl=LONG)
+            with self.assertRaises(TimeoutError):
+                async with asyncio.timeout(0.05):
+                    try:
+                        await child.wait()
+                    finally:
+                        await wrap(lock.release())
+            self.assertIsNotNone(child.returncode)
+
+    @unittest.skipUnless(sys.platform == "linux", "only Linux shows a child's descendants")
+    async def test_a_failed_block_terminates_the_command_of_a_shell(self) -> None:
+        with self.assertRaises(KeyError):
+            async with self.kv.lock(self.name, ttl=LONG):
+                command = "sleep 600 & echo $!; wait"
+                shell = await asyncio.create_subprocess_shell(command, stdout=asyncio.subprocess.PIPE)
+                assert shell.stdout is not None
+                program = Path(f"/proc/{int(await shell.stdout.readline())}/exe")
+                raise KeyError
+        self.assertFalse(await asyncio.to_thread(program.exists))
+        await shell.communicate()
+
+    async def test_a_terminated_child_can_write_more_than_its_pipe_holds(self) -> None:
+        script = "trap 'head -c 5000000 /dev/zero; exit 7' TERM; echo; while :; do sleep 0.01; done"
+        with self.assertRaises(KeyError):
+            async with self.kv.lock(self.name, ttl=LONG):
+                child = await asyncio.create_subprocess_shell(script, stdout=asyncio.subprocess.PIPE)
+                assert child.stdout is not None
+                await child.stdout.readline()
+                raise KeyError
+        await child.communicate()
+        self.assertEqual(child.returncode, 7)
+
+    async def test_a_failed_job_leaves_the_child_of_another_job_alone(self) -> None:
+        children: asyncio.Queue[asyncio.subprocess.Process] = asyncio.Queue()
+
+        async def working_job(lock: sundial.aio.Lock) -> None:
+            async with lock:
+                child = await self.start_child()
+                children.put_nowait(child)
+                await child.wait()
+
+        async def failing_job(lock: sundial.aio.Lock) -> None:
+            with contextlib.suppress(KeyError):
+                async with lock:
+                    child = await children.get()
+                    await asyncio.sleep(0)
+                    raise KeyError
+            self.assertEqual(await child.communicate(b"\n"), (b"", None))
+
+        first = await self.kv.lock(self.name, ttl=LONG)
+        second = await self.kv.lock(f"{self.name}-2", ttl=LONG)
+        await asyncio.gather(working_job(first), failing_job(second))
 
     async def test_a_block_that_ends_normally_leaves_its_child_running(self) -> None:
         async with self.kv.lock(self.name, ttl=LONG):

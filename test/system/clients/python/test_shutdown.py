@@ -40,6 +40,24 @@ class Shutdown(unittest.TestCase):
         for place in (lock.place, *(other.place for other in asyncio.run(main()))):
             self.assertIsNone(self.kv.get(place))
 
+    def test_the_end_of_the_clients_block_leaves_a_lock_that_it_may_have_handed_on(self) -> None:
+        async def main() -> sundial.aio.Lock:
+            async with sundial.aio.Client([ADDRESS], timeout=200) as client:
+                lock = await client.lock("shutdown/handed-to-task", ttl=LONG)
+                job = asyncio.create_task(asyncio.Event().wait())
+            job.cancel()
+            return lock
+
+        may_end = threading.Event()
+        with ThreadPoolExecutor(1) as pool, self.assertLogs("sundial", "WARNING"):
+            with sundial.Client([ADDRESS], timeout=200) as client:
+                lock = client.lock("shutdown/handed-to-thread", ttl=LONG)
+                pool.submit(may_end.wait)
+            may_end.set()
+        for left in (lock, asyncio.run(main())):
+            self.assertTrue(left.stopping)
+            self.assertIsNotNone(self.kv.get(left.place))
+
     def test_the_end_of_the_clients_block_waits_for_the_release_by_another_thread(self) -> None:
         is_held = threading.Event()
 
