@@ -52,4 +52,11 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     released: "raft_forward_res RAFT_FORWARD_CHECKED(raft_forward_checked_args) = 13;",
     today: "",
   },
+  {
+    changelog: "Below xid 65,536",
+    kind: "task",
+    at: "node toolkit.mjs",
+    released: "is replayed: true\na repeated datagram from port 7001 is replayed: true",
+    today: "is replayed: false\na repeated datagram from port 7001 is replayed: false",
+  },
 ];
