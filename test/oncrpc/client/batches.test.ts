@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { ClientConnection, isOrderlyEnd } from "../../../src/oncrpc/client/client-connection.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   AuthStat,
@@ -216,6 +217,32 @@ test("over TCP, close does not wait for one-way handlers that have started", asy
   assert.is(running.length, 3);
   for (const finish of running) finish();
 });
+
+test("a silent peer's end is orderly, also if the stream closes before the wait for its reset is over", () =>
+  withStoppedTime(async () => {
+    const lost = Promise.withResolvers<Error>();
+    const socket = {
+      kind: "tcp" as const,
+      peer: "a silent peer",
+      start() {},
+      write: () => true,
+      pause() {},
+      resume() {},
+      end: () => connection.onClose(undefined),
+      destroy() {},
+    };
+    const connection: ClientConnection = new ClientConnection(
+      socket,
+      { unsentLimitBytes: 1000, writeTimeoutMs: 1000 },
+      { onRecord() {}, onLost: lost.resolve, onError: lost.reject },
+    );
+    connection.oneWayMs = performance.now();
+    connection.connectMs = 100;
+    connection.onEnd();
+    connection.connectMs = 0;
+    connection.end();
+    assert.ok(isOrderlyEnd(new Error("lost", { cause: await lost.promise })));
+  }));
 
 test("a server without procedure 0 confirms a batch by refusing that call", async () => {
   const server = new ScriptedServer();
