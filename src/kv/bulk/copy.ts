@@ -26,6 +26,8 @@ export interface CopyRequest extends PrefixChange {
   readonly allowsBatches: boolean;
   /** Binary keys have no separators, so their prefixes are not checked. */
   readonly hasBinaryKeys: boolean;
+  /** Whether a prefix may reach siblings, run into names, or double a separator. */
+  readonly hasRawPrefix: boolean;
 }
 
 /** A source key, the name of its target, and the target's entry if the write depends on it. */
@@ -68,8 +70,9 @@ export class Copy implements Change {
   async *describe(plan: Plan): AsyncGenerator<number> {
     const { request } = this;
     const checksNames = request.isPrefix && !request.hasBinaryKeys;
-    const siblings = new SiblingCheck(checksNames ? request.from : undefined);
-    const mayJoin = checksNames && joinsNames(request);
+    const checksPrefix = checksNames && !request.hasRawPrefix;
+    const siblings = new SiblingCheck(checksPrefix ? request.from : undefined);
+    const mayJoin = checksPrefix && joinsNames(request);
     const marks = checksNames ? new PrefixMarks(this.reader.kv, plan, request, request.isMove) : undefined;
     for await (const page of readAhead(this.pairings(plan))) {
       for (const pairing of page) {
@@ -83,10 +86,10 @@ export class Copy implements Change {
         );
         if (isWritten && !request.isPrefix) await planMark(this.reader.kv, plan, source, key, request.isMove);
         marks?.add(source.key, key, pairing.replaced !== undefined);
-        siblings.add(source.key, isWritten);
+        if (!source.isLock) siblings.add(source.key, isWritten);
         if (isWritten && mayJoin && continuesName(key, request.to.length))
           plan.findings.add("joinedName", key);
-        if (isWritten && checksNames && doublesSeparator(request, key))
+        if (isWritten && checksPrefix && doublesSeparator(request, key))
           plan.findings.add("doubledSeparator", key);
       }
       yield page.length;

@@ -31,7 +31,7 @@ export interface RollbackRequest {
   readonly isUndo: boolean;
   /** The selected keys, or undefined for the whole store. */
   readonly span: KvSpanOptions | undefined;
-  /** The prefix that selects the keys, unless it is binary. */
+  /** The prefix that selects the keys, unless it may reach siblings. */
   readonly prefix: Buffer | undefined;
   /** The parts of the selection that `Exclusions.rangesToRead` returns. */
   readonly ranges: readonly KeySpan[];
@@ -118,10 +118,12 @@ export class Rollback implements Change {
         else findings.add(action, key);
         if (isWritten && current !== undefined && movedIn?.has(current.value))
           findings.add("halfOfMove", key);
-        if (key !== undefined) siblings.add(key, isWritten);
+        if (key !== undefined && !(past ?? current)!.isLock) siblings.add(key, isWritten);
       }
       yield page.length;
     }
+    // An undo reads only the keys of its revision, which need not include the prefix's own level.
+    if (this.request.isUndo) await siblings.addStored(this.reader.kv, false);
     siblings.report(findings);
     yield* this.restoreSomeMarks(plan, [...partlySelected]);
   }

@@ -54,6 +54,9 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
     for (const method of ["GET", "POST"])
       assert.is(await a.outcome(`${method} undo?revision=${both.revision}&prefix=beside/cfg`), "400 INVALID");
     const one = await kv.txn().put("beside/cfg/b", "1").commit();
+    const sibling = await kv.txn().put("beside/cfg-dev/b", "1").commit();
+    assert.is(await a.outcome(`POST undo?revision=${sibling.revision}&prefix=beside/cfg`), "400 INVALID");
+    await a.ask(`POST undo?revision=${sibling.revision}&prefix=beside/cfg-dev`);
     await a.ask(`POST undo?revision=${one.revision}&prefix=beside/cfg`);
     await a.ask(`POST undo?revision=${both.revision}&prefix=beside/cfg/`);
     assert.equal(await stored(kv, "beside/"), ["beside/cfg-dev/a=1"]);

@@ -142,6 +142,25 @@ test("access grant applies several grants together, or none of them", async () =
   assert.is((await runAs("root", "access", "test", "user:cy", "write", "user:x")).stdout, "yes\n");
 });
 
+test("access grant refuses a prefix that has a level of its own and reaches other keys", async () => {
+  const kv = secure.cluster.client({ transport: certificates(join(secure.home, "root")) });
+  for (const key of ["shop/port", "shop-payments/key", "web1/ip", "web2/ip"]) await kv.put(key, "1");
+  for (const name of ["locks/shop", "locks/shop-eu"]) await kv.lock(name, { ttlMs: 600_000 });
+  const grant = (...words: string[]) => runAs("root", "access", "grant", "user:flo", "read", ...words);
+  const mayReadSibling = async (): Promise<boolean> =>
+    (await runAs("root", "access", "test", "user:flo", "read", "shop-payments/key")).exitCode === 0;
+
+  const { exitCode, stderr } = await grant("web", "user:flo", "read", "shop");
+  assert.is(exitCode, 2);
+  assert.match(stderr, /"shop-payments\/key".*--raw-prefix/);
+  assert.not.match((await runAs("root", "access", "list")).stdout, "user:flo");
+  for (const prefix of ["shop/", "shop-payments/other", "web", "locks/shop", "unused"])
+    assert.is((await grant(prefix)).exitCode, 0, prefix);
+  assert.not.ok(await mayReadSibling());
+  await grant("shop", "--raw-prefix");
+  assert.ok(await mayReadSibling());
+});
+
 test("a revocation is named by status, by a lost lock and by the audit of HTTP requests", async () => {
   const home = join(secure.home, "ann");
   const lock = await secure.cluster.client({ transport: certificates(home) }).lock("drop/held");

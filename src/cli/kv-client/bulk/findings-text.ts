@@ -17,19 +17,19 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
   ],
   sibling: [
     "the prefix does not end with a separator, and the command reaches keys beside it, such as",
-    "end the prefix with its separator, and run the command once for each prefix that you mean",
+    "end the prefix with its separator, or add --raw-prefix to include these keys",
   ],
   siblingOfExport: [
     "the prefix of the export does not end with a separator, and --delete-others reaches keys beside it, such as",
-    "add --prefix with the separator, and run the command once for each prefix that you mean",
+    "add --prefix with the separator, or --raw-prefix to include these keys",
   ],
   joinedName: [
     "the new prefix does not end with a separator, so it would run into the names",
-    "end the prefix with a separator such as /",
+    "end the prefix with a separator such as /, or add --raw-prefix to write these keys",
   ],
   doubledSeparator: [
     "only the new prefix ends with a separator, so keys would have it twice",
-    "end the old prefix with the separator too",
+    "end the old prefix with the separator too, or add --raw-prefix to write these keys",
   ],
   wouldOverwriteLock: ["the change would overwrite lock keys", "leave them out, or wait for their release"],
   wouldOverwriteLease: [

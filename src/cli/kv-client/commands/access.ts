@@ -16,6 +16,7 @@ import { isBefore } from "../../../kv/protocol/model/allowance.ts";
 import { RIGHTS, rightText } from "../../../kv/protocol/right-text.ts";
 import { isForUri, isRule, isUriUsers } from "../../../kv/protocol/uri-users.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { requireNoSibling } from "../bulk/sibling-keys.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
@@ -28,6 +29,10 @@ const NO_KEY = new Uint8Array(0);
 export interface AccessTestOptions {
   readonly group?: readonly string[];
   readonly commonName?: string;
+}
+
+export interface AccessGrantOptions {
+  readonly rawPrefix?: boolean;
 }
 
 export interface AccessChangeOptions {
@@ -53,9 +58,11 @@ export async function accessGrant(
   rights: string,
   prefix: string | undefined,
   more: readonly string[],
+  { rawPrefix = false }: AccessGrantOptions,
 ): Promise<void> {
   await addRules(context, [who, rights, ...(prefix === undefined ? [] : [prefix]), ...more], {
     denied: false,
+    rawPrefix,
   });
 }
 
@@ -77,12 +84,14 @@ export async function accessDeny(
 async function addRules(
   context: CommandContext,
   words: readonly string[],
-  { denied, force }: AccessChangeOptions & { readonly denied: boolean },
+  { denied, force, rawPrefix }: AccessChangeOptions & AccessGrantOptions & { readonly denied: boolean },
 ): Promise<void> {
   const rules = parseRules(words);
   for (const rule of rules) rejectWildcard(context, rule);
   const added = rules.map((rule) => rightsOf(context, { ...rule, denied }));
   const kv = context.connect();
+  if (!denied && !rawPrefix && !context.options.hex)
+    for (const { start } of added.flat()) await requireNoSibling(kv, start);
   const isUriIgnored = rules.some(isForUri) && !(await askIdentity(kv)).uriUsers;
   if (denied && !force) await requireSuccessor(kv, { granted: added.flat(), revoked: [] });
   await kv.access.change({ granted: added.flat() });

@@ -10,6 +10,7 @@ import { withCondition } from "../write-condition.ts";
 
 export interface DelOptions {
   readonly prefix?: string;
+  readonly rawPrefix?: true;
   readonly range?: true;
   readonly withLocks?: true;
   readonly withoutLocks?: true;
@@ -23,13 +24,17 @@ export async function del(
   words: readonly string[],
   options: DelOptions,
 ): Promise<void> {
+  if (options.rawPrefix && options.prefix === undefined)
+    throw new CommandFailure(ExitCode.USAGE, "--raw-prefix needs --prefix");
   if (options.prefix !== undefined || options.range === true) {
+    const { hex } = context.options;
+    const span = spanOf(words, options, hex);
+    if (options.prefix !== undefined && !options.rawPrefix && !hex) {
+      const { requireNoSibling } = await import("../bulk/sibling-keys.ts");
+      await requireNoSibling(context.connect(), parseData(options.prefix, hex), options.withLocks);
+    }
     const { delSpan, showSpan } = await import("./del-range.ts");
-    await (options.dryRun ? showSpan : delSpan)(
-      context,
-      spanOf(words, options, context.options.hex),
-      options,
-    );
+    await (options.dryRun ? showSpan : delSpan)(context, span, options);
     return;
   }
   if (options.withoutLocks)

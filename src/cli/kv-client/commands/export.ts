@@ -32,6 +32,7 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface ExportOptions extends ExcludeOptions {
   readonly prefix?: string;
+  readonly rawPrefix?: boolean;
   readonly format?: ConfigFormat;
   readonly withExpiring?: boolean;
   readonly strict?: boolean;
@@ -70,7 +71,7 @@ export async function exportPairs(
   try {
     await keys.check({
       needsData: replacesExport || options.strict === true,
-      hasBinaryKeys: context.options.hex,
+      hasRawPrefix: context.options.hex || options.rawPrefix === true,
     });
     if (format !== undefined) {
       const text = await output.readDocument(format, options.withExpiring === true);

@@ -1,6 +1,7 @@
 import { collectValues } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { rawPrefixOption } from "./shared-options.ts";
 
 const code = () => import("../commands/access.ts");
 
@@ -17,6 +18,7 @@ export function addAccess(program: Command, run: Runner): void {
   access
     .command("grant <who> <rights> [prefix] [more...]")
     .description(`Grant permissions to a user or group. ${REPEAT_TEXT}`)
+    .addOption(rawPrefixOption())
     .action(run(code, "accessGrant"));
   access
     .command("deny <who> <rights> [prefix] [more...]")

@@ -1,6 +1,6 @@
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { ifRevisionOption } from "./shared-options.ts";
+import { ifRevisionOption, rawPrefixOption } from "./shared-options.ts";
 
 export function addDel(program: Command, run: Runner): void {
   program
@@ -11,6 +11,7 @@ export function addDel(program: Command, run: Runner): void {
     .addOption(
       new Option("--prefix <prefix>", "delete all keys with this prefix").conflicts(["range", "ifRevision"]),
     )
+    .addOption(rawPrefixOption())
     .addOption(
       new Option("--range", "delete all keys from START up to but not including END").conflicts([
         "prefix",

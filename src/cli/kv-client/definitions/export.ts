@@ -3,6 +3,7 @@ import type { Runner } from "../command-context.ts";
 import {
   excludeOption,
   excludeOptionalOption,
+  rawPrefixOption,
   revisionOption,
   serializableOption,
   withoutLocksOption,
@@ -25,6 +26,7 @@ export function addExport(program: Command, run: Runner): void {
     )
     .option("--with-expiring", "with --format, also export keys that have a lease")
     .option("--prefix <prefix>", "export only keys with this prefix")
+    .addOption(rawPrefixOption())
     .addOption(excludeOption("skip matching keys"))
     .addOption(excludeOptionalOption())
     .option("--strict", "refuse an empty export even if it replaces no file")

@@ -6,6 +6,7 @@ import {
   excludeOption,
   excludeOptionalOption,
   exitCodeOption,
+  rawPrefixOption,
   strictOption,
 } from "./shared-options.ts";
 
@@ -40,6 +41,7 @@ export function addImport(program: Command, run: Runner): void {
       "--add-prefix <prefix>",
       "prepend this to each key, after --strip-prefix and before --prefix is checked",
     )
+    .addOption(rawPrefixOption())
     .addOption(excludeOption("neither write nor delete matching keys"))
     .addOption(excludeOptionalOption())
     .option(

@@ -8,6 +8,7 @@ import {
   excludeOptionalOption,
   exitCodeOption,
   REVISION_OR_TIME,
+  rawPrefixOption,
   strictOption,
 } from "./shared-options.ts";
 
@@ -30,6 +31,7 @@ export function addRollback(program: Command, run: Runner): void {
     )
     .option("--prefix <prefix>", "roll back all keys with this prefix")
     .option("--whole-store", "roll back every key in the store")
+    .addOption(rawPrefixOption())
     .addOption(excludeOption("leave matching keys as they are"))
     .addOption(excludeOptionalOption())
     .option("--batches", "allow --undo to use several transactions, as --to always may")

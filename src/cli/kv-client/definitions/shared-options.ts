@@ -51,6 +51,13 @@ function collectPatterns(pattern: string, earlier: readonly string[] = []): read
   return [...earlier, pattern];
 }
 
+export function rawPrefixOption(): Option<"--raw-prefix"> {
+  return new Option(
+    "--raw-prefix",
+    "use a prefix as it is written, even if cfg reaches both cfg/ and cfg-dev/",
+  );
+}
+
 export function strictOption(): Option<"--strict"> {
   return new Option("--strict", "accepted for older scripts; a doubtful change is always refused");
 }

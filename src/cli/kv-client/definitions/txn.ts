@@ -1,10 +1,12 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { rawPrefixOption } from "./shared-options.ts";
 
 export function addTxn(program: Command, run: Runner): void {
   program
     .command("txn [file]")
     .description("Read and change several keys atomically.")
+    .addOption(rawPrefixOption())
     .addHelpText("after", TXN_HELP)
     .action(run(() => import("../commands/txn.ts"), "txn"));
 }

@@ -21,6 +21,8 @@ export interface Operation {
   readonly kind: "put" | "putNumbered" | "del" | "delSpan" | "add" | "get" | "range";
   /** The operation's key, or the start of its key range. */
   readonly key: Uint8Array;
+  /** Set if the operation deletes all keys that start with `key`. */
+  readonly prefixDeletion?: { readonly withLocks: boolean } | undefined;
   /** The `--ttl` of a put, which needs a new lease. */
   readonly ttlMs?: number | undefined;
   /** Adds the operation to a transaction. `granted` is the id of the lease that was created for `ttlMs`. */
@@ -124,7 +126,8 @@ export class TransactionText {
       "del",
     );
     const withLocks = option?.text === "--with-locks";
-    return { kind: "delSpan", key, addTo: (txn) => txn.deleteRange({ ...span, withLocks }) };
+    const prefixDeletion = "prefix" in span ? { withLocks } : undefined;
+    return { kind: "delSpan", key, prefixDeletion, addTo: (txn) => txn.deleteRange({ ...span, withLocks }) };
   }
 
   /** Parses a put. Its options can come before the key or after the value. */

@@ -25,8 +25,8 @@ interface ReadOptions {
 
 interface CheckOptions {
   readonly needsData: boolean;
-  /** Binary keys have no separators, so their prefix is not checked. */
-  readonly hasBinaryKeys: boolean;
+  /** Whether the prefix may reach siblings. */
+  readonly hasRawPrefix: boolean;
 }
 
 const PAGE_KEYS = 1_000;
@@ -48,11 +48,11 @@ export class Export {
   }
 
   /** @throws BulkError if a pattern matches no key, if the prefix reaches a sibling, or if required data is missing */
-  async check({ needsData, hasBinaryKeys }: CheckOptions): Promise<void> {
+  async check({ needsData, hasRawPrefix }: CheckOptions): Promise<void> {
     const { exclusions, findings } = this;
     await exclusions.tryOn(this.source({ values: false }));
     exclusions.reportUnmatched(findings);
-    if (!hasBinaryKeys && endsInName(this.range.prefix)) await this.checkSiblings();
+    if (!hasRawPrefix && endsInName(this.range.prefix)) await this.checkSiblings();
     if (needsData && !(await this.hasData())) findings.add("emptyExport");
     requireNoRefusal(findings);
   }
@@ -72,7 +72,7 @@ export class Export {
   private async checkSiblings(): Promise<void> {
     const siblings = new SiblingCheck(this.range.prefix);
     for await (const { entries } of this.source({ values: false }))
-      for (const { key } of entries) siblings.add(key, !this.exclusions.has(key));
+      for (const { key, isLock } of entries) if (!isLock) siblings.add(key, !this.exclusions.has(key));
     siblings.report(this.findings);
   }
 

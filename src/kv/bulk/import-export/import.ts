@@ -39,8 +39,8 @@ export interface ImportRequest extends Selection {
   readonly writesHidden: boolean;
   /** Whether the keys are names in a configuration file, which are not absolute. */
   readonly isConfigFile: boolean;
-  /** Binary keys have no separators, so their prefixes are not checked. */
-  readonly hasBinaryKeys: boolean;
+  /** Whether a prefix may reach siblings, run into names, or double a separator. */
+  readonly hasRawPrefix: boolean;
   /** Nothing is written if a key of the import has changed after this revision. */
   readonly ifRevision?: number | undefined;
 }
@@ -94,7 +94,7 @@ export class Import implements Change {
     this.marks = request.isConfigFile ? new ImportMarks(request, deletesOthers) : undefined;
     if (request.ifRevision !== undefined && request.ifRevision > plan.revision)
       throw new BulkError({ code: "futureRevision", revision: request.ifRevision, current: plan.revision });
-    const siblings = new SiblingCheck(request.hasBinaryKeys ? undefined : this.givenPrefix);
+    const siblings = new SiblingCheck(request.hasRawPrefix ? undefined : this.givenPrefix);
     const conflicts =
       this.marks && !deletesOthers ? new MapConflicts(this.reader, request.rename.to) : undefined;
     yield* this.planPuts(plan, siblings, conflicts);
@@ -126,7 +126,7 @@ export class Import implements Change {
   ): AsyncGenerator<number> {
     const { reader, input } = this;
     const { findings } = plan;
-    const { rename, hasBinaryKeys } = this.request;
+    const { rename, hasRawPrefix } = this.request;
     const joinedAt = this.joinedPrefix()?.length;
     const marked: [Reason, Buffer][] = [];
     const batches = mapAhead(input.batches(findings), CONCURRENT_LOOKUPS, async (pairs) => {
@@ -143,7 +143,7 @@ export class Import implements Change {
         if (!isWritten) continue;
         if (targets[at] === undefined) conflicts?.addCreated(key, pair.value);
         if (joinedAt !== undefined && continuesName(key, joinedAt)) findings.add("joinedName", key);
-        if (!hasBinaryKeys && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
+        if (!hasRawPrefix && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
         if (marker !== undefined)
           marked.push([targets[at] ? "overwritesMarkedKey" : "createsMarkedKey", key]);
       }
@@ -207,10 +207,10 @@ export class Import implements Change {
 
   /** Returns the prefix that the import puts before whole names, if it lacks a separator. */
   private joinedPrefix(): Buffer | undefined {
-    const { rename, prefix, hasBinaryKeys } = this.request;
+    const { rename, prefix, hasRawPrefix } = this.request;
     const isOfDirectory = this.source.tree !== undefined && prefix.length > 0;
     const change = isOfDirectory ? { from: Buffer.alloc(0), to: prefix } : rename;
-    return !hasBinaryKeys && joinsNames(change) ? change.to : undefined;
+    return !hasRawPrefix && joinsNames(change) ? change.to : undefined;
   }
 
   /** Returns whether the key is written. */
@@ -259,8 +259,7 @@ export class Import implements Change {
           (modRevision > plan.revision ? "newerThanInput" : undefined);
         const isDeleted = isAbsent && obstacle === undefined;
         if (isAbsent && obstacle !== undefined) findings.add(obstacle, key);
-        siblings.add(key, isDeleted);
-        for (const check of recorded) check.add(key, isDeleted);
+        if (!entry.isLock) for (const check of [siblings, ...recorded]) check.add(key, isDeleted);
         misreading?.add(key, isDeleted);
         if (isAbsent && expiryOf(entry) !== "expiring" && !entry.isLock && this.violatesCondition(entry))
           findings.add("changed", key);
@@ -280,12 +279,12 @@ export class Import implements Change {
 
   /** Returns a check for each prefix without a separator that an export has recorded. Each knows the keys of the input. */
   private async checksOfRecordedPrefixes(): Promise<SiblingCheck[]> {
-    const { rename, prefix, hasBinaryKeys } = this.request;
+    const { rename, prefix, hasRawPrefix } = this.request;
     const checks = this.input.coverage
       .prefixes(rename, prefix)
       .filter((covered) => endsInName(covered) && !covered.equals(this.givenPrefix))
       .map((covered) => new SiblingCheck(covered));
-    if (hasBinaryKeys || checks.length === 0) return [];
+    if (hasRawPrefix || checks.length === 0) return [];
     for await (const pairs of this.source.read())
       for (const { key } of pairs)
         if (startsWith(key, rename.from))

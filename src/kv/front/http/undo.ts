@@ -113,16 +113,16 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
   const reversal = await AtomicUndo.plan(kv, revision, keys);
   if (reversal === undefined) throw tooLarge(revision);
-  requireNoSibling(prefix, reversal);
+  await requireNoSibling(kv, prefix, reversal);
   // Trying to read all keys would be logged as a denial, although the undo is permitted.
   const mayHaveHiddenKeys = !mayRead(await kv.access.whoami(), { start: ALL_KEYS, end: ALL_KEYS });
   return { reversal, otherKeys: changed.filter((key) => !isSelected(key)), mayHaveHiddenKeys };
 }
 
-function requireNoSibling(prefix: Buffer, { restored, deleted, skipped }: AtomicUndo): void {
+async function requireNoSibling(kv: Store, prefix: Buffer, { restored, deleted }: AtomicUndo): Promise<void> {
   const siblings = new SiblingCheck(prefix);
   for (const { key } of [...restored, ...deleted]) siblings.add(key, true);
-  for (const { key } of skipped) siblings.add(key, false);
+  await siblings.addStored(kv, false);
   const [key] = siblings.reached;
   if (key === undefined) return;
   throw new Problem(

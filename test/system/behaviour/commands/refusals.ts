@@ -65,6 +65,65 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "sep/"), ["cfg-dev/a=2", "cfg/a=3", "job1=1", "job2=1", "two/b=1"]);
   },
 
+  async "a prefix without a level of its own has no siblings"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "month/", { "2026-02-01/a": "1" });
+    const last = await fill(kv, "month/", { "2026-01-05/a": "1", "2026-01-06/a": "1" });
+    // The queue of a lock is no level.
+    await kv.lock("month/2026-01", EXPIRING);
+    const exported = file(await output(site, "export --prefix month/2026-01"));
+    for (const line of [
+      `import ${exported} --delete-others`,
+      "cp --prefix month/2026-01 month/copy",
+      "del --prefix month/copy",
+      `rollback --prefix month/2026-01 --undo ${last} --dry-run`,
+      `rollback --prefix month/2026-01 --to ${start} --dry-run`,
+      "del --prefix month/2026-01",
+    ])
+      await output(site, line);
+    assert.equal(await contents(kv, "month/2026-02"), ["-01/a=1"]);
+    assert.is(await kv.count({ prefix: "month/" }), 1);
+  },
+
+  async "del and txn refuse a prefix that has a level of its own and reaches other keys"(site) {
+    const kv = site.client();
+    const txn = `txn ${file("del --prefix gone/cfg")}`;
+    for (const own of ["cfg/a", "cfg:a", "cfg.a"])
+      for (const sibling of ["cfg-dev/a", "cfg2", "cfg_old"]) {
+        await fill(kv, "gone/", { cfg: "1", [own]: "1", [sibling]: "1" });
+        for (const line of ["del --prefix gone/cfg", "del --prefix gone/cfg --dry-run", txn])
+          await refused(site, line, new RegExp(`"gone/${sibling}".*--raw-prefix`));
+        await kv.delete(`gone/${sibling}`);
+        assert.is(await output(site, "del --prefix gone/cfg"), "OK 2 keys are gone\n");
+      }
+    await fill(kv, "gone/", { "cfg/a": "1" });
+    await kv.lock("gone/cfg-dev", EXPIRING);
+    await refused(site, "del --prefix gone/cfg --with-locks", "gone/cfg-dev/");
+    await output(site, txn);
+  },
+
+  async "--raw-prefix reaches siblings on purpose"(site) {
+    const kv = site.client();
+    const both = { "cfg/a": "1", "cfg-dev/a": "1" };
+    const start = await fill(kv, "raw/", { other: "1" });
+    for (const line of [
+      "del --prefix raw/cfg",
+      `txn ${file("del --prefix raw/cfg")}`,
+      `rollback --prefix raw/cfg --to ${start}`,
+      "mv --prefix raw/cfg raw/new",
+    ]) {
+      await fill(kv, "raw/", both);
+      await refused(site, line, "--raw-prefix");
+      await output(site, `${line} --raw-prefix`);
+      assert.equal(await contents(kv, "raw/cfg"), [], line);
+    }
+    const exported = file(await output(site, "export --prefix raw/new --raw-prefix"));
+    await kv.put("raw/new-dev/b", "1");
+    await output(site, `import ${exported} --delete-others --raw-prefix`);
+    await output(site, "mv --prefix raw/new/ raw/joined --raw-prefix");
+    assert.equal(await contents(kv, "raw/"), ["joineda=1", "new-dev/a=1", "other=1"]);
+  },
+
   async "a new prefix must not run into the names behind it"(site) {
     await fill(site.client(), "join/from/", { port: "1" });
     for (const command of [
