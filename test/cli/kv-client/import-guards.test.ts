@@ -38,7 +38,7 @@ function keysOf(tree: Tree, prefix = ""): string[] {
 
 /** Without quotes, a name that could be a comment is rejected. */
 function quotedIfNeeded(name: string): string {
-  return /(?<!:)\/\/|\/\*/.test(name) ? `'${name}'` : name;
+  return name.includes("/*") ? `'${name}'` : name;
 }
 
 function blockStyle(tree: Tree, indent = ""): string {

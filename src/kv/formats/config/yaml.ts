@@ -10,6 +10,7 @@ import {
   LineCounter,
   type ParsedNode,
   Parser,
+  type Scalar,
   type YAMLMap,
   type YAMLSeq,
 } from "yaml";
@@ -37,7 +38,9 @@ const STANDARD_TAG_PREFIX = "tag:yaml.org,2002:";
 const TYPE_TAGS = [...STRING_TAGS, "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map"];
 const MERGE_KEY = "<<";
 
-const STARTS_LIKE_JSON = /^\s*(?:\{(?!\{)|\/[/*])/;
+/** Matches the slashes that begin a name such as `//server/share`. A space, a quote, a brace or a third slash shows a comment instead. */
+const SLASHES_OF_NAME = /^\/\/(?![\s"'{/])/;
+const STARTS_LIKE_JSON = /^\s*(?:\{(?!\{)|\/\*|\/\/(?!.*:(?:\s|$)))/;
 /** Matches a comment in unquoted text. JSON has its paths and patterns in quotes, but YAML need not. */
 const COMMENT_IN_JSON = /(?<!:)\/\/|\/\*/;
 const COMMENT_IN_YAML = /(?:^|\s)(?:\/\/|\/\*+)\s/;
@@ -151,8 +154,11 @@ class Converter {
     this.comment = comment;
   }
 
-  /** @param parentLine  the line for a value that is left out */
-  convert(node: ParsedNode | null, parentLine: number): ConfigNode {
+  /**
+   * @param parentLine  the line for a value that is left out
+   * @param isName  whether the node is a name, which `nameOf` checks for comments
+   */
+  convert(node: ParsedNode | null, parentLine: number, isName = false): ConfigNode {
     if (node === null) return { kind: "null", line: parentLine, text: "" };
     const { line } = this.lines.linePos(node.range[0]);
     if (isAlias(node)) return this.anchored(node.source, line);
@@ -162,7 +168,7 @@ class Converter {
         line,
         `the tag ${quoteName(tag)} is not supported; write the value itself, in quotes`,
       );
-    if (isScalar(node) && node.type === "PLAIN" && this.comment.test(node.source))
+    if (!isName && isScalar(node) && node.type === "PLAIN" && this.comment.test(node.source))
       throw new LineError(line, NOT_A_COMMENT, "readAsJson");
     // An alias inside this node must not find an earlier anchor of the same name.
     if (node.anchor !== undefined) this.anchors.delete(node.anchor);
@@ -192,7 +198,7 @@ class Converter {
     let merge: ConfigEntry | undefined;
     for (const { key, value } of items) {
       const { line } = this.lines.linePos(key.range[0]);
-      const name = this.nameOf(key, line);
+      const name = this.nameOf(key, line, value !== null);
       const entry = { name, line, value: this.convert(value, line) };
       addEntry(map, entry);
       if (name === MERGE_KEY && isScalar(key) && key.type === "PLAIN") merge = entry;
@@ -201,15 +207,22 @@ class Converter {
     return map;
   }
 
-  private nameOf(key: ParsedNode, line: number): string {
-    const converted = this.convert(key, line);
+  private nameOf(key: ParsedNode, line: number, hasColon: boolean): string {
+    const converted = this.convert(key, line, true);
     if (isScalar(key) && key.type === "PLAIN" && key.source.startsWith("\u00a0"))
       throw new LineError(line, "the line is indented with a no-break space; use ordinary spaces");
-    if (isScalar(key) && key.type === "PLAIN" && COMMENT_BEFORE_NAME.test(key.source))
+    if (isScalar(key) && key.type === "PLAIN" && this.hasComment(key, hasColon))
       throw new LineError(line, NOT_A_COMMENT, "readAsJson");
     if (isScalar(key)) return key.source;
     if ("text" in converted && converted.kind !== "null") return converted.text;
     throw new LineError(line, "a name must be text; write a placeholder such as {{ name }} in quotes");
+  }
+
+  /** Whether an unquoted name has a comment. Two slashes at its start are data if the name and its colon are on one line. */
+  private hasComment({ source, range: [start, end] }: Scalar.Parsed, hasColon: boolean): boolean {
+    const isOneLine = this.lines.linePos(start).line === this.lines.linePos(end).line;
+    const text = hasColon && isOneLine ? source.replace(SLASHES_OF_NAME, "") : source;
+    return COMMENT_BEFORE_NAME.test(text) || this.comment.test(text);
   }
 
   /** Replaces a merge key with the entries that the map lacks (https://yaml.org/type/merge.html). */

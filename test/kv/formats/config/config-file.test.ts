@@ -232,7 +232,10 @@ test("a JSON comment that YAML would take for text is rejected, but a path or qu
     '{\n"port": 80//http\n}',
     '{"ports": [\n// http\n80]}',
     "port: 80\n// host: a",
-    "port: 80\n//host: a",
+    '{\n//port\n"port": 80}',
+    '{\n//"port": 80,\n"host": "a"}',
+    '{\n//one, two\n"port": 80}',
+    "a: {\n //note\n port: 80}",
     "port: 80\n/*note*/host: a",
     "host: a\nport: 80 // http",
     '# header\n{/** http */ "port": 80}',
@@ -242,6 +245,16 @@ test("a JSON comment that YAML would take for text is rejected, but a path or qu
     ["a: [/*, src/*, //cdn]\n/*: b", { a: '["/*","src/*","//cdn"]', "/*": "b" }],
     ['{"//": "/* a */", url: http://a}', { "//": "/* a */", url: "http://a" }],
     ["'//host': 'a // b' # c", { "//host": "a // b" }],
+  ] as const)
+    assert.equal(await read("yaml", text), pairs);
+});
+
+test("a YAML name that begins with two slashes is data", async () => {
+  for (const [text, pairs] of [
+    ["port: 80\n//host: a", { port: "80", "//host": "a" }],
+    ["//server/My Share: rw\nfiles: src/*", { "//server/My Share": "rw", files: "src/*" }],
+    ["//registry.example.com:\n  auth: x", { "//registry.example.com/auth": "x" }],
+    ["{//src/api:bin: 1,\n //cdn: 2}", { "//src/api:bin": "1", "//cdn": "2" }],
   ] as const)
     assert.equal(await read("yaml", text), pairs);
 });
