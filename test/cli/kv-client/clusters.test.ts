@@ -7,6 +7,7 @@ import * as assert from "uvu/assert";
 import type { GlobalOptions } from "../../../src/cli/kv-client/command-context.ts";
 import { jobVariables as variablesForJob } from "../../../src/cli/kv-client/job/job-cluster.ts";
 import { withEnvironment } from "../../support/environment.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -91,7 +92,7 @@ test("every kind of job receives the cluster of its kv_client, even if the curre
     }
   }));
 
-test("nothing is written and no job starts if exported variables name other servers or certificates", () =>
+test("nothing is written and no job starts if exported variables name another cluster", () =>
   withContexts(async (prod, staging) => {
     const mark = join(scratchDirectory(), "started");
     const revision = async () => (await run("--context=staging range -o json")).stdout;
@@ -99,9 +100,8 @@ test("nothing is written and no job starts if exported variables name other serv
     for (const [variables, named] of [
       [{ SUNDIAL_SERVERS: prod }, [staging, `SUNDIAL_SERVERS=${prod}`]],
       [{ SUNDIAL_CONTEXT: "prod" }, [staging, `SUNDIAL_CONTEXT=prod (${prod})`]],
-      [{ SUNDIAL_CERTS: "own" }, ["no certificates", "SUNDIAL_CERTS=own"]],
     ] as const)
-      for (const command of JOB_COMMANDS) {
+      for (const command of [...JOB_COMMANDS, "run --env=app/", "watch --prefix=app/ --format=json"]) {
         const { exitCode, stderr } = await run(`--context=staging ${command} -- touch ${mark}`, variables);
         assert.is(exitCode, 2, command);
         for (const text of named) assert.match(stderr, text);
@@ -123,10 +123,31 @@ test("exported variables for the same cluster are kept without a warning", () =>
     });
   }));
 
+test("a job starts if another name leads to the same cluster, but not if it leads nowhere", () =>
+  withContexts(async (_, staging) => {
+    const alias = staging.replace("127.0.0.1", "[::ffff:127.0.0.1]");
+    for (const command of JOB_COMMANDS) {
+      const { seen } = await seenByJob(`--server=${staging} ${command}`, { SUNDIAL_SERVERS: alias });
+      assert.is(seen, `${alias}||`);
+    }
+    const [unusedPort] = await freePorts(1);
+    for (const servers of [`127.0.0.1:${unusedPort}`, "unix:relay.sock"]) {
+      const line = `--server=${staging} --timeout=1s lock l -- true`;
+      assert.match((await run(line, { SUNDIAL_SERVERS: servers })).stderr, "was not started");
+    }
+  }));
+
 test("a nested job replaces what the outer job passed on, and never gets the certificates of another cluster", () =>
   withContexts(async (prod, staging) => {
-    const outer = jobVariables({ server: [prod], certs: "prod-certs" });
-    assert.equal(await seenByJob(`--server=${staging} lock l`, outer), { seen: `${staging}||`, warning: "" });
+    for (const exported of ["", "admin-certs"]) {
+      const outer = await withEnvironment({ SUNDIAL_CERTS: exported }, async () =>
+        jobVariables({ server: [prod], certs: "prod-certs" }),
+      );
+      assert.equal(await seenByJob(`--server=${staging} lock l`, outer), {
+        seen: `${staging}||`,
+        warning: "",
+      });
+    }
   }));
 
 test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or naming other servers", () =>
@@ -144,13 +165,14 @@ test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or 
     );
   }));
 
-test("exported certificates must be those of the command, and a job can replace them", () =>
+test("a job gets the certificates of its command in place of exported ones, and can replace them", () =>
   withContexts(async (_, staging) => {
     const exported = { SUNDIAL_CONTEXT: "staging", SUNDIAL_CERTS: "./bob/" };
     const passed = await withEnvironment(exported, async () => {
-      assert.throws(() => jobVariables({ server: [staging], certs: "alice" }), /alice.*SUNDIAL_CERTS/);
+      assert.is(jobVariables({ server: [staging], certs: "alice" })["SUNDIAL_CERTS"], resolve("alice"));
       return jobVariables({ server: [staging], certs: "bob" });
     });
+    assert.is((await seenByJob("--context=staging lock l", { SUNDIAL_CERTS: "bob" })).seen, `${staging}||`);
     const job = { ...exported, ...passed };
     assert.match((await run("get name", job)).stderr, resolve("bob"));
     assert.match((await run("get name", { ...job, SUNDIAL_CERTS: "carol" })).stderr, "carol");
@@ -167,9 +189,6 @@ test("a job gets the certificates if SUNDIAL_SERVERS spells the same server diff
     );
     assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [server, certs]);
   }
-  await withEnvironment({ SUNDIAL_SERVERS: "127.0.0.2:1" }, async () =>
-    assert.throws(() => jobVariables({ server: ["localhost:1"] }), /was not started/),
-  );
 });
 
 test("a relative SUNDIAL_CERTS still applies after the job has changed its directory", () =>

@@ -13,7 +13,7 @@ export interface PassedCluster {
   readonly servers: string;
   /** The certificates of a `kv_client` in the job, as an absolute path. */
   readonly certs: string | undefined;
-  /** Whether the user set SUNDIAL_CERTS outside the job. It then applies to other clusters too. */
+  /** Whether the user set SUNDIAL_CERTS to `certs` outside the job. They then apply to other clusters too. */
   readonly hasUserCerts: boolean;
   /**
    * The value that the user gave SUNDIAL_CONTEXT outside the job. That context's settings are already in the other

@@ -26,7 +26,7 @@ export async function elect(
   const value = entryValue(context, name, valueText);
   if (toRun.length > 0) {
     requireStoppableJobs();
-    requireOneCluster(options);
+    await requireOneCluster(context);
   }
   const leadership = await acquireLock(context, name, { ttlMs, value });
   if (leadership === undefined && toRun.length > 0) throw new CommandEnd(EXIT_INTERRUPTED);

@@ -179,7 +179,7 @@ export async function runRegistered(
   toRun: readonly string[],
   checkOptions: CheckOptions | undefined,
 ): Promise<void> {
-  requireOneCluster(context.options);
+  await requireOneCluster(context);
   const registration = new Registration(kv, target);
   const ended = new AbortController();
   const lost = new AbortController();

@@ -6,6 +6,7 @@ import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../ex
 import { typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type Environment, type EnvironmentOptions, environmentOf } from "../job/document-environment.ts";
+import { requireOneCluster } from "../job/job-cluster.ts";
 import { type JobEnd, JobRunner } from "../job/job-runner.ts";
 import { type PrefixState, parseDocumentPrefix, prefixStates } from "../job/prefix-states.ts";
 
@@ -31,6 +32,7 @@ export async function run(
   typed: Command,
 ): Promise<void> {
   const wanted = checked(context, command, options, typed);
+  await requireOneCluster(context);
   const runner = new JobRunner(context, command);
   const over = new AbortController();
   try {

@@ -7,6 +7,7 @@ import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { debounced } from "../job/debounce.ts";
+import { requireOneCluster } from "../job/job-cluster.ts";
 import { parseDocumentPrefix } from "../job/prefix-states.ts";
 import { WatchRuns } from "../job/watch-runs.ts";
 import { changeLines } from "../output/change-lines.ts";
@@ -50,6 +51,7 @@ export async function watch(
     ...begin
   } = checked(wanted, command);
   const selected = parseKeys(keys, prefix, options.hex);
+  if (command.length > 0) await requireOneCluster(context);
   if (format !== undefined)
     return watchDocument(context, parseDocumentPrefix(prefix!, options.hex), command, debounce);
   const source = context.connect().watchBatches({

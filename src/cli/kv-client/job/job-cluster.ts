@@ -1,6 +1,9 @@
 /** Passes the cluster of a `kv_client` to the job that it runs. */
 
 import { resolve } from "node:path";
+import { UNIX_ADDRESS } from "../../../kv/client/environment.ts";
+import { KvError } from "../../../kv/client/errors.ts";
+import { KV_WHOAMI, KvConsistency, type KvHeader } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import {
   hasUserServers,
@@ -11,30 +14,23 @@ import {
 } from "../arguments/cluster-variables.ts";
 import { absoluteServer, configurationFile, readConfiguration } from "../arguments/contexts.ts";
 import { parseServersOrRelay } from "../arguments/option-values.ts";
-import type { GlobalOptions } from "../command-context.ts";
+import type { CommandContext, GlobalOptions } from "../command-context.ts";
 
 /** Matches a loopback IP address at the start of `host:port`, so that it can be normalised to `localhost`. */
 const LOCALHOST_ADDRESS = /^(127\.0\.0\.1|\[::1\]):/;
 
 /**
- * Returns the variables that point a job to the cluster of its `kv_client`. Paths are absolute, as the job may change directory.
- * @throws CommandFailure USAGE if the user has exported variables for another cluster, or for other certificates
+ * Returns the variables that give a job the cluster and the certificates of its `kv_client`, once `requireOneCluster` has
+ * passed. Paths are absolute, as the job may change directory.
  */
 export function jobVariables(options: GlobalOptions): NodeJS.ProcessEnv {
   const { server, contextOutput } = options;
   const certs = options.certs && resolve(options.certs);
-  const other = exportedChoices().find(({ servers }) => !overlap(servers, server));
-  if (other !== undefined) throw disagreement(String(server), other.source);
   const exportedCerts = userCerts();
-  if (exportedCerts !== undefined && resolve(exportedCerts) !== certs)
-    throw disagreement(
-      certs ? `the certificates in ${options.certs}` : "no certificates",
-      `SUNDIAL_CERTS=${exportedCerts}`,
-    );
   const passed: PassedCluster = {
     servers: userServers() ?? server.map(absoluteServer).join(","),
     certs,
-    hasUserCerts: exportedCerts !== undefined,
+    hasUserCerts: exportedCerts !== undefined && resolve(exportedCerts) === certs,
     outerContext: process.env["SUNDIAL_CONTEXT"],
     contextOutput,
     contextsFile: hasUserServers() ? undefined : configurationFile(),
@@ -46,16 +42,37 @@ export function jobVariables(options: GlobalOptions): NodeJS.ProcessEnv {
   };
 }
 
-/** Fails as `jobVariables` does. A command calls it before it takes a lock or writes a key for its job. */
-export function requireOneCluster(options: GlobalOptions): void {
-  jobVariables(options);
+/**
+ * A command calls this before it starts a job, and before it takes a lock or writes a key for that job.
+ * @throws CommandFailure USAGE if the user has exported variables for other servers, unless those report the same cluster
+ */
+export async function requireOneCluster(context: CommandContext): Promise<void> {
+  const { server } = context.options;
+  for (const { servers, source } of exportedChoices())
+    if (!overlap(servers, server) && !(await reportsOwnCluster(context, servers)))
+      throw new CommandFailure(
+        ExitCode.USAGE,
+        `the job was not started, because this command uses ${server}, but its job would inherit ${source}; unset the variable, or set it only for the job, as in -- env NAME=VALUE COMMAND`,
+      );
 }
 
-function disagreement(own: string, variable: string): CommandFailure {
-  return new CommandFailure(
-    ExitCode.USAGE,
-    `the job was not started, because this command uses ${own}, but its job would inherit ${variable}; unset the variable, or set it only for the job, as in -- env NAME=VALUE COMMAND`,
-  );
+/** Whether servers of other names belong to the command's cluster. It is false if they cannot be asked. */
+async function reportsOwnCluster({ connect }: CommandContext, servers: readonly string[]): Promise<boolean> {
+  // A command can connect to no relay but its own.
+  if (servers.length === 0 || servers.some((server) => UNIX_ADDRESS.test(server))) return false;
+  const headerOf = async (places?: readonly string[]): Promise<KvHeader> => {
+    const delivery = connect(places).delivery(KV_WHOAMI, {});
+    return (await delivery.carryOut(KV_WHOAMI, { consistency: KvConsistency.KV_SERIALIZABLE })).header;
+  };
+  try {
+    const [own, other] = await Promise.all([headerOf(), headerOf(servers)]);
+    // A gateway reports the id of etcd's cluster, which two clusters with the same configuration share.
+    const isGateway = own.server === 0;
+    return !isGateway && own.cluster !== 0 && own.cluster === other.cluster;
+  } catch (error) {
+    if (error instanceof KvError) return false;
+    throw error;
+  }
 }
 
 /** The clusters that the user has selected with variables. */
