@@ -82,7 +82,7 @@ export class SiblingCheck {
     return [...this.changed].filter(([follower]) => follower !== separator).map(([, key]) => key);
   }
 
-  report(findings: Findings, reason: "sibling" | "siblingOfExport" = "sibling"): void {
-    for (const key of this.reached) findings.add(reason, key);
+  report(findings: Findings): void {
+    for (const key of this.reached) findings.add("sibling", key);
   }
 }

@@ -78,7 +78,7 @@ onBothEngines({
     assert.is(JSON.parse(await output(site, back)).revision, (await kv.get("idle/a"))!.modRevision);
   },
 
-  async "--delete-others rejects an empty directory, even if the store has no key below it"(site) {
+  async "--delete-others rejects an empty directory if it would delete any key"(site) {
     const kv = site.client();
     await fill(kv, "moved/", { a: "1", "db/host": "1" });
     const tree = directory({ a: "1" });
@@ -87,6 +87,7 @@ onBothEngines({
     assert.match((await exitsWith(2, site, sync)).stderr, /empty directories.*"moved\/common\/"/);
     assert.equal(await contents(kv, "moved/"), ["a=1", "db/host=1"]);
     for (const option of ["--exclude common", "--assume-complete"]) await output(site, `${sync} ${option}`);
+    assert.match((await exitsWith(0, site, sync)).stderr, /empty directories.*"moved\/common\/"/);
   },
 
   async "import rejects a pattern that matches only through the directory's path"(site) {

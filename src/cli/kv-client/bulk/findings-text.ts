@@ -17,11 +17,7 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
   ],
   sibling: [
     "the prefix does not end with a separator, and the command reaches keys beside it, such as",
-    "end the prefix with its separator, or add --raw-prefix to include these keys",
-  ],
-  siblingOfExport: [
-    "the prefix of the export does not end with a separator, and --delete-others reaches keys beside it, such as",
-    "add --prefix with the separator, or --raw-prefix to include these keys",
+    "give the prefix with its separator, or add --raw-prefix to include these keys",
   ],
   joinedName: [
     "the new prefix does not end with a separator, so it would run into the names",
@@ -85,10 +81,6 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "the export was cut short, or its first or last line was removed",
     "export again, with --plain if you filter the lines, or add --assume-complete",
   ],
-  overwritesMarkedKey: [
-    "lines of the export were removed, and a text filter that matched its marks may have kept these changed keys by mistake",
-    "filter the output of export --plain instead, or add --assume-complete",
-  ],
   pipedInput: [
     "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
   ],
@@ -118,11 +110,11 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "--prefix only selects keys of a file; to put the whole file below the prefix, replace --prefix with --add-prefix; to import only that section, give the prefix to both --strip-prefix and --add-prefix instead",
   ],
   otherLevel: [
-    "the directory seems to be above or below the one that the prefix stands for, so keys would move to another level",
+    "no key would keep its place, and the directory has these keys at another level",
     "correct the directory or the prefix; if the keys should move, first import without --delete-others",
   ],
   missingFiles: [
-    "the input has empty directories, which may be missing submodules or unmounted volumes",
+    "the import would delete keys, but the input has empty directories, as a missing submodule or volume leaves them",
     "supply the files, remove the directories, or add --assume-complete",
   ],
   belowEmptyDirectory: [
@@ -177,7 +169,7 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "exported as strings the values whose type in YAML depends on the reader, such as no or 0644",
   ],
   emptyDirectory: ["the input has empty directories, which become no keys"],
-  createsMarkedKey: [
+  writesMarkedKey: [
     "lines of the export were removed; if a text filter matched its marks, it kept these keys by mistake (export --plain has no marks)",
   ],
   rangeOfExport: ["--delete-others is limited to the range of the export"],

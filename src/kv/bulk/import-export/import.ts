@@ -12,7 +12,7 @@ import type { KeySpan } from "../../protocol/arguments.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
 import type { Change } from "../change.ts";
 import { BulkError, refusal } from "../errors.ts";
-import { Findings, type Reason } from "../findings.ts";
+import { Findings } from "../findings.ts";
 import { includedRanges, pagesOfRanges } from "../included-ranges.ts";
 import type { OwnedRanges } from "../isolated-write.ts";
 import { startsWith, withPrefixChanged } from "../key-prefix.ts";
@@ -107,7 +107,7 @@ export class Import implements Change {
     await this.planMarks(plan);
     this.requireUnchanged(findings);
     if (this.marks !== undefined) await conflicts?.report(this.marks.result, findings);
-    if (!assumesComplete) await this.checkEmptyDirectories(findings);
+    if (!assumesComplete) await this.checkEmptyDirectories(plan);
     input.checkPathPatterns(findings);
     siblings.report(findings);
     request.exclusions.reportUnmatched(findings);
@@ -128,7 +128,7 @@ export class Import implements Change {
     const { findings } = plan;
     const { rename, hasRawPrefix } = this.request;
     const joinedAt = this.joinedPrefix()?.length;
-    const marked: [Reason, Buffer][] = [];
+    const marked: Buffer[] = [];
     const batches = mapAhead(input.batches(findings), CONCURRENT_LOOKUPS, async (pairs) => {
       const keys = pairs.map(({ key }) => key);
       const entries = await reader.lookUp(keys, { values: true }, pairs);
@@ -144,14 +144,13 @@ export class Import implements Change {
         if (targets[at] === undefined) conflicts?.addCreated(key, pair.value);
         if (joinedAt !== undefined && continuesName(key, joinedAt)) findings.add("joinedName", key);
         if (!hasRawPrefix && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
-        if (marker !== undefined)
-          marked.push([targets[at] ? "overwritesMarkedKey" : "createsMarkedKey", key]);
+        if (marker !== undefined) marked.push(key);
       }
       yield pairs.length;
     }
     // A text filter can match the marks of an export instead of its data, and so keep the marked lines by mistake.
     if (input.coverage.lacksKeys && !this.request.assumesComplete)
-      for (const [reason, key] of marked) findings.add(reason, key);
+      for (const key of marked) findings.add("writesMarkedKey", key);
   }
 
   /** @param entries  the current entry of each key */
@@ -232,7 +231,8 @@ export class Import implements Change {
     if (current === "expiring" && !(isEqual && expiry === "expiring")) findings.add("removesLease", key);
     if (current === undefined && expiry === "unrecorded" && !policy.writesUnknown)
       findings.add("unrecordedExpiry", key);
-    if (warning === "hiddenFile" && !writesHidden) findings.add(warning, key);
+    // A stored key of this name shows that the file belongs to the configuration.
+    if (warning === "hiddenFile" && !writesHidden && target === undefined) findings.add(warning, key);
     if (warning === "unmarkedLock" && !policy.writesPossibleLocks) findings.add(warning, key);
     plan.add({ key, value, modRevision: target?.modRevision ?? 0 });
     return true;
@@ -273,7 +273,7 @@ export class Import implements Change {
       }
       yield entries.length;
     }
-    for (const check of recorded) check.report(findings, "siblingOfExport");
+    for (const check of recorded) check.report(findings);
     misreading?.report(findings, input.total + findings.countOf("outsidePrefix"));
   }
 
@@ -318,11 +318,14 @@ export class Import implements Change {
    * An empty directory may be a missing submodule or an unmounted volume, so the input is no complete list of keys. That
    * does not apply to a directory that stands for a folder key of the store.
    */
-  private async checkEmptyDirectories(findings: Findings): Promise<void> {
+  private async checkEmptyDirectories({ findings, counts }: Plan): Promise<void> {
     const levels = this.input.emptyLevels();
     const folders = await this.reader.lookUp(levels);
     for (const [at, level] of levels.entries())
       if (folders[at] === undefined)
-        findings.add(this.request.deletesOthers ? "missingFiles" : "emptyDirectory", level);
+        findings.add(
+          this.request.deletesOthers && counts.deleted > 0 ? "missingFiles" : "emptyDirectory",
+          level,
+        );
   }
 }

@@ -1,6 +1,7 @@
 import { basename, resolve } from "node:path";
 import type { Findings } from "../findings.ts";
 import { startsWith } from "../key-prefix.ts";
+import { KeySet } from "../key-set.ts";
 import type { ImportInput, Selection } from "./import-input.ts";
 
 const SLASH = 0x2f;
@@ -50,7 +51,7 @@ export class PrefixMisreading {
  * them again at another level.
  *
  * A directory is too high if its paths repeat the end of the prefix, and too low if the keys have its name behind the prefix.
- * The sign is that more keys would move in this way than stay.
+ * The evidence is that keys would move in this way, and that none would stay except for names that both levels have.
  */
 export class LevelMisreading {
   private readonly input: ImportInput;
@@ -61,7 +62,11 @@ export class LevelMisreading {
   private readonly levels: number[];
   private readonly isNamedAfterPrefix: boolean;
   private readonly moved: Buffer[] = [];
-  private kept = 0;
+  /** The keys that the input has only at their own level. */
+  private readonly kept = new KeySet();
+  private keptCount = 0;
+  /** The new names of the keys that would move up. */
+  private readonly raised: Buffer[] = [];
 
   constructor(input: ImportInput, directory: string) {
     const prefix = input.scope;
@@ -77,13 +82,16 @@ export class LevelMisreading {
   add(key: Buffer, isDeleted: boolean): void {
     if (this.isNamedAfterPrefix) return;
     const { input, prefix, lower, levels } = this;
-    const isInInput = (from: number): boolean => input.has(Buffer.concat([prefix, key.subarray(from)]));
-    if (input.has(key)) this.kept += 1;
-    else if (isDeleted && (levels.some(isInInput) || (startsWith(key, lower) && isInInput(lower.length))))
-      this.moved.push(Buffer.from(key));
+    const nameFrom = (at: number): Buffer => Buffer.concat([prefix, key.subarray(at)]);
+    const isRaised = startsWith(key, lower) && input.has(nameFrom(lower.length));
+    if (isRaised) this.raised.push(nameFrom(lower.length));
+    if (isRaised || levels.some((at) => input.has(nameFrom(at)))) {
+      if (isDeleted) this.moved.push(Buffer.from(key));
+    } else if (input.has(key) && this.kept.add(key)) this.keptCount += 1;
   }
 
   report(findings: Findings): void {
-    if (this.moved.length > this.kept) for (const key of this.moved) findings.add("otherLevel", key);
+    if (this.keptCount > this.raised.filter((key) => this.kept.has(key)).length) return;
+    for (const key of this.moved) findings.add("otherLevel", key);
   }
 }

@@ -1,4 +1,4 @@
-import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { errnoOf } from "../../../base/system-error.ts";
@@ -11,7 +11,9 @@ import { levelsOf } from "../included-ranges.ts";
 import { startsWith } from "../key-prefix.ts";
 import { isGitDirectory, isPath, MARKER_FILE, withSlashes } from "./tree-paths.ts";
 
-const STRAY_NAME = /^\.|~$|^#.*#$|\.(bak|orig|rej|swp)$|^(Thumbs\.db|desktop\.ini)$/;
+const HIDDEN_NAME = /^\.|^(Thumbs\.db|desktop\.ini)$/;
+/** Matches what an editor or a patch adds to the name of a file's backup. */
+const BACKUP_AFFIX = /~$|^#|#$|\.(bak|orig|rej|swp)$/g;
 const SLASH = Buffer.from("/");
 const NO_VALUE = Buffer.alloc(0);
 const FILES_PER_TURN = 256;
@@ -121,7 +123,9 @@ export class TreeReader {
       const isExcluded = this.isExcluded(key);
       if (text === MARKER_FILE || isGitDirectory(text)) continue;
       const stats = lstatSync(path);
-      const isStray = isInStray || (STRAY_NAME.test(text) && directoryOfMarksKey(text) !== "");
+      const original = text.replace(BACKUP_AFFIX, "");
+      const isBackup = original !== text && original !== "" && existsSync(`${content}/${original}`);
+      const isStray = isInStray || isBackup || (HIDDEN_NAME.test(text) && directoryOfMarksKey(text) !== "");
       const pair = { key, value: NO_VALUE, line: 0, expiry: "permanent" } as const;
       if (isExcluded) yield { ...pair, unfit: "excluded" };
       else if (stats.isDirectory()) yield* this.walk(path, Buffer.concat([key, SLASH]), isStray);

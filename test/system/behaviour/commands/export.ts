@@ -51,7 +51,7 @@ export const EXPORT: CommandTests = {
     const notesOf = async (exitCode: number, lines: string[]) =>
       (await exitsWith(exitCode, site, `import ${file(lines.join("\n"))} --dry-run`)).stderr;
     for (const lines of [only(raw, "65"), only(rewritten, "port")])
-      assert.match(await notesOf(2, lines), /lines of the export were removed.*"x5\/a", "x5\/user"/);
+      assert.match(await notesOf(0, lines), /lines of the export were removed.*"x5\/a", "x5\/user"/);
     for (const lines of [without(rewritten, "first"), only(rewritten, "last")])
       assert.match(await notesOf(2, lines), "its first or last line was removed");
     const uncounted = rewritten.map((line) => line.replace('"keys":5,', ""));

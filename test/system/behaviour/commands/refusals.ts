@@ -215,6 +215,17 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "level/cfg/"), ["db/host=1", "port=1"]);
   },
 
+  async "a name that two levels share hides no wrong directory, but keys may move if another stays"(site) {
+    const kv = site.client();
+    const files = { port: "1", "db/port": "2", "db/host": "3", "db/user": "4" };
+    await fill(kv, "shared/cfg/", files);
+    const sync = (path: string): string => `import ${path} --prefix shared/cfg/ --delete-others`;
+    const tree = directory({ port: "0", "cfg/port": "1", "cfg/db/port": "2", "cfg/db/host": "3" });
+    for (const path of [tree, `${tree}/cfg/db`]) await refused(site, sync(path), "another level");
+    await output(site, sync(directory({ port: "1", "cfg/db/port": "2", "cfg/db/host": "3" })));
+    assert.equal(await contents(kv, "shared/cfg/"), ["cfg/db/host=3", "cfg/db/port=2", "port=1"]);
+  },
+
   async "an undo of a move's targets is refused until its sources are back"(site) {
     const kv = site.client();
     await kv.put("half/stg/a", "1");
@@ -269,14 +280,16 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "unset/"), ["a=2"]);
   },
 
-  async "hidden and backup files are written only with --with-hidden"(site) {
+  async "hidden files and backups of other files become keys only with --with-hidden"(site) {
     const kv = site.client();
-    const command = `import ${directory({ "app.env": "1", ".env": "secret", "a~": "", ".git/HEAD": "" })} --prefix hid/`;
-    await refused(site, command, /"hid\/.env", "hid\/a~".*--with-hidden/);
+    const command = `import ${directory({ "app.env": "1", ".env": "secret", "app.env~": "", ".git/HEAD": "" })} --prefix hid/`;
+    await refused(site, command, /"hid\/.env", "hid\/app.env~".*--with-hidden/);
     await output(site, `${command} --exclude .env --exclude *~`);
     assert.equal(await contents(kv, "hid/"), ["app.env=1"]);
     await output(site, `${command} --with-hidden`);
     assert.is(await output(site, command), "OK 0 written, 3 unchanged, 0 deleted\n");
+    const edited = `import ${directory({ ".env": "new", "mirror.orig": "1" })} --prefix hid/`;
+    assert.is(await output(site, edited), "OK 2 written, 0 unchanged, 0 deleted\n");
   },
 
   async "--trim-newline does not shorten a binary file"(site) {
@@ -325,7 +338,7 @@ export const REFUSALS: CommandTests = {
     await output(site, numbered({ isLock: false }));
   },
 
-  async "an export with fewer lines is refused only if it would overwrite a marked key"(site) {
+  async "an export with fewer lines is imported, with a note if that writes a marked key"(site) {
     const kv = site.client();
     await fill(kv, "edit/", { a: "1", b: "2", c: "3", d: "4" });
     const lines = await output(site, "export --prefix edit/");
@@ -333,8 +346,9 @@ export const REFUSALS: CommandTests = {
     await output(site, `import ${shorter} --delete-others`);
     await output(site, `import ${shorter} --add-prefix copy/`);
     await kv.put("edit/a", "fresh");
-    await refused(site, `import ${shorter}`, /"edit\/a".*--plain/);
-    await output(site, `import ${shorter} --assume-complete --dry-run`);
+    const quiet = await exitsWith(0, site, `import ${shorter} --assume-complete --dry-run`);
+    assert.not.match(quiet.stderr, "--plain");
+    assert.match((await exitsWith(0, site, `import ${shorter}`)).stderr, /--plain.*"edit\/a"/);
     await output(site, `import ${file(lines + pair("edit/e", "5"))}`);
     assert.equal(await contents(kv, "edit/"), ["a=1", "b=2", "c=3", "d=4", "e=5"]);
   },
