@@ -7,7 +7,6 @@ import type { KvClient } from "../client/kv-client.ts";
 import { MARKS_NAME } from "../document/marks.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { mayRead } from "../protocol/model/allowance.ts";
-import { expiryOf } from "../protocol/model/expiry.ts";
 import type { Change } from "./change.ts";
 import { changesOfKeys, joinByKey, keysChangedAt, readableKeysChangedAt } from "./differences.ts";
 import { BulkError } from "./errors.ts";
@@ -96,12 +95,6 @@ export class Rollback implements Change {
     const policy = { ...this.request.policy, replacesUnknown: true };
     const siblings = new SiblingCheck(prefix);
     const partlySelected = new Set(await this.directoriesAbove());
-    const vanished = policy.replacesExpiring ? await vanishedExpiringValues(versions) : undefined;
-    const mayHaveMoved = ({ past, current }: KeyVersions): boolean =>
-      current !== undefined &&
-      current.modRevision !== past?.modRevision &&
-      expiryOf(current) === "expiring" &&
-      vanished?.has(current.value) === true;
     for await (const page of versions()) {
       for (const pair of page) {
         const { past, current } = pair;
@@ -112,7 +105,6 @@ export class Rollback implements Change {
         const directory = isWritten && !exclusions.isEmpty ? markedDirectoryOf(key!) : undefined;
         if (action === "keep") plan.keep(current);
         else if (directory !== undefined) partlySelected.add(directory);
-        else if (action !== "excluded" && mayHaveMoved(pair)) findings.add("movedWithLease", key);
         else if (isWritten)
           plan.add({ key: key!, value: past?.value, modRevision: current?.modRevision ?? 0 });
         else findings.add(action, key);
@@ -237,16 +229,4 @@ export class Rollback implements Change {
     findings.add("possiblyPartialUndo");
     return keys ?? [];
   }
-}
-
-/**
- * Returns the values that had a lease at the target revision, and that their keys no longer hold. A rollback does not
- * restore such a value, so it must not delete a copy that was moved to another key.
- */
-async function vanishedExpiringValues(versions: Versions): Promise<KeySet> {
-  const values = new KeySet();
-  for await (const page of versions())
-    for (const { past, current } of page)
-      if (past?.lease !== undefined && !hasValue(current, past.value)) values.add(past.value);
-  return values;
 }

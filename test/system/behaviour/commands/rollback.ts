@@ -124,12 +124,20 @@ export const ROLLBACK: CommandTests = {
     );
     for (const args of [`--undo ${revision}`, `--prefix r7/ --to ${good}`]) {
       assert.match(
-        (await exitsWith(2, site, `rollback ${args} --replace-expiring`)).stderr,
-        '"r7/b/session"',
+        (await exitsWith(0, site, `rollback ${args} --dry-run`)).stderr,
+        /did not delete.*"r7\/b\/session"/,
       );
-      assert.equal(await contents(kv, "r7/"), ["b/port=80", "b/session=1"]);
     }
     await output(site, `rollback --undo ${revision}`);
     assert.equal(await contents(kv, "r7/"), ["a/port=80", "b/session=1"]);
+  },
+
+  async "--replace-expiring deletes an expiring key whose value another one had"(site) {
+    const kv = site.client();
+    const { revision } = await kv.put("r7s/web1", "up", EXPIRING);
+    await kv.delete("r7s/web1");
+    await kv.put("r7s/web2", "up", EXPIRING);
+    await output(site, `rollback --prefix r7s/ --to ${revision} --replace-expiring`);
+    assert.equal(await contents(kv, "r7s/"), []);
   },
 };
