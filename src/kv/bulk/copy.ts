@@ -13,7 +13,7 @@ import { BulkError } from "./errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
 import { PrefixMarks } from "./prefix-marks.ts";
-import { continuesName, doublesSeparator, joinsNames, SiblingCheck } from "./separators.ts";
+import { doublesSeparator, joinsNames, SiblingCheck } from "./separators.ts";
 import { hasValue, StoreReader, type Target } from "./store-reader.ts";
 import { readAhead } from "./streams.ts";
 
@@ -72,7 +72,6 @@ export class Copy implements Change {
     const checksNames = request.isPrefix && !request.hasBinaryKeys;
     const checksPrefix = checksNames && !request.hasRawPrefix;
     const siblings = new SiblingCheck(checksPrefix ? request.from : undefined);
-    const mayJoin = checksPrefix && joinsNames(request);
     const marks = checksNames ? new PrefixMarks(this.reader.kv, plan, request, request.isMove) : undefined;
     for await (const page of readAhead(this.pairings(plan))) {
       for (const pairing of page) {
@@ -87,8 +86,7 @@ export class Copy implements Change {
         if (isWritten && !request.isPrefix) await planMark(this.reader.kv, plan, source, key, request.isMove);
         marks?.add(source.key, key, pairing.replaced !== undefined);
         if (!source.isLock) siblings.add(source.key, isWritten);
-        if (isWritten && mayJoin && continuesName(key, request.to.length))
-          plan.findings.add("joinedName", key);
+        if (isWritten && checksPrefix && joinsNames(request, key)) plan.findings.add("joinedName", key);
         if (isWritten && checksPrefix && doublesSeparator(request, key))
           plan.findings.add("doubledSeparator", key);
       }

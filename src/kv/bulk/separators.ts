@@ -15,20 +15,16 @@ export function endsInName(prefix: Buffer): boolean {
   return /[\p{L}\p{N}]$/u.test(prefix.toString());
 }
 
-/** Whether a renaming appends whole names to a name, as the prefix `cfg` turns `port` into `cfgport`. */
-export function joinsNames({ from, to }: PrefixChange): boolean {
-  return endsInName(to) && (from.length === 0 || from.at(-1) === SLASH);
+/** Whether a renaming appends a whole name to a name, as the prefix `cfg` turns `port` into `cfgport`. */
+export function joinsNames({ from, to }: PrefixChange, renamed: Buffer): boolean {
+  const isWholeName = from.length === 0 || from.at(-1) === SLASH;
+  return isWholeName && endsInName(to) && /^[\p{L}\p{N}]/u.test(renamed.toString("utf8", to.length));
 }
 
 /** Whether a renamed key has its separator twice, as replacing `stg` with `prod/` turns `stg/port` into `prod//port`. */
 export function doublesSeparator({ from, to }: PrefixChange, renamed: Buffer): boolean {
   const last = to.at(-1);
   return last !== undefined && renamed[to.length] === last && SEPARATORS.includes(last) && endsInName(from);
-}
-
-/** Whether a key continues with a name after a prefix of `length` bytes. */
-export function continuesName(key: Buffer, length: number): boolean {
-  return /^[\p{L}\p{N}]/u.test(key.toString("utf8", length));
 }
 
 /**

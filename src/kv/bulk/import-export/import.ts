@@ -18,7 +18,7 @@ import type { OwnedRanges } from "../isolated-write.ts";
 import { startsWith, withPrefixChanged } from "../key-prefix.ts";
 import type { Plan } from "../plan.ts";
 import { BATCH_STEPS } from "../policy.ts";
-import { continuesName, doublesSeparator, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
+import { doublesSeparator, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
 import { hasValue, type StoreReader, type Target } from "../store-reader.ts";
 import { mapAhead } from "../streams.ts";
 import { obstacleToChange } from "../write-rules.ts";
@@ -126,8 +126,8 @@ export class Import implements Change {
   ): AsyncGenerator<number> {
     const { reader, input } = this;
     const { findings } = plan;
-    const { rename, hasRawPrefix } = this.request;
-    const joinedAt = this.joinedPrefix()?.length;
+    const { rename, prefix, hasRawPrefix } = this.request;
+    const prefixing = this.source.tree && prefix.length > 0 ? { from: Buffer.alloc(0), to: prefix } : rename;
     const marked: Buffer[] = [];
     const batches = mapAhead(input.batches(findings), CONCURRENT_LOOKUPS, async (pairs) => {
       const keys = pairs.map(({ key }) => key);
@@ -142,7 +142,7 @@ export class Import implements Change {
         siblings.add(key, isWritten);
         if (!isWritten) continue;
         if (targets[at] === undefined) conflicts?.addCreated(key, pair.value);
-        if (joinedAt !== undefined && continuesName(key, joinedAt)) findings.add("joinedName", key);
+        if (!hasRawPrefix && joinsNames(prefixing, key)) findings.add("joinedName", key);
         if (!hasRawPrefix && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
         if (marker !== undefined) marked.push(key);
       }
@@ -202,14 +202,6 @@ export class Import implements Change {
       }
       await plan.steps.spill();
     }
-  }
-
-  /** Returns the prefix that the import puts before whole names, if it lacks a separator. */
-  private joinedPrefix(): Buffer | undefined {
-    const { rename, prefix, hasRawPrefix } = this.request;
-    const isOfDirectory = this.source.tree !== undefined && prefix.length > 0;
-    const change = isOfDirectory ? { from: Buffer.alloc(0), to: prefix } : rename;
-    return !hasRawPrefix && joinsNames(change) ? change.to : undefined;
   }
 
   /** Returns whether the key is written. */
