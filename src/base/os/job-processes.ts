@@ -50,6 +50,8 @@ interface ProcessEntry {
  */
 export class JobProcesses {
   readonly identity: JobIdentity;
+  /** The parent of the command sets this, because the command's process ID can then be reused. */
+  hasCommandExited = false;
   /** The IDs of all processes on the machine at the last scan. */
   private scanned = new Set<number>();
 
@@ -103,9 +105,11 @@ export class JobProcesses {
     return this.scan(new Set());
   }
 
-  /** Sends a signal to the command, and to its process group if it leads one. */
+  /** Sends a signal to the command alone, or once that has exited, to the processes that it has left. */
   signalCommand(name: NodeJS.Signals): void {
-    if (this.identity.target !== undefined) signal(this.identity.target, name);
+    if (this.identity.target === undefined) return;
+    if (this.hasCommandExited) for (const pid of this.list()) signal(pid, name);
+    else signal(Math.abs(this.identity.target), name);
   }
 
   /** Asks the processes to exit. Windows has no such request, so they are killed there. */

@@ -1,21 +1,14 @@
 /** `kv_server --dev -- COMMAND`: a temporary server that lasts as long as a command. */
-import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { resolve } from "node:path";
-import { isatty } from "node:tty";
 import type { Command } from "commander";
-import { hasControllingTerminal, isUnderNohup } from "../../base/nohup.ts";
-import { isInForeground, JobProcesses } from "../../base/os/job-processes.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { Deadline } from "../../kv/platform/deadline.ts";
-import { processClock } from "../../kv/platform/process-clock.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
-import { sleep } from "../../kv/platform/sleep.ts";
+import { CommandFailure } from "../exit-codes.ts";
+import { JobRunner } from "../job/job-runner.ts";
 import { typedWords } from "../kv-client/arguments/dashes.ts";
-import { Guardian } from "../kv-client/job/guardian-process.ts";
 import { LOOPBACK, reserveLoopbackPort } from "../reserved-port.ts";
 import { onStop } from "../signals.ts";
 import { requireFlagsOf } from "./etcd-options.ts";
@@ -50,7 +43,6 @@ const OTHER_CLUSTER: NodeJS.ProcessEnv = {
 
 /** How long the processes that the command leaves behind have between SIGTERM and SIGKILL. */
 const LEFTOVER_GRACE_MS = 2_000;
-const LEFTOVER_POLL_MS = 20;
 
 /**
  * Runs the server in this process and the command in a child, and exits with the command's exit code. If this process
@@ -62,13 +54,13 @@ export async function serveCommand(
   runOf: (flags: ServerFlags) => ServerRun,
 ): Promise<never> {
   requireDevUsage(program, command);
-  onStop((signal) => process.exit(exitCodeOf(signal)));
-  const mark = randomBytes(8).toString("hex");
-  const job = JobProcesses.marked(mark);
-  const directory = resolve(tmpdir(), `sundial-dev-${mark}`);
-  const guardian = new Guardian();
-  const guard = (): void => guardian.guard({ job: job.identity, directory });
-  guard();
+  onStop((signal) => process.exit(128 + constants.signals[signal]));
+  const directory = resolve(tmpdir(), `sundial-dev-${randomBytes(8).toString("hex")}`);
+  const note = async (message: string): Promise<void> => console.error(`kv_server: ${message}`);
+  const runner = new JobRunner(
+    { variables: OTHER_CLUSTER, directory, note, orInterrupted: (wait) => wait },
+    command,
+  );
   createDirectory(directory);
   const { port } = await reserveLoopbackPort();
   // Leave out the certificates, which can only be the client's, from SUNDIAL_CERTS.
@@ -76,8 +68,14 @@ export async function serveCommand(
   const flags: ServerFlags = { ...given, id: 1, host: LOOPBACK, port, dataDir: directory };
   const options = { ...serverOptions(flags), checksForFormerCluster: false, acceptNetworkDisk: true };
   const server = await serve(options, { ...runOf(flags), isDev: true });
-  const code = await runCommand(command, `${LOOPBACK}:${port}`, job, guard);
-  await endLeftovers(job);
+  // From now on, the command decides what a signal does.
+  onStop(() => {});
+  const env = { SUNDIAL_SERVERS: `${LOOPBACK}:${port}` };
+  const { code } = await runner
+    .run({ env, passesSignals: true, leftoverGraceMs: LEFTOVER_GRACE_MS })
+    .catch((error: unknown) => {
+      throw error instanceof CommandFailure ? new KvServerError("USAGE", error.message, error) : error;
+    });
   await server.close();
   process.exit(code);
 }
@@ -106,48 +104,4 @@ function createDirectory(directory: string): void {
     throw new KvServerError("DISK_FAILED", problem, error);
   }
   process.on("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
-}
-
-/** Runs the command, passes signals on to it, and returns its exit code. */
-async function runCommand(
-  [file, ...args]: readonly string[],
-  address: string,
-  job: JobProcesses,
-  onStarted: () => void,
-): Promise<number> {
-  // As in kv_client, the command stays in this session only if it may need the terminal.
-  const leadsSession = isUnderNohup() || !hasControllingTerminal();
-  const child = spawn(file!, args, {
-    env: { ...process.env, ...OTHER_CLUSTER, SUNDIAL_SERVERS: address, ...job.variables },
-    stdio: "inherit",
-    detached: leadsSession,
-  });
-  if (child.pid !== undefined) job.addCommand(child.pid, leadsSession);
-  onStarted();
-  const pass = (signal: NodeJS.Signals): void => {
-    // The terminal sends these signals to the command too, and many programs skip their cleanup at a second one.
-    const isFromKeyboard = (signal === "SIGINT" || signal === "SIGQUIT") && [0, 1, 2].some(isatty);
-    if (!leadsSession && isFromKeyboard && isInForeground()) return;
-    if (child.exitCode === null && child.signalCode === null) job.signalCommand(signal);
-  };
-  onStop(pass);
-  process.on("SIGUSR1", pass).on("SIGUSR2", pass);
-  await once(child, "exit").catch((error: unknown) => {
-    throw new KvServerError("USAGE", `cannot run ${file}: ${describeSystemError(error)}`, error);
-  });
-  return child.exitCode ?? exitCodeOf(child.signalCode!);
-}
-
-/** Returns the exit code by which a shell reports that a signal has ended a command. */
-function exitCodeOf(signal: NodeJS.Signals): number {
-  return 128 + constants.signals[signal];
-}
-
-async function endLeftovers(job: JobProcesses): Promise<void> {
-  job.terminate();
-  const grace = new Deadline(processClock, LEFTOVER_GRACE_MS);
-  while (job.list().length > 0) {
-    if (grace.hasPassed) return job.kill();
-    await sleep(processClock, LEFTOVER_POLL_MS);
-  }
 }

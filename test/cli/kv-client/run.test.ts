@@ -47,6 +47,7 @@ test("run starts nothing if the document or the command line is wrong", () =>
       ["run --env= --", 2, "run needs --env"],
       ["run --env=good/", 2, "give a command after --"],
       ["run --env=good/ --debounce=1s --", 2, "--debounce needs --restart"],
+      ["run --env=good/ --jitter=1s --", 2, "--jitter needs --restart"],
       ["watch good/a --format=json --", 2, "--format needs --prefix"],
       ["watch --prefix=good/ --format=json --from=1 --", 2, "--from"],
       ["put k v --ttl=1h --check-interval=1s --", 2, "--check-interval needs --check"],
@@ -61,9 +62,10 @@ test("run starts nothing if the document or the command line is wrong", () =>
 
 test("control variables are recognised, and ordinary settings with similar names are not", () => {
   const controls = `LD_PRELOAD LD_AUDIT DYLD_INSERT_LIBRARIES GCONV_PATH PATH Path HOME BASH_ENV BASH_FUNC_ls IFS PS4 ENV NODE_OPTIONS
-    npm_config_script_shell PYTHONPATH PYTHONWARNINGS _JAVA_OPTIONS JDK_JAVA_OPTIONS PERL5OPT RUBYOPT DOTNET_STARTUP_HOOKS SUNDIAL_SERVERS`;
+    npm_config_script_shell PYTHONPATH PYTHONWARNINGS _JAVA_OPTIONS JDK_JAVA_OPTIONS PERL5OPT RUBYOPT DOTNET_STARTUP_HOOKS SUNDIAL_SERVERS
+    SSL_CERT_FILE SSLKEYLOGFILE REQUESTS_CA_BUNDLE CURL_CA_BUNDLE`;
   const ordinary = `NODE_ENV NODE_ID DB_PATH BASEPATH HOME_URL LDAP_URL CORS_ORIGINS PIPELINE PYTHONUNBUFFERED DOTNET_ENVIRONMENT
-    ASPNETCORE_URLS GIT_COMMIT TZ LANG PORT http_proxy`;
+    ASPNETCORE_URLS GIT_COMMIT TZ LANG PORT http_proxy PYTHONIOENCODING`;
   const controlling = (names: string): string[] =>
     names.split(/\s+/).filter((name) => isControlVariable(name, "/tmp/x"));
   assert.equal(controlling(controls), controls.split(/\s+/));

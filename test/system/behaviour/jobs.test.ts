@@ -193,6 +193,42 @@ onBothEngines({
     assert.is(await kv.get("web/1"), undefined);
   },
 
+  async "run and put --ttl pass each signal to the command alone, and then end what it has left"(site) {
+    const kv = site.client();
+    await kv.put("shop/port", "80");
+    const names = ["HUP", "USR1", "USR2", "WINCH", "INT", "TERM"];
+    const traps = names.map((name) => `trap 'echo got ${name}' ${name};`).join(" ");
+    const script = `${traps} trap 'exit 7' QUIT; sleep 600 & echo pid $!; while :; do wait; done`;
+    for (const start of ["run --env=shop/", "put web/2 here --ttl=1h"]) {
+      const service = site.command(...start.split(" "), "--", "sh", "-c", script);
+      const worker = await pidsOf(service, 1);
+      for (const name of names) {
+        service.process.kill(`SIG${name}` as NodeJS.Signals);
+        await printed(service, new RegExp(`got ${name}\n`));
+        const isRegistered = start.startsWith("put") && !["INT", "TERM"].includes(name);
+        assert.is((await kv.get("web/2")) !== undefined, isRegistered, `${start}: ${name}`);
+      }
+      assert.is(alive(worker).length, 1);
+      service.process.kill("SIGQUIT");
+      assert.is((await service.ended).code, 7);
+      assert.equal(alive(worker), []);
+    }
+  },
+
+  async "run --jitter restarts with the latest variables, and a stop does not wait for the delay"(site) {
+    const kv = site.client();
+    await kv.put("fleet/port", "80");
+    const command = ["--", "sh", "-c", "echo port $PORT; exec sleep 600"];
+    const soon = site.command("run", "--env=fleet/", "--restart", "--jitter=50ms", ...command);
+    const late = site.command("run", "--env=fleet/", "--restart", "--jitter=1h", ...command);
+    await Promise.all([printed(soon, /port 80/), printed(late, /port 80/)]);
+    await kv.put("fleet/port", "81");
+    await printed(soon, /port 81/);
+    await eventually("the change has arrived", () => late.stderr().includes("restarting") || undefined);
+    for (const service of [soon, late]) service.process.kill("SIGTERM");
+    assert.equal([(await soon.ended).code, (await late.ended).code], [143, 143]);
+  },
+
   async "watch passes SIGTERM on to its command, and leaves no orphan when it is killed"(site) {
     await site.client().put("config", "1");
     const polite = site.command("watch", "config", "--with-state", ...WILLING);

@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 import type { KvHolder } from "../../../kv/client/locks/holders.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
+import { requireStoppableJobs } from "../../job/job-runner.ts";
 import { atDashes, commandAfterDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
-import { requireStoppableJobs } from "../job/job-runner.ts";
 import { acquireLock, entryValue, type LockCommandOptions, removeLingeringEntry, runHeld } from "./lock.ts";
 
 /** Campaigns in an election, and stays the leader until the user interrupts or the command after `--` exits. */

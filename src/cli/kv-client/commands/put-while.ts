@@ -10,7 +10,7 @@ import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type CheckOptions, HealthCheck } from "../job/health-check.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
-import { runJob } from "../job/job-runner.ts";
+import { runJob } from "../job/run-job.ts";
 
 /** A key that exists while a command runs. */
 export interface RegisteredKey {
@@ -195,7 +195,8 @@ export async function runRegistered(
     });
     const { code } = await runJob(context, toRun, {
       stop: lost.signal,
-      onInterrupt: () => new Deadline(processClock, REMOVAL_WAIT_MS).race(end()),
+      passesSignals: true,
+      beforeStop: () => new Deadline(processClock, REMOVAL_WAIT_MS).race(end()),
     });
     if (lost.signal.aborted)
       throw new CommandFailure(

@@ -3,12 +3,13 @@ import type { Command } from "commander";
 import { durationText } from "../../../base/duration.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
+import type { JobEnd, JobRunner } from "../../job/job-runner.ts";
 import { typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type Environment, type EnvironmentOptions, environmentOf } from "../job/document-environment.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
-import { type JobEnd, JobRunner } from "../job/job-runner.ts";
 import { type PrefixState, parseDocumentPrefix, prefixStates } from "../job/prefix-states.ts";
+import { jobRunnerFor } from "../job/run-job.ts";
 
 export interface RunOptions {
   /** The prefix of the document. */
@@ -18,6 +19,8 @@ export interface RunOptions {
   readonly restart?: boolean;
   /** The quiet period that ends a burst of changes, in milliseconds. */
   readonly debounce?: number;
+  /** The longest random delay of a restart, in milliseconds. */
+  readonly jitter?: number;
   /** The time between SIGTERM and SIGKILL in a restart, in milliseconds. */
   readonly stopTimeout?: number;
 }
@@ -33,7 +36,7 @@ export async function run(
 ): Promise<void> {
   const wanted = checked(context, command, options, typed);
   await requireOneCluster(context);
-  const runner = new JobRunner(context, command);
+  const runner = jobRunnerFor(context, command);
   const over = new AbortController();
   try {
     const states = prefixStates(context, wanted.prefix, {
@@ -42,7 +45,7 @@ export async function run(
     });
     const { value: first } = (await context.io.orInterrupted(states.next())) ?? {};
     if (first === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
-    const program = new Program(context, runner, environmentOf(first.pairs, wanted));
+    const program = new Program(context, runner, environmentOf(first.pairs, wanted), options.jitter ?? 0);
     if (options.restart === true) void program.follow(states, wanted, over.signal);
     else over.abort();
     const { code } = await program.run(options.stopTimeout ?? DEFAULT_STOP_TIMEOUT_MS);
@@ -56,7 +59,7 @@ export async function run(
 function checked(
   context: CommandContext,
   command: readonly string[],
-  { env, allow = [], omit = [], restart, debounce, stopTimeout }: RunOptions,
+  { env, allow = [], omit = [], restart, debounce, jitter, stopTimeout }: RunOptions,
   typed: Command,
 ): EnvironmentOptions {
   const refuse = (problem: string): never => {
@@ -67,6 +70,7 @@ function checked(
     refuse("give a command after --, as in kv_client run --env shop/ -- ./server");
   if (!env) refuse("run needs --env with the prefix of a document, such as --env shop/");
   if (restart !== true && debounce !== undefined) refuse("--debounce needs --restart");
+  if (restart !== true && jitter !== undefined) refuse("--jitter needs --restart");
   if (restart !== true && stopTimeout !== undefined) refuse("--stop-timeout needs --restart");
   const both = allow.find((name) => omit.includes(name));
   if (both !== undefined) refuse(`--allow and --omit both name ${both}; remove one of them`);
@@ -79,10 +83,14 @@ class Program {
   private readonly runner: JobRunner;
   /** The latest valid variables. */
   private environment: Environment;
+  private readonly jitterMs: number;
+  /** Set while a restart waits for its random delay. */
+  private cancelRestart: (() => void) | undefined;
   /** Aborted when the running job's variables are outdated. */
   private outdated = new AbortController();
 
-  constructor(context: CommandContext, runner: JobRunner, environment: Environment) {
+  constructor(context: CommandContext, runner: JobRunner, environment: Environment, jitterMs: number) {
+    this.jitterMs = jitterMs;
     this.context = context;
     this.runner = runner;
     this.environment = environment;
@@ -104,8 +112,12 @@ class Program {
         });
       });
       const end = await this.runner
-        .run({ env: this.environment, stop, kill: overdue.signal })
-        .finally(() => cancelKill());
+        .run({ env: this.environment, stop, kill: overdue.signal, passesSignals: true })
+        .finally(() => {
+          cancelKill();
+          this.cancelRestart?.();
+          this.cancelRestart = undefined;
+        });
       if (end.wasInterrupted || !stop.aborted) return end;
     }
   }
@@ -134,7 +146,7 @@ class Program {
       if (isDeepStrictEqual(environment, this.environment)) return;
       this.environment = environment;
       void note(`restarting ${wanted.command[0]} for revision ${revision}`);
-      this.outdated.abort();
+      this.cancelRestart ??= processClock.after(Math.random() * this.jitterMs, () => this.outdated.abort());
     } catch (error) {
       if (!(error instanceof CommandFailure)) throw error;
       void note(`revision ${revision} is not applied, and the command keeps its variables: ${error.message}`);

@@ -2,9 +2,9 @@ import { documentOf } from "../../../kv/document/document.ts";
 import { DocumentError } from "../../../kv/document/document-error.ts";
 import { jsonOfDocument } from "../../../kv/document/document-json.ts";
 import type { CommandContext } from "../command-context.ts";
-import { JobRunner } from "../job/job-runner.ts";
 import { type PrefixState, prefixStates } from "../job/prefix-states.ts";
 import { RetryPause } from "../job/retry-pause.ts";
+import { jobRunnerFor } from "../job/run-job.ts";
 
 interface Version {
   readonly revision: number;
@@ -18,7 +18,7 @@ export async function watchDocument(
   command: readonly string[],
   debounceMs: number | undefined,
 ): Promise<void> {
-  const runner = new JobRunner(context, command);
+  const runner = jobRunnerFor(context, command);
   const over = new AbortController();
   const versions = validVersions(
     context,

@@ -14,7 +14,7 @@ export function addRun(program: Command, run: Runner): void {
     .usage("[options] --env <prefix> -- <command...>")
     .summary("Run a command with a document as its environment.")
     .description(
-      `Run a command with the keys under a prefix as environment variables, and exit with its exit code. Under the prefix shop/, the key shop/db/host becomes DB_HOST. A key replaces an inherited variable. No shell is involved.
+      `Run a command with the keys under a prefix as environment variables, and exit with its exit code. Under the prefix shop/, the key shop/db/host becomes DB_HOST. A key replaces an inherited variable. No shell is involved, and the command gets every signal unchanged.
 
 A key that would set a variable that controls a loader, an interpreter, a shell or a path, such as LD_PRELOAD, NODE_OPTIONS or PATH, is an error unless --allow or --omit names the variable.`,
     )
@@ -29,6 +29,11 @@ A key that would set a variable that controls a loader, an interpreter, a shell 
     .option(
       "--debounce <time>",
       "restart once per burst: when no change has arrived for this time, or after ten times this time at the latest",
+      durationParser(1, WAIT_MAX_MS),
+    )
+    .option(
+      "--jitter <time>",
+      "delay each restart by a random time up to this, so that a fleet does not restart at once",
       durationParser(1, WAIT_MAX_MS),
     )
     .option(

@@ -1,5 +1,5 @@
 /**
- * The variables that make a process load or run other code, or change where it looks for files. Permission to write a
+ * The variables that make a process load or run other code, or change where it looks for files or whom it trusts. Permission to write a
  * key must not be permission to run code on every machine that reads it.
  */
 
@@ -8,6 +8,8 @@ const CONTROL_VARIABLES: Readonly<Record<string, string>> = {
   loaders: "LD_* DYLD_* LDR_* _RLD* LIBPATH SHLIB_PATH",
   "the C library": `GLIBC_TUNABLES GCONV_PATH GETCONF_DIR LOCPATH NLSPATH TZDIR MALLOC_TRACE MALLOC_CONF HOSTALIASES
     LOCALDOMAIN RES_OPTIONS RESOLV_HOST_CONF TERMINFO TERMINFO_DIRS TERMCAP`,
+  TLS: `SSL_CERT_FILE SSL_CERT_DIR SSLKEYLOGFILE REQUESTS_CA_BUNDLE CURL_CA_BUNDLE CURL_HOME WGETRC AWS_CA_BUNDLE
+    GRPC_DEFAULT_SSL_ROOTS_FILE_PATH GIT_SSL_*`,
   "libraries with plug-ins": `OPENSSL_CONF* OPENSSL_ENGINES OPENSSL_MODULES KRB5_CONFIG GSS_MECH_CONFIG SASL_PATH GTK_MODULES
     GTK_PATH GIO_EXTRA_MODULES GIO_MODULE_DIR QT_PLUGIN_PATH GST_PLUGIN_* ASAN_OPTIONS LSAN_OPTIONS TSAN_OPTIONS UBSAN_OPTIONS`,
   paths: `PATH PATHEXT HOME TMPDIR TMP TEMP PWD OLDPWD XDG_* USERPROFILE APPDATA LOCALAPPDATA SYSTEMROOT WINDIR
@@ -36,7 +38,8 @@ const PATTERNS = Object.values(CONTROL_VARIABLES).flatMap((names) => names.split
 /** Case is ignored, as Windows and npm ignore it. */
 const CONTROL_VARIABLE = new RegExp(`^(?:${PATTERNS.join("|").replaceAll("*", ".*")})$`, "i");
 /** These names match a pattern, but are common in `.env` files and harmless. */
-const HARMLESS = /^(?:PYTHONUNBUFFERED|PYTHONDONTWRITEBYTECODE|PYTHON_VERSION|LD_SDK_KEY)$/;
+const HARMLESS =
+  /^(?:PYTHONUNBUFFERED|PYTHONDONTWRITEBYTECODE|PYTHONIOENCODING|PYTHONUTF8|PYTHONFAULTHANDLER|PYTHONHASHSEED|PYTHON_VERSION|LD_SDK_KEY)$/;
 
 export function isControlVariable(name: string, value: string): boolean {
   // An interactive shell expands ENV and runs that file, but a plain word such as `production` is an ordinary setting.

@@ -1,11 +1,12 @@
 import { isUtf8 } from "node:buffer";
 import type { KvBatch, KvChange } from "../../../kv/client/watches/watch.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { JobOptions, JobRunner } from "../../job/job-runner.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
 import { changeLines } from "../output/change-lines.ts";
-import { type JobOptions, JobRunner } from "./job-runner.ts";
 import { RetryPause } from "./retry-pause.ts";
+import { jobRunnerFor } from "./run-job.ts";
 
 /** The largest value passed in an environment variable. Linux allows 128 KiB with the name; base64 adds a third. */
 const VARIABLE_MAX_BYTES = 1 << 16;
@@ -49,7 +50,7 @@ export class WatchRuns {
   constructor(context: CommandContext, command: readonly string[], options: WatchRunsOptions) {
     this.context = context;
     this.options = options;
-    this.runner = new JobRunner(context, command);
+    this.runner = jobRunnerFor(context, command);
   }
 
   /** Resolves when the batches end, or the user interrupts. */

@@ -1,5 +1,5 @@
 /**
- * This folder runs and supervises jobs. A job is the external command after `--` in lock, elect, put, run or watch, together
+ * This folder runs and supervises jobs. A job is the external command after `--` in `kv_client` or `kv_server --dev`, together
  * with the processes that it starts. Start reading at `JobRunner.run`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -7,22 +7,35 @@ import { randomBytes } from "node:crypto";
 import { closeSync } from "node:fs";
 import { constants } from "node:os";
 import { isatty } from "node:tty";
-import { hasControllingTerminal, isUnderNohup } from "../../../base/nohup.ts";
+import { hasControllingTerminal, isUnderNohup } from "../../base/nohup.ts";
 import {
   isInForeground,
   isProtected,
   JobProcesses,
   requireConfinement,
-} from "../../../base/os/job-processes.ts";
-import { IS_WINDOWS } from "../../../base/os/platform.ts";
-import { describeSystemError } from "../../../base/system-error.ts";
-import { processClock } from "../../../kv/platform/process-clock.ts";
-import { sleep } from "../../../kv/platform/sleep.ts";
-import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import type { CommandContext } from "../command-context.ts";
-import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
+} from "../../base/os/job-processes.ts";
+import { IS_WINDOWS } from "../../base/os/platform.ts";
+import { describeSystemError } from "../../base/system-error.ts";
+import { processClock } from "../../kv/platform/process-clock.ts";
+import { sleep } from "../../kv/platform/sleep.ts";
+import { CommandFailure, ExitCode } from "../exit-codes.ts";
+import { extraStdio, inheritedDescriptors, type MarkFile, openMarkFile } from "./descriptors.ts";
 import { Guardian } from "./guardian-process.ts";
-import { jobVariables } from "./job-cluster.ts";
+import { SignalRelay } from "./signal-relay.ts";
+
+/** The program that runs a job. */
+export interface JobHost {
+  /** Variables for each run. An undefined value removes the variable. */
+  readonly variables: NodeJS.ProcessEnv;
+  /** A temporary directory, which the guardian deletes if this process is killed. */
+  readonly directory?: string;
+  note(message: string): Promise<void>;
+  /**
+   * Resolves with the result of `wait`, or with undefined once the user has interrupted the program.
+   * @param handleCtrlC  called for each SIGINT; if it returns true, the signal does not count as an interruption
+   */
+  orInterrupted<Result>(wait: Promise<Result>, handleCtrlC?: () => boolean): Promise<Result | undefined>;
+}
 
 /** The lock that a job must not outlive. */
 export interface JobLock {
@@ -47,8 +60,12 @@ export interface JobOptions {
   readonly stop?: AbortSignal;
   /** Aborted when the job is to be killed. */
   readonly kill?: AbortSignal;
-  /** Called when the user interrupts `kv_client`. The job gets SIGTERM when it has resolved. */
-  readonly onInterrupt?: () => Promise<void>;
+  /** If true, the command gets this process's signals unchanged. Otherwise, an interruption sends the job SIGTERM. */
+  readonly passesSignals?: boolean;
+  /** With `passesSignals`, a signal that asks the command to end is passed on only when this has resolved. */
+  readonly beforeStop?: () => Promise<void>;
+  /** If set, the processes that the command leaves behind get SIGTERM, and SIGKILL after this time. */
+  readonly leftoverGraceMs?: number;
 }
 
 export interface JobEnd {
@@ -56,7 +73,7 @@ export interface JobEnd {
   readonly code: number;
   /** How the command ended, for messages: "exit code 3" or "SIGKILL". */
   readonly how: string;
-  /** Whether the user interrupted `kv_client` while the job ran. */
+  /** Whether the user interrupted this process while the job ran. */
   readonly wasInterrupted: boolean;
 }
 
@@ -69,26 +86,27 @@ const BACKGROUND_NOTE_MS = 1_000;
  */
 const SLOW_POLL_MS = 500;
 
-/** Runs a command, once or repeatedly. A guardian process kills the running job if `kv_client` exits first. */
+/** Runs a command, once or repeatedly. A guardian process kills the running job if this process exits first. */
 export class JobRunner {
-  private readonly context: CommandContext;
+  private readonly host: JobHost;
   private readonly command: readonly string[];
-  private readonly clusterVariables: NodeJS.ProcessEnv;
+  private readonly descriptors = inheritedDescriptors();
+  /** A new session detaches the command from the terminal, and so from the terminal's SIGHUP. Windows has no sessions. */
+  private readonly leadsSession = !IS_WINDOWS && (isUnderNohup() || !hasControllingTerminal());
   private readonly guardian: Guardian;
+  /** It lasts from the first run until `close`, so that no signal is lost between two runs. */
+  private relay: SignalRelay | undefined;
 
-  constructor(context: CommandContext, command: readonly string[]) {
+  constructor(host: JobHost, command: readonly string[]) {
     if (command[0] === "")
       throw new CommandFailure(ExitCode.USAGE, "the name of the command to run is empty");
     // Only warn about U+FFFD in the command. Node puts it in place of invalid UTF-8, but the user may also have typed
     // it.
     if (command.some((word) => word.includes("\ufffd")))
-      void context.note(
-        "bytes in the command that are not UTF-8 become U+FFFD; a script keeps them unchanged",
-      );
-    this.context = context;
+      void host.note("bytes in the command that are not UTF-8 become U+FFFD; a script keeps them unchanged");
+    this.host = host;
     this.command = command;
-    this.clusterVariables = jobVariables(context.options);
-    this.guardian = new Guardian();
+    this.guardian = new Guardian(host.directory);
   }
 
   /** Runs the command once, and waits for the job to end. Rejects with a `CommandFailure` if it cannot be started. */
@@ -98,6 +116,10 @@ export class JobRunner {
     const markFile = lock && openMarkFile(mark);
     const job = JobProcesses.marked(mark, markFile?.inJob);
     if (lock !== undefined) orRefuse(() => job.confine());
+    if (options.passesSignals) {
+      this.relay ??= new SignalRelay(!this.leadsSession, options.beforeStop);
+      this.relay.job = job;
+    }
     const tracking = this.track(job, lock);
     try {
       return await this.supervise(job, this.start(job, markFile, options), options);
@@ -114,16 +136,19 @@ export class JobRunner {
     markFile: MarkFile | undefined,
     { env, input, lock }: JobOptions,
   ): ChildProcess {
-    // Start the command in a new session only under nohup or without a terminal. A new session detaches it from the
-    // terminal, and so from the terminal's SIGHUP. Windows has no sessions.
-    const leadsSession = !IS_WINDOWS && (isUnderNohup() || !hasControllingTerminal());
+    const { leadsSession } = this;
     const [file, ...args] = this.command;
     this.guard(job, lock);
     let child: ChildProcess;
     try {
       child = spawn(file!, args, {
-        env: { ...process.env, ...this.clusterVariables, ...env, ...job.variables },
-        stdio: [input === undefined ? "inherit" : "pipe", "inherit", "inherit", ...extraStdio(markFile)],
+        env: { ...process.env, ...this.host.variables, ...env, ...job.variables },
+        stdio: [
+          input === undefined ? "inherit" : "pipe",
+          "inherit",
+          "inherit",
+          ...extraStdio(this.descriptors, markFile),
+        ],
         detached: leadsSession,
       });
     } catch (error) {
@@ -141,8 +166,9 @@ export class JobRunner {
   private async supervise(
     job: JobProcesses,
     child: ChildProcess,
-    { input, lock, leaveBackground, stop, kill, onInterrupt }: JobOptions,
+    { input, lock, leaveBackground, stop, kill, leftoverGraceMs }: JobOptions,
   ): Promise<JobEnd> {
+    const { relay } = this;
     let isTerminating = false;
     const terminate = (): void => {
       isTerminating = true;
@@ -161,18 +187,20 @@ export class JobRunner {
     for (const cause of [lock?.signal, kill]) whenAborted(cause, () => job.kill(), over.signal);
     try {
       const ended = this.endOf(child).then(async (end) => {
+        job.hasCommandExited = true;
         // After Ctrl-C, send SIGTERM too, because a script's background processes ignore SIGINT.
-        if (gotCtrlC) terminate();
+        const endsRest =
+          gotCtrlC || relay?.hasEndedCommand(child.signalCode) || leftoverGraceMs !== undefined;
+        if (endsRest && !isTerminating) terminate();
+        if (leftoverGraceMs !== undefined)
+          whenAborted(AbortSignal.timeout(leftoverGraceMs), () => job.kill(), over.signal);
         if ((lock !== undefined && !leaveBackground) || isTerminating) await this.waitForRest(job);
         return end;
       });
-      const end = await this.context.io.orInterrupted(ended, leaveCtrlCToCommand);
-      if (end === undefined) {
-        // Set this first, so that the rest of the job is awaited even if the command exits in the meantime.
-        isTerminating = true;
-        await onInterrupt?.();
-        terminate();
-      }
+      const end = await this.host.orInterrupted(ended, leaveCtrlCToCommand);
+      // With a relay, the command has the interrupting signal, and decides itself whether to end.
+      if (relay !== undefined) return { ...(await ended), wasInterrupted: relay.isStopping };
+      if (end === undefined) terminate();
       return { ...(end ?? (await ended)), wasInterrupted: end === undefined };
     } finally {
       over.abort();
@@ -188,7 +216,7 @@ export class JobRunner {
       const protectedPid = lock === undefined || hasWarned ? undefined : pids.find(isProtected);
       if (protectedPid === undefined) return;
       hasWarned = true;
-      void this.context.note(
+      void this.host.note(
         `process ${protectedPid} belongs to another user and cannot be killed if the lock is lost; run kv_client itself as that user or as root`,
       );
     }, TRACK_MS);
@@ -201,6 +229,7 @@ export class JobRunner {
 
   /** Lets the guardian exit. Call this after the last run. */
   close(): void {
+    this.relay?.close();
     this.guardian.close();
   }
 
@@ -219,7 +248,7 @@ export class JobRunner {
       const left = job.list();
       if (left.length === 0) return;
       if (waitedMs === BACKGROUND_NOTE_MS)
-        void this.context.note(
+        void this.host.note(
           `waiting for the background processes of ${this.command[0]}: PID ${left.slice(0, 5).join(", ")}`,
         );
       await sleep(processClock, waitedMs < BACKGROUND_NOTE_MS ? BACKGROUND_POLL_MS : SLOW_POLL_MS);
@@ -252,14 +281,4 @@ function orRefuse(confine: () => void): void {
 function whenAborted(cause: AbortSignal | undefined, act: () => void, until: AbortSignal): void {
   if (cause?.aborted) act();
   else cause?.addEventListener("abort", act, { signal: until });
-}
-
-/** Runs a command once. */
-export function runJob(
-  context: CommandContext,
-  command: readonly string[],
-  options: JobOptions,
-): Promise<JobEnd> {
-  const runner = new JobRunner(context, command);
-  return runner.run(options).finally(() => runner.close());
 }

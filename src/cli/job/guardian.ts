@@ -5,9 +5,9 @@
  */
 import { once } from "node:events";
 import { rmSync } from "node:fs";
-import { type JobIdentity, JobProcesses } from "../../../base/os/job-processes.ts";
-import { readLines } from "../../../base/read-lines.ts";
-import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
+import { type JobIdentity, JobProcesses } from "../../base/os/job-processes.ts";
+import { readLines } from "../../base/read-lines.ts";
+import { TIMER_MAX_MS } from "../../base/timer-delay.ts";
 
 export interface GuardedJob {
   /** The job to guard, or undefined while no job is running. */
@@ -15,7 +15,7 @@ export interface GuardedJob {
   /** When to kill the job, on the clock of `process.hrtime`, which all processes share. Defaults to never. */
   readonly deadlineMs?: number;
   /** A temporary directory to delete when the input ends. */
-  readonly directory?: string;
+  readonly directory?: string | undefined;
 }
 
 const POLL_MS = 20;

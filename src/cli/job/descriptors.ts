@@ -2,7 +2,7 @@
 import { constants, openSync, readdirSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { descriptorTarget, readProcessFile } from "../../../base/os/job-processes.ts";
+import { descriptorTarget, readProcessFile } from "../../base/os/job-processes.ts";
 
 const FIRST_EXTRA = 3;
 /**
@@ -48,18 +48,21 @@ export function openMarkFile(mark: string): MarkFile | undefined {
 }
 
 /** Returns the entries of `spawn`'s `stdio` option from descriptor 3 on. */
-export function extraStdio(markFile: MarkFile | undefined): (number | "ignore")[] {
+export function extraStdio(
+  inherited: readonly number[],
+  markFile: MarkFile | undefined,
+): (number | "ignore")[] {
   const stdio: number[] = [];
-  for (const number of inheritedDescriptors()) if (number !== markFile?.own) stdio[number] = number;
+  for (const number of inherited) stdio[number] = number;
   if (markFile !== undefined) stdio[markFile.inJob] = markFile.own;
   return Array.from(stdio, (number) => number ?? "ignore").slice(FIRST_EXTRA);
 }
 
 /**
  * Returns the descriptors from 3 on that this process inherited. Node sets close-on-exec on inherited descriptors, so
- * that flag does not distinguish them from its own.
+ * that flag does not distinguish them from its own. Call this while the program has no file open.
  */
-function inheritedDescriptors(): number[] {
+export function inheritedDescriptors(): number[] {
   if (process.platform !== "linux") return [];
   const open = readdirSync("/proc/self/fd")
     .map(Number)
