@@ -1,42 +1,101 @@
 /** Maps a document to environment variables, for `export --format env` and `run --env`. */
+import { CONVENTIONS, type Convention, type ConventionName, variableName } from "./conventions.ts";
 import type { DocumentMap, DocumentValue } from "./document.ts";
 import { DocumentError, quoteKey } from "./document-error.ts";
+import { jsonTokens } from "./document-json.ts";
 
 /** The names that a `.env` file can have. Anyone who can write a key can write a mark, so `=` must not pass. */
 const NAME_IN_ENV_FILE = /^[\p{L}\p{M}\p{N}_.:-]+$/u;
+/** Each item of a list repeats the list's name. This bounds that growth, and the depth. */
+const ITEM_NAME_MAX = 1_000;
 
 /**
  * Returns the value for each variable's name. The variable's content is the value's `text`.
  * @throws DocumentError if two keys have the same name, or if a key cannot be a variable
  */
-export function variablesOf(document: DocumentMap): Map<string, DocumentValue> {
-  const variables = new Map<string, DocumentValue>();
-  addVariables(document, "", variables);
-  return variables;
-}
-
-/** Converts a name of a document to its part of a variable's name, such as `max-size` to `MAX_SIZE`. */
-export function variableName(name: string): string {
-  return name.toUpperCase().replace(/[^\p{L}\p{M}\p{N}_]/gu, "_");
+export function variablesOf(
+  document: DocumentMap,
+  convention: ConventionName = "plain",
+): Map<string, DocumentValue> {
+  const variables = new Variables(CONVENTIONS[convention]);
+  variables.addMap("", document);
+  return variables.values;
 }
 
 /** Returns the name of a value's variable. The mark is that of its last name. */
 export function variableOfPath(names: readonly string[], mark: string | undefined): string {
   const last = names.at(-1)!;
-  const keepsName = mark === "variable" && NAME_IN_ENV_FILE.test(last);
-  return [...names.slice(0, -1).map(variableName), keepsName ? last : variableName(last)].join("_");
+  return [...names.slice(0, -1).map(variableName), keepsName(last, mark) ? last : variableName(last)].join(
+    "_",
+  );
 }
 
-function addVariables(map: DocumentMap, start: string, variables: Map<string, DocumentValue>): void {
-  for (const [name, node] of map.entries) {
-    if (node.kind === "map") {
-      addVariables(node, `${start}${variableName(name)}_`, variables);
-      continue;
-    }
-    const variable = start + variableOfPath([name], node.mark);
-    requireUsable(variable, node, variables.get(variable));
-    variables.set(variable, node);
+function keepsName(name: string, mark: string | undefined): boolean {
+  return mark === "variable" && NAME_IN_ENV_FILE.test(name);
+}
+
+class Variables {
+  readonly values = new Map<string, DocumentValue>();
+  private readonly convention: Convention;
+
+  constructor(convention: Convention) {
+    this.convention = convention;
   }
+
+  addMap(start: string, map: DocumentMap): void {
+    const { part, separator, indexesLists, omitsNulls } = this.convention;
+    for (const [name, node] of map.entries) {
+      if (node.kind === "map") {
+        this.addMap(start + part(name) + separator, node);
+        continue;
+      }
+      const variable = start + (keepsName(name, node.mark) ? name : part(name));
+      if (node.kind === "json" && indexesLists) {
+        const tokens = jsonTokens(node.text);
+        this.addJson(variable, node, tokens.next().value!, tokens);
+      } else if (node.kind !== "null" || !omitsNulls) this.add(variable, node);
+    }
+  }
+
+  /** Adds a variable for each scalar in the JSON value that begins with `first`, and consumes that value's tokens. */
+  private addJson(
+    variable: string,
+    whole: DocumentValue,
+    first: string,
+    tokens: Generator<string, void>,
+  ): void {
+    if (variable.length > ITEM_NAME_MAX)
+      throw new DocumentError(
+        "NOT_A_VARIABLE",
+        whole.key,
+        `has an item whose variable would have a name of more than ${ITEM_NAME_MAX} characters`,
+      );
+    if (first === "{}") return;
+    if (first !== "[" && first !== "{") {
+      this.add(variable, { ...whole, kind: "string", text: textOfScalar(first) });
+      return;
+    }
+    const { part, separator } = this.convention;
+    const next = (): string => tokens.next().value!;
+    let index = 0;
+    do {
+      const name = first === "[" ? String(index++) : part(JSON.parse(next()));
+      // A colon follows the name of a field.
+      if (first === "{") next();
+      this.addJson(variable + separator + name, whole, next(), tokens);
+    } while (next() === ",");
+  }
+
+  private add(variable: string, value: DocumentValue): void {
+    requireUsable(variable, value, this.values.get(variable));
+    this.values.set(variable, value);
+  }
+}
+
+/** A number keeps its digits. The frameworks read empty text as an empty list, or as a null. */
+function textOfScalar(token: string): string {
+  if (token === "[]" || token === "null") return "";
+  return token.startsWith('"') ? JSON.parse(token) : token;
 }
 
 function requireUsable(
@@ -46,6 +105,8 @@ function requireUsable(
 ): void {
   if (variable === "")
     throw new DocumentError("NOT_A_VARIABLE", key, "is the prefix itself, so it has no name as a variable");
+  if (/[=\0]/.test(variable))
+    throw new DocumentError("NOT_A_VARIABLE", key, "has = or NUL in a name, which no variable can have");
   if (text.includes("\0"))
     throw new DocumentError(
       "NOT_A_VARIABLE",

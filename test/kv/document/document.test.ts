@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "uvu";
+import type { ConventionName } from "../../../src/kv/document/conventions.ts";
 import { type DocumentMap, type DocumentNode, documentOf } from "../../../src/kv/document/document.ts";
 import { DocumentError } from "../../../src/kv/document/document-error.ts";
 import { indentJson, jsonOfDocument } from "../../../src/kv/document/document-json.ts";
@@ -48,8 +49,8 @@ function documentWith(values: Record<string, string>): DocumentMap {
   return documentOf("app/", pairs);
 }
 
-function environmentOf(values: Record<string, string>): Record<string, string> {
-  const variables = variablesOf(documentWith(values));
+function environmentOf(values: Record<string, string>, convention?: ConventionName): Record<string, string> {
+  const variables = variablesOf(documentWith(values), convention);
   return Object.fromEntries(Array.from(variables, ([name, { text }]) => [name, text]));
 }
 
@@ -58,6 +59,47 @@ test("JSON keeps the digits of numbers, and is indented as JSON.stringify does i
   assert.equal(jsonOfDocument(exact), '{"a":1.10,"b":[12345678901234567890123],"c":true}');
   const json = jsonOfDocument(documentWith({ "a/b": '[ 1, [ ], { }, {"x" : "[\\",: \\\\"} ]', c: "{ x" }));
   assert.equal(indentJson(json), JSON.stringify(JSON.parse(json), undefined, 2));
+});
+
+// The names are from "Configuration in .NET", on Microsoft Learn.
+test("the convention dotnet keeps the spelling of names, and indexes lists", () => {
+  const settings = {
+    "Logging/LogLevel/Microsoft.AspNetCore": "Warning",
+    "Position:Title": "Editor",
+    Sinks: '[{"Name": "ToEmail", "Args": {"Version": 1.10, "To": null, "None": {}}}, [], "a\\"b"]',
+  };
+  assert.deepEqual(environmentOf(settings, "dotnet"), {
+    "Logging__LogLevel__Microsoft.AspNetCore": "Warning",
+    Position__Title: "Editor",
+    Sinks__0__Name: "ToEmail",
+    Sinks__0__Args__Version: "1.10",
+    Sinks__0__Args__To: "",
+    Sinks__1: "",
+    Sinks__2: 'a"b',
+  });
+});
+
+// The names are from "Binding From Environment Variables", in the manual of Spring Boot.
+test("the convention spring removes dashes, and indexes lists", () => {
+  const settings = {
+    "spring/main/log-startup-info": "false",
+    "my/service": '[{"other": "a,b"}]',
+    "your.service[0].other": "c",
+  };
+  assert.deepEqual(environmentOf(settings, "spring"), {
+    SPRING_MAIN_LOGSTARTUPINFO: "false",
+    MY_SERVICE_0_OTHER: "a,b",
+    YOUR_SERVICE_0_OTHER: "c",
+  });
+});
+
+test("a name that would set another variable, or grow without bound, is an error", () => {
+  assert.throws(() => environmentOf({ "LD_PRELOAD=x": "1" }, "dotnet"), /= or NUL/);
+  assert.throws(() => environmentOf({ a: '[{"b\\u0000": 1}]' }, "dotnet"), /= or NUL/);
+  assert.throws(
+    () => environmentOf({ a: `${"[".repeat(50_000)}1${"]".repeat(50_000)}` }, "spring"),
+    /1000 characters/,
+  );
 });
 
 test("a variable's name is its path in capitals, and its content is the stored text", () => {

@@ -6,13 +6,19 @@ import { type DocumentMap, documentOf } from "../../../kv/document/document.ts";
 import { DocumentError } from "../../../kv/document/document-error.ts";
 import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
 import { hasWrittenForm, textOfDocument } from "../../../kv/formats/config/config-writer.ts";
+import type { EnvOptions } from "../../../kv/formats/config/env-writer.ts";
 import { FILE_BYTES_MAX } from "../../../kv/formats/config/limits.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { rejection } from "./explain.ts";
 
 /** Whether a file is what an export in this format writes. */
-export async function isDocumentExport(file: string, size: number, format: ConfigFormat): Promise<boolean> {
-  return size <= FILE_BYTES_MAX && hasWrittenForm(await readFile(file), format);
+export async function isDocumentExport(
+  file: string,
+  size: number,
+  format: ConfigFormat,
+  options: EnvOptions,
+): Promise<boolean> {
+  return size <= FILE_BYTES_MAX && hasWrittenForm(await readFile(file), format, options);
 }
 
 /** @throws CommandFailure if there is no document, or if the format cannot hold it */
@@ -20,6 +26,7 @@ export async function documentText(
   { range: { prefix }, findings }: Export,
   entries: readonly KvEntry[],
   format: ConfigFormat,
+  options: EnvOptions,
 ): Promise<string> {
   try {
     const document = documentOf(prefix, entries);
@@ -31,7 +38,7 @@ export async function documentText(
         "NOT_FOUND",
       );
     if (format === "json") for (const key of unquotedKeys(document)) findings.add("unquotedAsString", key);
-    return await textOfDocument(document, format);
+    return await textOfDocument(document, format, options);
   } catch (error) {
     throw error instanceof DocumentError ? rejection(error.message) : error;
   }

@@ -13,6 +13,7 @@ import { TreeWriter } from "../../../kv/bulk/import-export/tree-writer.ts";
 import { endsInName } from "../../../kv/bulk/separators.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
+import type { EnvOptions } from "../../../kv/formats/config/env-writer.ts";
 import { ExportLines } from "../../../kv/formats/export-lines.ts";
 import { expiryOf } from "../../../kv/protocol/model/expiry.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -30,7 +31,7 @@ import { Progress } from "../output/progress.ts";
 import { resolveOptions } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
-export interface ExportOptions extends ExcludeOptions {
+export interface ExportOptions extends ExcludeOptions, EnvOptions {
   readonly prefix?: string;
   readonly rawPrefix?: boolean;
   readonly format?: ConfigFormat;
@@ -55,10 +56,12 @@ export async function exportPairs(
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
   if (options.withExpiring && format === undefined)
     throw new CommandFailure(ExitCode.USAGE, "--with-expiring needs --format");
+  if ((options.convention ?? options.reader) !== undefined && format !== "env")
+    throw new CommandFailure(ExitCode.USAGE, "--convention and --reader need --format=env");
   // Reject an empty prefix, so that an unset shell variable cannot export the secrets of the whole store.
   if (options.prefix === "") throw rejection("the prefix is empty; to export every key, leave out --prefix");
   const file = fileText === "-" ? undefined : fileText;
-  const replacesExport = file !== undefined && (await checkOutputFile(file, format));
+  const replacesExport = file !== undefined && (await checkOutputFile(file, options));
   const selection: ExportSelection = {
     prefix: Buffer.from(parseData(prefix, context.options.hex)),
     exclusions: new Exclusions(options.exclude, options.excludeOptional),
@@ -74,7 +77,7 @@ export async function exportPairs(
       hasRawPrefix: context.options.hex || options.rawPrefix === true,
     });
     if (format !== undefined) {
-      const text = await output.readDocument(format, options.withExpiring === true);
+      const text = await output.readDocument(format, options);
       if (file !== undefined) await writeOutputFile(file, (write) => write(Buffer.from(text)));
       else {
         stdout.requireReader();
@@ -115,7 +118,8 @@ async function sourceOf(
  * Returns whether the export would replace an earlier one.
  * @throws CommandFailure USAGE if the path holds or names anything else
  */
-async function checkOutputFile(file: string, format: ConfigFormat | undefined): Promise<boolean> {
+async function checkOutputFile(file: string, options: ExportOptions): Promise<boolean> {
+  const { format } = options;
   const stats = await stat(file).catch(() => undefined);
   if (file.endsWith("/") || stats?.isFile() === false)
     throw rejection(
@@ -123,7 +127,8 @@ async function checkOutputFile(file: string, format: ConfigFormat | undefined): 
     );
   if (await isOwnDescriptor(file)) return false;
   if (stats !== undefined && stats.size > 0) {
-    const isExport = format === undefined ? isExportFile(file) : isDocumentExport(file, stats.size, format);
+    const isExport =
+      format === undefined ? isExportFile(file) : isDocumentExport(file, stats.size, format, options);
     if (await isExport.catch(() => false)) return true;
     throw rejection(
       `${file} is not a readable export, so it is not replaced; choose another file, or remove it first (if the shell expanded an --exclude pattern to this name, quote the pattern)`,
@@ -170,19 +175,19 @@ class ExportOutput {
   }
 
   /** Returns the text of a configuration file. Expiring keys are left out by default, because its import would make them permanent. */
-  async readDocument(format: ConfigFormat, withExpiring: boolean): Promise<string> {
+  async readDocument(format: ConfigFormat, options: ExportOptions): Promise<string> {
     const { findings } = this.source;
     const included: KvEntry[] = [];
     await this.read(true, async (entries) => {
       for (const entry of entries) {
         if (entry.isLock) findings.add("lock", entry.key);
-        else if (expiryOf(entry) === "expiring" && !withExpiring)
+        else if (expiryOf(entry) === "expiring" && !options.withExpiring)
           findings.add("expiringInDocument", entry.key);
         else included.push(entry);
       }
     });
     this.keys = included.length;
-    return documentText(this.source, included, format);
+    return documentText(this.source, included, format, options);
   }
 
   async writeTree(directory: string): Promise<void> {

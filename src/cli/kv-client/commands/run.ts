@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { durationText } from "../../../base/duration.ts";
+import type { ConventionName } from "../../../kv/document/conventions.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import type { JobEnd, JobRunner } from "../../job/job-runner.ts";
@@ -14,6 +15,7 @@ import { jobRunnerFor } from "../job/run-job.ts";
 export interface RunOptions {
   /** The prefix of the document. */
   readonly env?: string;
+  readonly convention?: ConventionName;
   readonly allow?: readonly string[];
   readonly omit?: readonly string[];
   readonly restart?: boolean;
@@ -59,7 +61,7 @@ export async function run(
 function checked(
   context: CommandContext,
   command: readonly string[],
-  { env, allow = [], omit = [], restart, debounce, jitter, stopTimeout }: RunOptions,
+  { env, convention = "plain", allow = [], omit = [], restart, debounce, jitter, stopTimeout }: RunOptions,
   typed: Command,
 ): EnvironmentOptions {
   const refuse = (problem: string): never => {
@@ -74,7 +76,7 @@ function checked(
   if (restart !== true && stopTimeout !== undefined) refuse("--stop-timeout needs --restart");
   const both = allow.find((name) => omit.includes(name));
   if (both !== undefined) refuse(`--allow and --omit both name ${both}; remove one of them`);
-  return { prefix: parseDocumentPrefix(env!, context.options.hex), allow, omit, command };
+  return { prefix: parseDocumentPrefix(env!, context.options.hex), convention, allow, omit, command };
 }
 
 /** A command that is restarted whenever its variables change. */

@@ -1,6 +1,7 @@
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import {
+  conventionOption,
   excludeOption,
   excludeOptionalOption,
   rawPrefixOption,
@@ -23,6 +24,13 @@ export function addExport(program: Command, run: Runner): void {
       )
         .choices(["env", "json", "yaml"] as const)
         .conflicts(["dir", "plain"]),
+    )
+    .addOption(conventionOption())
+    .addOption(
+      new Option(
+        "--reader <program>",
+        "with --format=env, the program that reads the file, if a value has no form that all read alike",
+      ).choices(["compose", "shell", "node", "python"] as const),
     )
     .option("--with-expiring", "with --format, also export keys that have a lease")
     .option("--prefix <prefix>", "export only keys with this prefix")

@@ -1,6 +1,7 @@
 import { durationParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { conventionOption } from "./shared-options.ts";
 
 const WAIT_MAX_MS = 3_600_000;
 
@@ -19,6 +20,7 @@ export function addRun(program: Command, run: Runner): void {
 A key that would set a variable that controls a loader, an interpreter, a shell or a path, such as LD_PRELOAD, NODE_OPTIONS or PATH, is an error unless --allow or --omit names the variable.`,
     )
     .option("--env <prefix>", "the prefix of the document (required)")
+    .addOption(conventionOption())
     .option(
       "--allow <variables>",
       "let the store set these control variables, separated by commas",

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "commander";
 import { DEFAULT_TTL_MS } from "../../../kv/client/policy.ts";
+import type { ConventionName } from "../../../kv/document/conventions.ts";
 import { parseTtl } from "../arguments/option-values.ts";
 import { Option } from "../arguments/typed-commander.ts";
 import { type RevisionOrTime, revisionOrTimeParser } from "../time/time-text.ts";
@@ -7,6 +8,13 @@ import { type RevisionOrTime, revisionOrTimeParser } from "../time/time-text.ts"
 /** The paragraph that explains times in the help of a command. */
 export const REVISION_OR_TIME =
   'A revision can also be given as a time: a duration such as 1h or "10m ago", a local time such as 09:00 or "2026-12-28 09:00", or RFC 3339. A bare number is always a revision.';
+
+export function conventionOption(): Option<"--convention <name>", ConventionName> {
+  return new Option(
+    "--convention <name>",
+    "give variables the names, lists and nulls that this framework reads (default: plain)",
+  ).choices(["plain", "dotnet", "spring", "pydantic"] as const);
+}
 
 export function revisionOption(
   text: string = 'read the store as it was at this revision or time, such as "10m ago" or "2026-12-28 09:00"',

@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { errnoOf } from "../../../base/system-error.ts";
+import type { ConventionName } from "../../../kv/document/conventions.ts";
 import { type DocumentPair, type DocumentValue, documentOf } from "../../../kv/document/document.ts";
 import { DocumentError, quoteKey } from "../../../kv/document/document-error.ts";
 import { variablesOf } from "../../../kv/document/variables.ts";
@@ -10,6 +11,7 @@ export type Environment = Readonly<Record<string, string>>;
 
 export interface EnvironmentOptions {
   readonly prefix: Buffer;
+  readonly convention: ConventionName;
   /** The control variables that may come from the store. */
   readonly allow: readonly string[];
   /** The variables that do not come from the store. */
@@ -28,7 +30,7 @@ const JOB_VARIABLES_BYTES = 4 << 10;
  */
 export function environmentOf(pairs: readonly DocumentPair[], options: EnvironmentOptions): Environment {
   const { prefix, allow, omit, command } = options;
-  const variables = documentVariables(prefix, pairs);
+  const variables = documentVariables(pairs, options);
   if (variables.size === 0)
     throw new CommandFailure(ExitCode.NO, `there are no keys under ${quoteKey(prefix)}`, "NOT_FOUND");
   for (const name of omit) variables.delete(name);
@@ -44,9 +46,12 @@ export function environmentOf(pairs: readonly DocumentPair[], options: Environme
   return environment;
 }
 
-function documentVariables(prefix: Buffer, pairs: readonly DocumentPair[]): Map<string, DocumentValue> {
+function documentVariables(
+  pairs: readonly DocumentPair[],
+  { prefix, convention }: EnvironmentOptions,
+): Map<string, DocumentValue> {
   try {
-    return variablesOf(documentOf(prefix, pairs));
+    return variablesOf(documentOf(prefix, pairs), convention);
   } catch (error) {
     throw error instanceof DocumentError
       ? new CommandFailure(ExitCode.REFUSED, error.message, error.code)

@@ -1,7 +1,8 @@
 /** Derives the marks that the pairs of a configuration file need (ADR 67). */
+
+import { variableName } from "../../document/conventions.ts";
 import { kindOf, type PathStep, pathOf } from "../../document/document.ts";
 import { directoryOfMarksKey, MARKS_NAME, type Mark, type Marks } from "../../document/marks.ts";
-import { variableName } from "../../document/variables.ts";
 import { LineError } from "../line-error.ts";
 import { type ConfigNode, quoteName } from "./config-tree.ts";
 

@@ -7,14 +7,18 @@ import { marksKeys } from "../../document/marks.ts";
 import { LineError } from "../line-error.ts";
 import { type ConfigFormat, pairsOfConfig } from "./config-file.ts";
 import { marksOf } from "./config-marks.ts";
-import { writeEnv } from "./env-writer.ts";
+import { type EnvOptions, hasOnlyWrittenLines, writeEnv } from "./env-writer.ts";
 import type { ConfigPair } from "./flatten.ts";
 
 /** @throws DocumentError if the format cannot hold the document */
-export async function textOfDocument(document: DocumentMap, format: ConfigFormat): Promise<string> {
+export async function textOfDocument(
+  document: DocumentMap,
+  format: ConfigFormat,
+  options: EnvOptions = {},
+): Promise<string> {
   switch (format) {
     case "env":
-      return writeEnv(document);
+      return writeEnv(document, options);
     case "json":
       return `${indentJson(jsonOfDocument(document))}\n`;
     case "yaml":
@@ -30,10 +34,19 @@ export function documentOfConfig(pairs: readonly ConfigPair[]): DocumentMap {
 }
 
 /** Whether a file is exactly as `textOfDocument` writes it, so that it has no comments or layout to lose. */
-export async function hasWrittenForm(content: Buffer, format: ConfigFormat): Promise<boolean> {
+export async function hasWrittenForm(
+  content: Buffer,
+  format: ConfigFormat,
+  { reader }: EnvOptions = {},
+): Promise<boolean> {
+  // The parser follows Compose, so it cannot read what is written for the other readers.
+  if (reader !== undefined) return hasOnlyWrittenLines(content.toString());
   try {
     const pairs = await pairsOfConfig(Readable.from(content), format);
-    return content.toString() === (await textOfDocument(documentOfConfig(pairs ?? []), format));
+    return (
+      content.toString() ===
+      (await textOfDocument(documentOfConfig(pairs ?? []), format, { reader: "compose" }))
+    );
   } catch (error) {
     if (error instanceof LineError || error instanceof DocumentError) return false;
     throw error;

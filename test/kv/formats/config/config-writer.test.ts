@@ -15,6 +15,7 @@ import {
   hasWrittenForm,
   textOfDocument,
 } from "../../../../src/kv/formats/config/config-writer.ts";
+import type { EnvReader } from "../../../../src/kv/formats/config/env-writer.ts";
 import { LineError } from "../../../../src/kv/formats/line-error.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import fc from "../../../support/fast-check.ts";
@@ -22,12 +23,19 @@ import { anyDocument, anyText } from "../../../support/generated-documents.ts";
 
 const chunksOf = (text: string): Readable => Readable.from(Buffer.from(text));
 
-async function converted(text: string, from: ConfigFormat, to: ConfigFormat): Promise<string> {
-  return textOfDocument(documentOfConfig((await pairsOfConfig(chunksOf(text), from))!), to);
+async function converted(
+  text: string,
+  from: ConfigFormat,
+  to: ConfigFormat,
+  reader?: EnvReader,
+): Promise<string> {
+  return textOfDocument(documentOfConfig((await pairsOfConfig(chunksOf(text), from))!), to, { reader });
 }
 
 function written(value: string, format: ConfigFormat): Promise<string> {
-  return textOfDocument(documentOf("", [{ key: Buffer.from("A"), value: Buffer.from(value) }]), format);
+  return textOfDocument(documentOf("", [{ key: Buffer.from("A"), value: Buffer.from(value) }]), format, {
+    reader: "compose",
+  });
 }
 
 test("a generated document keeps its meaning in JSON, and in both versions of YAML", () =>
@@ -90,14 +98,14 @@ test("a number that YAML 1.1 would read as a string gets a tag, unless a YAML fi
 test("a .env file keeps its names, and ordinary names need no marks", async () => {
   const text =
     "PORT=80\nON=true\nEMPTY=\nA='x $y'\nB=\"it's \\$y\"\nhttp_proxy=a\nLogging__Level=b\nlog.level=c\n";
-  assert.is(await converted(text, "env", "env"), text);
+  assert.is(await converted(text, "env", "env", "compose"), text);
   const marks = (await pairsOfConfig(chunksOf(text), "env"))!.map(({ mark }) => mark ?? "-");
   assert.is(marks.join(" "), "- - - - - variable variable variable");
 });
 
 test("a value that a format cannot hold is an error", async () => {
   assert.is(await written("`id`", "env"), "A='`id`'\n");
-  assert.match((await failureOfClass(DocumentError, written("it's `id`", "env"))).message, "backtick");
+  assert.match((await failureOfClass(DocumentError, written("it's `id`", "env"))).message, "cannot read");
   assert.match((await failureOfClass(DocumentError, written('{"a":1,"a":2}', "yaml"))).message, "as JSON");
 });
 
